@@ -2,7 +2,7 @@ import { compareText } from '../../runtime/text.ts'
 import { type Certificate, coveringNames } from './certificate.ts'
 
 /** What Traefik gets at one moment. */
-export interface Served {
+export interface ServedCertificates {
   /** The one that ends last comes first, because Traefik takes the first of two for the same names. */
   readonly certificates: readonly Certificate[]
   /** When time alone may change the list, in milliseconds since the epoch; perhaps infinite. */
@@ -15,7 +15,7 @@ export interface Served {
  * right where ours is wrong, is better off with it than with Traefik's default. One whose names all have a later certificate goes
  * with a tenth of its life left, because Traefik hears of its end only a moment after it.
  */
-export function servedOf(all: Iterable<Certificate>, nowMs: number): Served {
+export function servedOf(all: Iterable<Certificate>, nowMs: number): ServedCertificates {
   const sorted = [...all].sort((a, b) => b.notAfter - a.notAfter || compareText(a.id, b.id))
   const isValid = ({ notBefore, notAfter }: Certificate): boolean => notBefore <= nowMs && nowMs <= notAfter
   // The one that ends last is the last entry for its names.

@@ -2,13 +2,13 @@
 export type Content = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
 /** What a blob has turned out to be. */
-export interface Stored {
+export interface StoredBlob {
   readonly hash: string
   readonly bytes: number
 }
 
 /** A blob on its way. Its content must be read to its end before the next blob is asked for. */
-export interface Blob extends Stored {
+export interface Blob extends StoredBlob {
   readonly content: Content
 }
 
@@ -24,7 +24,7 @@ export interface BlobReader {
 /** Adds blobs. What it has added is not collected as garbage before `close`. */
 export interface BlobWriter {
   /** @throws SourceError `SRC_FAILED` if the disk is full, or the content has not the `expected` hash; what `content` throws */
-  add(content: Content, expected?: string): Promise<Stored>
+  add(content: Content, expected?: string): Promise<StoredBlob>
   /** Resolves when all that was added can be read, and outlasts a power cut. */
   flush(): Promise<void>
   /** Never rejects. */

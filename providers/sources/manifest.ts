@@ -13,7 +13,7 @@ import { SourceError } from './errors.ts'
  */
 
 /** Some neighbours among the entries. */
-export interface Page {
+export interface ManifestPage {
   readonly hash: string
   readonly entries: readonly Entry[]
 }
@@ -21,14 +21,14 @@ export interface Page {
 export interface Manifest {
   /** The hash of its root. */
   readonly id: string
-  readonly pages: readonly Page[]
+  readonly pages: readonly ManifestPage[]
   /** How many files and links it has. */
   readonly files: number
   readonly bytes: number
 }
 
 /** What differs at one path. At most one side is null. */
-export interface Change {
+export interface EntryChange {
   readonly path: string
   readonly before: Entry | null
   readonly after: Entry | null
@@ -54,7 +54,7 @@ const PAGES_AT_ONCE = 16
  */
 export async function buildManifest(given: Iterable<Entry>): Promise<Manifest> {
   const sorted = Array.from(given).sort(byPath)
-  const pages: Page[] = []
+  const pages: ManifestPage[] = []
   let entries: Entry[] = []
   let at = 0
   for (const entry of sorted) {
@@ -102,7 +102,7 @@ export function rootBlob({ pages }: Pick<Manifest, 'pages'>): Buffer {
 }
 
 /** The blob whose hash is that of the page. */
-export function pageBlob({ entries }: Pick<Page, 'entries'>): Buffer {
+export function pageBlob({ entries }: Pick<ManifestPage, 'entries'>): Buffer {
   return Buffer.from(JSON.stringify(entries.map(rowOf)))
 }
 
@@ -131,13 +131,13 @@ export function* entriesOf({ pages }: Manifest): Generator<Entry> {
 }
 
 /** What differs, in the order of the entries. It looks only at pages that the two do not share. Null is an empty tree. */
-export function changesBetween(before: Manifest | null, after: Manifest): readonly Change[] {
+export function changesBetween(before: Manifest | null, after: Manifest): readonly EntryChange[] {
   const only = (a: Manifest | null, b: Manifest | null): readonly Entry[] => {
     const shared = new Set(b?.pages.map(({ hash }) => hash))
     return a?.pages.filter(({ hash }) => !shared.has(hash)).flatMap(({ entries }) => entries) ?? []
   }
   const old = new Map(only(before, after).map((entry) => [entry.path, entry]))
-  const changes: Change[] = []
+  const changes: EntryChange[] = []
   for (const entry of only(after, before)) {
     const was = old.get(entry.path) ?? null
     old.delete(entry.path)
@@ -167,7 +167,7 @@ function endsPage({ path }: Entry): boolean {
   return Math.imul(crc32(path), 0x9e3779b1) >>> 0 < 2 ** 32 / PAGE_ENTRIES_MEAN
 }
 
-function manifestOf(pages: readonly Page[]): Manifest {
+function manifestOf(pages: readonly ManifestPage[]): Manifest {
   checkCount(pages.reduce((sum, { entries }) => sum + entries.length, 0))
   let [files, bytes] = [0, 0]
   for (const [i, { entries }] of pages.entries()) {

@@ -6,11 +6,11 @@ import type { Poll } from '../../../providers/traefik/polls/polls.ts'
 import type { Addition, Additions } from '../../../providers/traefik/view/additions.ts'
 import type { TraefikAdditions } from '../../contract/views.ts'
 import type { HttpError } from '../../http/base/errors.ts'
-import type { KeyRight } from './key-right.ts'
+import type { PrivateKeyAccess } from './key-right.ts'
 
 interface AdditionsCollaborators {
   readonly store: CertificateStore
-  readonly right: Pick<KeyRight, 'standing' | 'refusal'>
+  readonly right: Pick<PrivateKeyAccess, 'secretStatus' | 'refusal'>
   /** The routes to the open challenges, for this poller; null if there are none. */
   readonly routesFor: (request: FastifyRequest) => Additions['routes']
   readonly wall: () => number
@@ -26,7 +26,7 @@ export class CertificateAdditions implements TraefikAdditions {
   }
 
   keys(request: FastifyRequest): Poll['keys'] {
-    return this.#with.right.standing(request)
+    return this.#with.right.secretStatus(request)
   }
 
   /** A document without certificates takes them all from a running Traefik, while after an error it keeps what it has. */

@@ -16,7 +16,7 @@ import type { CertificatesOptions } from './settings.ts'
  * Tells who may have private keys: whoever shows the secret of a file on this host. No token would do, because anybody can make
  * one while access control is off (ADR 23).
  */
-export class KeyRight {
+export class PrivateKeyAccess {
   readonly #host: Pick<Host<CertificatesOptions>, 'config' | 'options' | 'log'>
   readonly #reads = new SerialQueue()
   #digest: Buffer | null = null
@@ -41,7 +41,7 @@ export class KeyRight {
   }
 
   /** What a request has shown. `exposed`: the right secret, but the keys would cross the network in clear text. */
-  standing(request: FastifyRequest): Poll['keys'] {
+  secretStatus(request: FastifyRequest): Poll['keys'] {
     const shown = request.headers[SECRET_HEADER.toLowerCase()]
     if (shown === undefined) return 'none'
     if (this.#digest === null || !timingSafeEqual(digestOf(String(shown)), this.#digest)) return 'wrong'
@@ -61,7 +61,7 @@ export class KeyRight {
       none: `private keys need the secret of certificates.secret_file in the header ${SECRET_HEADER}`,
       wrong: `the header ${SECRET_HEADER} does not hold the secret of this agent's certificates.secret_file`,
       exposed: 'private keys leave this host only over HTTPS',
-    }[this.standing(request)]
+    }[this.secretStatus(request)]
     return text === null ? null : new HttpError('HTTP_NO_KEYS', 403, text)
   }
 

@@ -4,7 +4,7 @@ import { CertificateAdditions } from './additions.ts'
 import { setUpDns01 } from './dns-01/part.ts'
 import { setUpHealth } from './health/part.ts'
 import { setUpHttp01 } from './http-01/part.ts'
-import { KeyRight } from './key-right.ts'
+import { PrivateKeyAccess } from './key-right.ts'
 import { addManageRoutes } from './manage/routes.ts'
 import { setUpOrdering } from './ordering/part.ts'
 import type { CertificatesOptions } from './settings.ts'
@@ -12,7 +12,7 @@ import type { CertificatesOptions } from './settings.ts'
 /** Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`. */
 export function setUp(host: Host<CertificatesOptions>): void {
   const store = new CertificateStore(host.secrets)
-  const right = new KeyRight(host)
+  const right = new PrivateKeyAccess(host)
   host.run('the secret for private keys', right, { startsEarly: true })
   host.onConfig(() => void right.start())
   const http01 = setUpHttp01(host)

@@ -4,7 +4,7 @@ import { readManifest } from '../../../providers/sources/manifest.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
 import { HostCopies } from '../../../providers/sources/store/host-copies.ts'
 import type { Peers } from '../../../providers/sources/transfer/download.ts'
-import { PURPOSE, Traffic } from '../../../providers/sources/transfer/protocol.ts'
+import { PURPOSE, TransferTraffic } from '../../../providers/sources/transfer/protocol.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
@@ -25,7 +25,7 @@ export function setUpCopies(host: Host<FilesOptions>, records: SourceRecords): C
     node,
     membership,
     connect: async (peer, signal) => (await mesh.sockets.open(peer, PURPOSE, signal)).socket,
-    traffic: new Traffic(host.metrics),
+    traffic: new TransferTraffic(host.metrics),
   }
   if (!host.options().keepsCopies) return noCopies(records, peers)
   const bytesMax = (): number => host.options().mebibytesMax * 2 ** 20

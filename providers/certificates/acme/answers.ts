@@ -15,7 +15,7 @@ const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
 const RENEWAL_RETRY_MS = { min: 60_000, usual: 6 * 3_600_000, max: 24 * 3_600_000 }
 
 /** A successful response. Each reader below throws an AcmeError `ACME_BAD_ANSWER` that names the field at fault. */
-export interface Answer {
+export interface AcmeResponse {
   /** Of the request. */
   readonly url: string
   readonly text: string
@@ -30,7 +30,7 @@ export function isHttpsUrl(value: unknown): value is string {
   return url?.protocol === 'https:' && url.username + url.password === ''
 }
 
-export function readDirectory(answer: Answer): Directory {
+export function readDirectory(answer: AcmeResponse): Directory {
   const body = bodyOf(answer)
   const meta = fieldsOf(body.meta)
   return {
@@ -46,14 +46,14 @@ export function readDirectory(answer: Answer): Directory {
   }
 }
 
-export function readAccount(answer: Answer): AccountState {
+export function readAccount(answer: AcmeResponse): AccountState {
   return {
     url: locationOf(answer),
     status: oneOf(bodyOf(answer).status, ['valid', 'deactivated', 'revoked']),
   }
 }
 
-export function readOrder(answer: Answer, url: string = locationOf(answer)): Order {
+export function readOrder(answer: AcmeResponse, url: string = locationOf(answer)): Order {
   const body = bodyOf(answer)
   const status = oneOf(body.status, ['pending', 'ready', 'processing', 'valid', 'invalid'])
   return {
@@ -71,7 +71,7 @@ export function readOrder(answer: Answer, url: string = locationOf(answer)): Ord
   }
 }
 
-export function readAuthorization(answer: Answer): Authorization {
+export function readAuthorization(answer: AcmeResponse): Authorization {
   const body = bodyOf(answer)
   const name = nameIn(body.identifier)
   const challenges = listIn(body.challenges ?? [], 'challenges').map(fieldsOf)
@@ -90,7 +90,7 @@ export function readAuthorization(answer: Answer): Authorization {
 }
 
 /** Writes the chain anew, so that nothing but certificates reaches a server's configuration (RFC 8555, section 11.4). */
-export function readChain({ text }: Answer): string {
+export function readChain({ text }: AcmeResponse): string {
   const blocks = text.split(/(?=-----BEGIN )/).filter((block) => block.startsWith('-----BEGIN '))
   if (blocks.length === 0 || blocks.length > CHAIN_LENGTH_MAX) throw lacks('chain')
   try {
@@ -100,7 +100,7 @@ export function readChain({ text }: Answer): string {
   }
 }
 
-export function readRenewalInfo(answer: Answer): RenewalInfo {
+export function readRenewalInfo(answer: AcmeResponse): RenewalInfo {
   const { suggestedWindow, explanationURL } = bodyOf(answer)
   const start = timeOrNull(fieldsOf(suggestedWindow).start)
   const end = timeOrNull(fieldsOf(suggestedWindow).end)
@@ -128,13 +128,13 @@ function challengeIn({
   ]
 }
 
-function bodyOf({ text }: Answer): Readonly<Record<string, unknown>> {
+function bodyOf({ text }: AcmeResponse): Readonly<Record<string, unknown>> {
   const body = parseJson(text)
   if (!isObject(body)) throw lacks('JSON')
   return body
 }
 
-function locationOf({ location, url }: Answer): string {
+function locationOf({ location, url }: AcmeResponse): string {
   return urlIn(location && absolute(location, url), 'Location')
 }
 

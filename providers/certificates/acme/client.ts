@@ -10,7 +10,7 @@ import {
   readRenewalInfo,
 } from './answers.ts'
 import { AcmeError } from './errors.ts'
-import { type AcmeCollaborators, type Call, Exchange } from './exchange.ts'
+import { type AcmeCall, type AcmeCollaborators, AcmeExchange } from './exchange.ts'
 import { SigningKey } from './keys.ts'
 import type {
   AccountState,
@@ -48,7 +48,7 @@ interface Registration {
 export class AcmeClient {
   readonly #directoryUrl: string
   readonly #clock: AcmeCollaborators['clock']
-  readonly #exchange: Exchange
+  readonly #exchange: AcmeExchange
   #directory: { readonly value: Directory; readonly at: number } | null = null
   #signer: { readonly pem: string; readonly key: SigningKey } | null = null
 
@@ -58,7 +58,7 @@ export class AcmeClient {
   ) {
     this.#directoryUrl = directoryUrl
     this.#clock = clock
-    this.#exchange = new Exchange(roots, { clock, send })
+    this.#exchange = new AcmeExchange(roots, { clock, send })
   }
 
   /** What the CA offers, as of `ageMsMax` ago at most; by default an hour. */
@@ -172,7 +172,7 @@ export class AcmeClient {
   async #post<Result>(
     account: { readonly key: string; readonly url?: string },
     payload: object | null,
-    call: Call<Result>,
+    call: AcmeCall<Result>,
   ): Promise<Result> {
     // Reading a key takes longer than signing with it.
     if (this.#signer?.pem !== account.key)

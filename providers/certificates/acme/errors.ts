@@ -1,5 +1,5 @@
 import { CodedError } from '../../../runtime/errors.ts'
-import type { Problem } from './types.ts'
+import type { AcmeProblem } from './types.ts'
 
 /**
  * Why a call failed.
@@ -22,7 +22,7 @@ export type AcmeErrorCode =
 
 interface Details {
   readonly status?: number
-  readonly problem?: Problem | null
+  readonly problem?: AcmeProblem | null
   readonly retryAfterMs?: number | null
 }
 
@@ -31,7 +31,7 @@ export class AcmeError extends CodedError<AcmeErrorCode> {
   override name = 'AcmeError'
   /** Of the HTTP response; null without one. */
   readonly status: number | null
-  readonly problem: Problem | null
+  readonly problem: AcmeProblem | null
   /** The pause that the CA asked for, a week at most; null if it named none. */
   readonly retryAfterMs: number | null
 

@@ -7,10 +7,10 @@ import {
   parseRetryAfter,
 } from '../../../runtime/http-request.ts'
 import { parseJson } from '../../../runtime/json.ts'
-import { type Answer, isHttpsUrl } from './answers.ts'
+import { type AcmeResponse, isHttpsUrl } from './answers.ts'
 import { AcmeError, type AcmeErrorCode } from './errors.ts'
 import { problemText, readProblem } from './problem.ts'
-import type { Problem } from './types.ts'
+import type { AcmeProblem } from './types.ts'
 
 const TIMEOUT_MS = 30_000
 /** Let's Encrypt may issue the certificate before it answers the request to finalize. */
@@ -26,14 +26,14 @@ const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_\w+|HTTP_CONNECT_TIMEOUT|HTTP_INV
 const UNTRUSTED = /CERT(?!IFICATE_REQUIRED)|^UNABLE_TO_VERIFY|^INVALID_(CA|PURPOSE)$/
 
 /** One request, and how to read its answer. */
-export interface Call<Result> {
+export interface AcmeCall<Result> {
   /** For messages: "the new order". */
   readonly what: string
   readonly url: string
   /** Whether it changes something at the CA. */
   readonly isChange?: boolean
   readonly accept?: string
-  readonly read: (answer: Answer) => Result
+  readonly read: (answer: AcmeResponse) => Result
   readonly signal: AbortSignal
 }
 
@@ -44,7 +44,7 @@ export interface AcmeCollaborators {
 }
 
 /** Sends single requests to a CA, keeps the nonces that come back, and turns each failure into an AcmeError. */
-export class Exchange {
+export class AcmeExchange {
   readonly #roots: string | null
   readonly #collaborators: AcmeCollaborators
   readonly #nonces: { readonly value: string; readonly at: number }[] = []
@@ -62,7 +62,11 @@ export class Exchange {
   }
 
   /** @throws AcmeError, or the reason of the signal */
-  async request<Result>(method: 'GET' | 'HEAD' | 'POST', call: Call<Result>, body?: string): Promise<Result> {
+  async request<Result>(
+    method: 'GET' | 'HEAD' | 'POST',
+    call: AcmeCall<Result>,
+    body?: string,
+  ): Promise<Result> {
     const { url, what, isChange } = call
     if (!isHttpsUrl(url))
       throw new AcmeError('ACME_BAD_INPUT', `the URL for ${what} must start with https:// and have no login`)
@@ -95,7 +99,7 @@ export class Exchange {
     }
   }
 
-  async #send(call: Call<unknown>, request: Pick<HttpRequest, 'method' | 'body'>): Promise<HttpResponse> {
+  async #send(call: AcmeCall<unknown>, request: Pick<HttpRequest, 'method' | 'body'>): Promise<HttpResponse> {
     const { url, signal, isChange, accept = 'application/json' } = call
     signal.throwIfAborted()
     try {
@@ -127,7 +131,7 @@ export class Exchange {
   }
 }
 
-function codeOf(status: number, problem: Problem | null, isChange: boolean): AcmeErrorCode {
+function codeOf(status: number, problem: AcmeProblem | null, isChange: boolean): AcmeErrorCode {
   if (status === 429 || problem?.type === 'rateLimited') return 'ACME_RATE_LIMITED'
   if (status < 400) return isChange ? 'ACME_OUTCOME_UNKNOWN' : 'ACME_BAD_ANSWER'
   if (status < 500) return 'ACME_REFUSED'
@@ -136,7 +140,7 @@ function codeOf(status: number, problem: Problem | null, isChange: boolean): Acm
 }
 
 function withoutAnswer(
-  { url, what, isChange }: Call<unknown>,
+  { url, what, isChange }: AcmeCall<unknown>,
   { code, message }: HttpRequestError,
 ): AcmeError {
   if (UNTRUSTED.test(code))

@@ -1,6 +1,6 @@
 import { fieldsOf } from '../../../runtime/json.ts'
 import { abridged, shorten } from '../../../runtime/text.ts'
-import type { Problem } from './types.ts'
+import type { AcmeProblem } from './types.ts'
 
 const TYPE_PREFIX = 'urn:ietf:params:acme:error:'
 const DETAIL_CHARS_MAX = 500
@@ -10,7 +10,7 @@ const SUBPROBLEMS_MAX = 100
 const SUBPROBLEMS_SHOWN = 3
 
 /** Null for a value that is no problem document. */
-export function readProblem(value: unknown, isSubproblem = false): Problem | null {
+export function readProblem(value: unknown, isSubproblem = false): AcmeProblem | null {
   const { type, detail, identifier, subproblems } = fieldsOf(value)
   if (typeof type !== 'string') return null
   const name = fieldsOf(identifier).value
@@ -24,7 +24,7 @@ export function readProblem(value: unknown, isSubproblem = false): Problem | nul
 }
 
 /** A problem for people: `caa: "No issuer is allowed"`. The quotes keep the CA's words, which have names, out of a debug bundle. */
-export function problemText({ type, detail, name, subproblems }: Problem): string {
+export function problemText({ type, detail, name, subproblems }: AcmeProblem): string {
   const text = `${type}${name === null ? '' : ` for "${name}"`}${detail === '' ? '' : `: "${detail}"`}`
   return subproblems.length === 0
     ? text

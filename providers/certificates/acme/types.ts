@@ -50,7 +50,7 @@ export interface Order {
   readonly finalizeUrl: string
   /** Never null in a valid order. */
   readonly certificateUrl: string | null
-  readonly problem: Problem | null
+  readonly problem: AcmeProblem | null
   /** When the CA wants to be asked again; null if it did not say. */
   readonly retryAfterMs: number | null
 }
@@ -65,7 +65,7 @@ export interface Authorization {
   /** Only those of the types that this client knows. */
   readonly challenges: readonly AcmeChallenge[]
   /** Why a challenge of any type failed. */
-  readonly problem: Problem | null
+  readonly problem: AcmeProblem | null
   readonly retryAfterMs: number | null
 }
 
@@ -90,11 +90,11 @@ export interface RenewalInfo {
 }
 
 /** What went wrong in the CA's words (section 6.7). Each text is one bounded line. */
-export interface Problem {
+export interface AcmeProblem {
   /** Without `urn:ietf:params:acme:error:`, such as `rateLimited`. */
   readonly type: string
   readonly detail: string
   /** The name that a subproblem is about. */
   readonly name: string | null
-  readonly subproblems: readonly Problem[]
+  readonly subproblems: readonly AcmeProblem[]
 }

@@ -3,10 +3,10 @@ import type { HostPort } from '../../../discovery/host-port.ts'
 import { challengeNameOf } from '../../public-dns/plan/challenge-names.ts'
 import type { NameServer } from '../../public-dns/writer.ts'
 import { awaitValues } from './propagation.ts'
-import type { Queries } from './queries.ts'
-import { addValues, type Doubt, removeValues, type WritingCollaborators } from './writing.ts'
+import type { DnsQueries } from './queries.ts'
+import { addValues, removeValues, type WithheldRecord, type WritingCollaborators } from './writing.ts'
 
-type Collaborators = WritingCollaborators & { readonly queries: Queries }
+type Collaborators = WritingCollaborators & { readonly queries: DnsQueries }
 
 /** A CNAME is in the answer for each of them. */
 const TYPES = ['A', 'AAAA', 'MX', 'TXT'] as const
@@ -26,12 +26,12 @@ export class HidingTest {
 
   /** True unless the servers are seen to go on answering. @throws ChallengeError */
   async hides(
-    doubt: Doubt,
+    withheld: WithheldRecord,
     servers: readonly NameServer[],
     token: number,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { provider, hidden } = doubt
+    const { provider, hidden } = withheld
     const parent = hidden[0]?.replace(/^[^.]+\./, '') ?? ''
     const key = [provider, parent, hidden.length, ...servers.map(({ name }) => name).sort()].join(' ')
     const now = this.#with.waiting.now()

@@ -9,7 +9,7 @@ import type { Answer, WireRecord } from '../../public-dns/rfc2136/wire.ts'
 import type { NameServer } from '../../public-dns/writer.ts'
 import { isAddressType } from '../../public-dns/writing/records.ts'
 import { failure } from './errors.ts'
-import type { Queries } from './queries.ts'
+import type { DnsQueries } from './queries.ts'
 
 const PORT = 53
 const SERVERS_MAX = 16
@@ -18,7 +18,7 @@ const ADDRESSES_MAX = 4
 const TRIES_MAX = 4
 
 /** The servers of the zone that holds a name, and the target of the name's CNAME record if it has one. */
-export interface Authority {
+export interface ZoneAuthority {
   readonly servers: readonly NameServer[]
   readonly alias: string | null
 }
@@ -26,9 +26,9 @@ export interface Authority {
 /** Follows the delegations of the public DNS down to `name`. @throws ChallengeError */
 export async function publicAuthority(
   name: string,
-  queries: Queries,
+  queries: DnsQueries,
   signal: AbortSignal,
-): Promise<Authority> {
+): Promise<ZoneAuthority> {
   const path = ancestry(name).toReversed()
   const [top = name] = path
   let zone = top
@@ -62,7 +62,7 @@ export async function publicAuthority(
 /** The servers of the zone that holds `domain`, as the resolver of this host tells them. @throws ChallengeError */
 export async function localServers(
   domain: string,
-  queries: Queries,
+  queries: DnsQueries,
   signal: AbortSignal,
 ): Promise<readonly NameServer[]> {
   for (const zone of ancestry(domain).slice(0, Math.max(1, ancestry(domain).length - 1))) {
@@ -75,7 +75,7 @@ export async function localServers(
 /** The target of a CNAME record as the resolver of this host tells it; null without one. @throws ChallengeError */
 export async function localAlias(
   name: string,
-  queries: Queries,
+  queries: DnsQueries,
   signal: AbortSignal,
 ): Promise<string | null> {
   return (await resolve(name, 'CNAME', queries, signal))[0] ?? null
@@ -84,7 +84,7 @@ export async function localAlias(
 /** Looks up the addresses of the servers that have none. One that the resolver does not know stays without. */
 export function withAddresses(
   servers: readonly NameServer[],
-  queries: Queries,
+  queries: DnsQueries,
   signal: AbortSignal,
 ): Promise<readonly NameServer[]> {
   return Promise.all(
@@ -102,7 +102,7 @@ async function askAny(
   servers: readonly NameServer[],
   name: string,
   leadsOn: (answer: Answer) => boolean,
-  queries: Queries,
+  queries: DnsQueries,
   signal: AbortSignal,
 ): Promise<Answer | null> {
   const done = new AbortController()
@@ -138,7 +138,7 @@ function withPublicAddresses({ name, addresses }: NameServer): NameServer {
 function resolve(
   name: string,
   type: 'NS' | 'CNAME',
-  queries: Queries,
+  queries: DnsQueries,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   return queries.resolve(name, type, signal).catch((error) => {

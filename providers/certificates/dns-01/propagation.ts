@@ -1,10 +1,10 @@
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import type { NameServer } from '../../public-dns/writer.ts'
 import { failure } from './errors.ts'
-import type { Queries } from './queries.ts'
+import type { DnsQueries } from './queries.ts'
 
 /** Time, as the solver uses it. */
-export interface Waiting {
+export interface SolverClock {
   /** Monotonic milliseconds. */
   now(): number
   /** @throws the reason of the signal */
@@ -12,7 +12,7 @@ export interface Waiting {
 }
 
 /** A TXT record, and who has to show its values. */
-export interface Expected {
+export interface ExpectedTxtRecord {
   readonly name: string
   readonly values: readonly string[]
   readonly servers: readonly NameServer[]
@@ -30,8 +30,8 @@ const PAUSE_MS = { min: 100, max: 2000 }
  * @throws ChallengeError
  */
 export async function awaitValues(
-  { name, values, servers }: Expected,
-  { queries, waiting }: { readonly queries: Queries; readonly waiting: Waiting },
+  { name, values, servers }: ExpectedTxtRecord,
+  { queries, waiting }: { readonly queries: DnsQueries; readonly waiting: SolverClock },
   signal: AbortSignal,
 ): Promise<void> {
   /** What each address has last answered. One that has shown the values is asked no more. */

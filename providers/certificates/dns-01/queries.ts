@@ -14,7 +14,7 @@ const wireModule = onFirstUse<typeof import('../../public-dns/rfc2136/wire.ts')>
 import { canonicalName } from '../../public-dns/writing/records.ts'
 
 /** The two ways to ask the DNS. */
-export interface Queries {
+export interface DnsQueries {
   /** Asks a name server itself, without recursion. @throws if it gives no usable answer */
   ask(server: HostPort, name: string, type: RecordType, signal: AbortSignal): Promise<Answer>
   /**
@@ -29,7 +29,7 @@ const TIMEOUT_MS = 2000
 const RESEND_MS = 500
 
 /** Real queries. @param resolvers empty for those of the host */
-export function networkQueries(resolvers: () => readonly HostPort[]): Queries {
+export function networkQueries(resolvers: () => readonly HostPort[]): DnsQueries {
   return {
     async ask(server, name, type, outer) {
       const request = wireModule().encodeQuery(name, type)

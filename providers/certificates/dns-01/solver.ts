@@ -9,9 +9,9 @@ import { dnsDigest } from '../acme/keys.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import { failure } from './errors.ts'
 import { HidingTest } from './hiding-test.ts'
-import { awaitValues, type Expected, type Waiting } from './propagation.ts'
-import type { Queries } from './queries.ts'
-import { addValues, removeValues, type Written } from './writing.ts'
+import { awaitValues, type ExpectedTxtRecord, type SolverClock } from './propagation.ts'
+import type { DnsQueries } from './queries.ts'
+import { addValues, removeValues, type TxtWriteResult } from './writing.ts'
 
 const obstaclesModule = onFirstUse<typeof import('../../public-dns/writing/obstacles.ts')>(
   import.meta,
@@ -29,8 +29,8 @@ export interface Dns01Options {
 
 interface Dns01Collaborators {
   readonly zones: Pick<ClusterZones, 'list' | 'changeChallenges'>
-  readonly queries: Queries
-  readonly waiting: Waiting
+  readonly queries: DnsQueries
+  readonly waiting: SolverClock
   /** Whether the CA sees only the public DNS. */
   readonly isCaPublic: () => Promise<boolean>
 }
@@ -110,7 +110,7 @@ export class Dns01Solver implements Solver {
       }
       if (waitMs !== null) {
         // Nobody can be asked whether a doubt is founded.
-        if (written.doubt !== null) throw written.error
+        if (written.withheld !== null) throw written.error
         return waiting.sleep(waitMs, signal)
       }
       const servers = outside?.servers ?? (await this.#localServers(zone, written.nameServers, signal))
@@ -120,16 +120,21 @@ export class Dns01Solver implements Solver {
   }
 
   /** Writes what was held back if that does no harm, and waits for the servers. */
-  async #makeSeen(expected: Expected, written: Written, token: number, signal: AbortSignal): Promise<void> {
+  async #makeSeen(
+    expected: ExpectedTxtRecord,
+    written: TxtWriteResult,
+    token: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { name, values, servers } = expected
-    const { doubt } = written
-    if (doubt !== null) {
-      if (await this.#hidingTest.hides(doubt, servers, token, signal)) throw written.error
-      await addValues({ name, values, token, despiteWildcardAt: doubt.provider }, this.#with, signal)
+    const { withheld } = written
+    if (withheld !== null) {
+      if (await this.#hidingTest.hides(withheld, servers, token, signal)) throw written.error
+      await addValues({ name, values, token, despiteWildcardAt: withheld.provider }, this.#with, signal)
     }
     await awaitValues(expected, this.#with, signal).catch((error) => {
       const isUnseen = error instanceof ChallengeError && error.code === 'dns-challenge-unseen'
-      throw (isUnseen && doubt === null && written.error) || error
+      throw (isUnseen && withheld === null && written.error) || error
     })
   }
 

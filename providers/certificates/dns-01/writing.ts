@@ -8,7 +8,7 @@ import {
 import type { DnsWriter, NameServer } from '../../public-dns/writer.ts'
 import type { ChallengeError } from '../ordering/solver.ts'
 import { type Dns01Code, failure } from './errors.ts'
-import type { Waiting } from './propagation.ts'
+import type { SolverClock } from './propagation.ts'
 
 /** The values for one name. */
 interface Addition extends Pick<ChallengeRequest, 'token' | 'despiteWildcardAt'> {
@@ -17,7 +17,7 @@ interface Addition extends Pick<ChallengeRequest, 'token' | 'despiteWildcardAt'>
 }
 
 /** What has become of the values at one name, over all zones that hold it. */
-export interface Written {
+export interface TxtWriteResult {
   /** The target of the name's CNAME record, if it has one. */
   readonly alias: string | null
   /** Empty unless one service has the zone, and can tell them. */
@@ -25,11 +25,11 @@ export interface Written {
   /** Why a copy of the zone lacks the values. */
   readonly error: ChallengeError | null
   /** Set if the copy that the CA probably sees has held them back for the sake of a wildcard. */
-  readonly doubt: Doubt | null
+  readonly withheld: WithheldRecord | null
 }
 
 /** A TXT record that a service has held back, because by the rules of DNS it would hide a wildcard. */
-export interface Doubt {
+export interface WithheldRecord {
   readonly provider: DnsWriter['kind']
   /** The names that would begin to exist, the shortest first. */
   readonly hidden: readonly string[]
@@ -38,7 +38,7 @@ export interface Doubt {
 /** What a request to the writer needs. */
 export interface WritingCollaborators {
   readonly zones: Pick<ClusterZones, 'changeChallenges'>
-  readonly waiting: Waiting
+  readonly waiting: SolverClock
 }
 
 /** Long enough for `dns_writer` to move, and for its next holder to learn the catalog. */
@@ -61,7 +61,7 @@ export async function addValues(
   { name, values, ...rest }: Addition,
   collaborators: WritingCollaborators,
   signal: AbortSignal,
-): Promise<Written> {
+): Promise<TxtWriteResult> {
   const request = { ...rest, add: values.map((value) => ({ name, value })), remove: [] }
   const reports = await send(request, collaborators, signal)
   const verdicts = reports.flatMap((report) => {
@@ -76,15 +76,15 @@ export async function addValues(
   )
   const written = verdicts.find(({ result }) => result === 'written')
   // Beside a copy that has the values, a plugin most likely serves the LAN. Cloudflare never does.
-  const [doubt = null] = verdicts.flatMap(({ provider, hidden }) =>
+  const [withheld = null] = verdicts.flatMap(({ provider, hidden }) =>
     hidden !== undefined && (written === undefined || provider === 'cloudflare')
       ? [{ provider, hidden }]
       : [],
   )
-  if (written === undefined && alias === null && doubt === null)
+  if (written === undefined && alias === null && withheld === null)
     throw error ?? failure('dns-challenge-no-writer', `the holder of dns_writer has no zone for ${name}`)
   const nameServers = verdicts.length === 1 ? (written?.nameServers ?? []) : []
-  return { alias, nameServers, error, doubt }
+  return { alias, nameServers, error, withheld }
 }
 
 /** Has the values removed, at whichever name they stand. @throws ChallengeError */

@@ -1,6 +1,6 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
-import type { Shake } from './handshake.ts'
-import { serverName, type Target, verdictOf } from './targets.ts'
+import type { HandshakeProbe } from './handshake.ts'
+import { type HandshakeTarget, serverName, verdictOf } from './targets.ts'
 
 const NOBODYS_NAME = 'constellation-check.invalid'
 const NAMES_TRIED = 3
@@ -12,8 +12,8 @@ const NAMES_TRIED = 3
  */
 export async function findEntryPoint(
   places: readonly HostPort[],
-  targets: readonly Target[],
-  { shake, signal }: { readonly shake: Shake; readonly signal: AbortSignal },
+  targets: readonly HandshakeTarget[],
+  { shake, signal }: { readonly shake: HandshakeProbe; readonly signal: AbortSignal },
 ): Promise<HostPort | null> {
   for (const place of places) {
     const verdict = verdictOf(await shake(place, NOBODYS_NAME, signal), [], 0)

@@ -6,7 +6,7 @@ import type { RoutedNames } from './routed-names.ts'
 import { coverage } from './targets.ts'
 
 /** A certificate whose end matters, because no later one takes over its names. */
-export interface Needed {
+export interface NeededCertificate {
   readonly certificate: Certificate
   /** The names of routers for which it is the last certificate. */
   readonly routed: readonly string[]
@@ -30,7 +30,7 @@ export function neededOf(
   { terminated }: RoutedNames,
   wanted: ReadonlySet<string>,
   nowMs: number,
-): readonly Needed[] {
+): readonly NeededCertificate[] {
   const covering = coverage(all.toSorted((a, b) => b.notAfter - a.notAfter || compareText(a.id, b.id)))
   const lastFor = (name: string): Certificate | undefined =>
     covering(name).reduce<Certificate | undefined>(

@@ -10,7 +10,7 @@ const ISSUER_CHARS_MAX = 120
 const TRAEFIK_DEFAULT = 'CN=TRAEFIK DEFAULT CERT'
 
 /** The certificate that a server has shown. Times are milliseconds since the epoch. */
-export interface Shown {
+export interface PresentedCertificate {
   readonly kind: 'shown'
   /** As in `Certificate`. */
   readonly fingerprint: string
@@ -26,15 +26,15 @@ export interface Shown {
 
 /** `unknown-name`: the server refuses the name, as Traefik does with `sniStrict`. */
 export type Handshake =
-  | Shown
+  | PresentedCertificate
   | { readonly kind: 'unknown-name' }
   | { readonly kind: 'failed'; readonly why: string }
 
 /** Asks a server for the certificate of a name. Never rejects. */
-export type Shake = (at: HostPort, name: string, signal: AbortSignal) => Promise<Handshake>
+export type HandshakeProbe = (at: HostPort, name: string, signal: AbortSignal) => Promise<Handshake>
 
 /** Makes handshakes that send no request, and verifies the chains against `roots` (PEM). */
-export function handshaker(roots: readonly string[], timeoutMs = TIMEOUT_MS): Shake {
+export function handshaker(roots: readonly string[], timeoutMs = TIMEOUT_MS): HandshakeProbe {
   // Reading the roots costs more than many handshakes.
   let context: SecureContext | null = null
   return ({ host, port }, name, signal) =>
@@ -71,7 +71,7 @@ export function handshaker(roots: readonly string[], timeoutMs = TIMEOUT_MS): Sh
     })
 }
 
-function shown(leaf: X509Certificate, name: string, chainError: string | null): Shown {
+function shown(leaf: X509Certificate, name: string, chainError: string | null): PresentedCertificate {
   return {
     kind: 'shown',
     fingerprint: hash('sha256', leaf.raw),

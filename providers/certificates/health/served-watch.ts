@@ -2,8 +2,8 @@ import type { HostPort } from '../../../discovery/host-port.ts'
 import { askEach } from '../../../discovery/mesh/reports.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
-import type { Handshake, Shake } from './handshake.ts'
-import { serverName, type Target, type Verdict, verdictOf } from './targets.ts'
+import type { Handshake, HandshakeProbe } from './handshake.ts'
+import { type HandshakeTarget, type HandshakeVerdict, serverName, verdictOf } from './targets.ts'
 
 const entryPointModule = onFirstUse<typeof import('./entry-point.ts')>(import.meta, './entry-point.ts')
 
@@ -17,10 +17,10 @@ export const HANDSHAKES_MAX = 64
 const CONCURRENCY = 4
 
 /** What Traefik has shown for a name. */
-export interface Sighting {
-  readonly target: Target
+export interface ServedObservation {
+  readonly target: HandshakeTarget
   readonly handshake: Handshake
-  readonly verdict: Verdict
+  readonly verdict: HandshakeVerdict
 }
 
 interface Entry {
@@ -37,7 +37,7 @@ interface Entry {
 }
 
 interface WatchCollaborators {
-  readonly shake: Shake
+  readonly shake: HandshakeProbe
   /** Where the Traefik of this host may listen. */
   readonly places: () => readonly HostPort[]
   /** Milliseconds since it last got a document; infinite if it never did. */
@@ -53,7 +53,7 @@ interface WatchCollaborators {
 export class ServedWatch {
   readonly #with: WatchCollaborators
   readonly #entries = new Map<string, Entry>()
-  #targets: readonly Target[] = []
+  #targets: readonly HandshakeTarget[] = []
   #place: HostPort | null = null
   /** When the last search failed. */
   #searchedAt = Number.NEGATIVE_INFINITY
@@ -73,7 +73,7 @@ export class ServedWatch {
   }
 
   /** The names with a result that is certain: the right certificate, or another one although Traefik has had its time. */
-  sightings(): readonly Sighting[] {
+  observations(): readonly ServedObservation[] {
     const nowMs = this.#with.clock.wall()
     return this.#targets.flatMap((target) => {
       const entry = this.#entries.get(target.name)
@@ -86,7 +86,7 @@ export class ServedWatch {
   }
 
   /** Makes up to {@link HANDSHAKES_MAX} handshakes, and a few more while it searches for Traefik. Call it every few seconds. */
-  async look(targets: readonly Target[], signal: AbortSignal): Promise<void> {
+  async look(targets: readonly HandshakeTarget[], signal: AbortSignal): Promise<void> {
     const { shake, places, clock } = this.#with
     if (targets !== this.#targets) this.#follow(targets)
     if (targets.length === 0) {
@@ -118,17 +118,17 @@ export class ServedWatch {
     return handshake
   }
 
-  #follow(targets: readonly Target[]): void {
+  #follow(targets: readonly HandshakeTarget[]): void {
     this.#targets = targets
     const names = new Set(targets.map(({ name }) => name))
     for (const name of this.#entries.keys()) if (!names.has(name)) this.#entries.delete(name)
   }
 
-  #due(): readonly Target[] {
+  #due(): readonly HandshakeTarget[] {
     const now = this.#with.clock.now()
     const fetchedAt = now - this.#with.fetchedAgoMs()
-    const due: Target[] = []
-    const oldest = new Map<Entry['state'], { target: Target; at: number }>()
+    const due: HandshakeTarget[] = []
+    const oldest = new Map<Entry['state'], { target: HandshakeTarget; at: number }>()
     for (const target of this.#targets) {
       const entry = this.#entries.get(target.name)
       if (entry?.state === 'doubted' && fetchedAt > entry.doubtedAt) entry.fetchedAt ??= fetchedAt
@@ -141,7 +141,7 @@ export class ServedWatch {
   }
 
   /** Answers the state that the name has left without a change of its certificates; else null. */
-  #note(target: Target, handshake: Handshake): Entry['state'] | null {
+  #note(target: HandshakeTarget, handshake: Handshake): Entry['state'] | null {
     const { clock } = this.#with
     const at = clock.now()
     const expected = expectedOf(target)
@@ -159,7 +159,7 @@ export class ServedWatch {
   }
 }
 
-function expectedOf({ certificates }: Target): string {
+function expectedOf({ certificates }: HandshakeTarget): string {
   return certificates.map(({ fingerprint }) => fingerprint).join()
 }
 

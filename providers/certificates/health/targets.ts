@@ -9,7 +9,7 @@ export const TARGETS_MAX = 4000
 const ANY_LABEL = 'constellation-check'
 
 /** A name for which a Traefik should show a certificate of the cluster. */
-export interface Target {
+export interface HandshakeTarget {
   /** May be a wildcard. */
   readonly name: string
   /** Those that are made out to it, the one that Traefik prefers first. Each of them is right. */
@@ -19,7 +19,7 @@ export interface Target {
 }
 
 /** What a server shows for a name. `own`: another certificate that fits and is in date. `invalid`: another one that is not. */
-export type Verdict = 'cluster' | 'own' | 'invalid' | 'default' | 'none' | 'failed'
+export type HandshakeVerdict = 'cluster' | 'own' | 'invalid' | 'default' | 'none' | 'failed'
 
 /** Answers the certificates for a name: those with the very name, then those with its wildcard. */
 export function coverage(certificates: readonly Certificate[]): (name: string) => readonly Certificate[] {
@@ -38,7 +38,7 @@ export function coverage(certificates: readonly Certificate[]): (name: string) =
  * The names of the routers that a served certificate covers, then the other names of those certificates. The first kind matters
  * for a wildcard, because Traefik prefers an exact name in a certificate of its own. A handshake cannot ask for an IP address.
  */
-export function targetsOf(served: readonly Certificate[], routed: RoutedNames): readonly Target[] {
+export function targetsOf(served: readonly Certificate[], routed: RoutedNames): readonly HandshakeTarget[] {
   const covering = coverage(served)
   return [...new Set([...routed.terminated, ...served.flatMap(({ names }) => names)])]
     .filter((name) => isIP(name) === 0 && !isPassed(routed, name))
@@ -56,7 +56,7 @@ export function verdictOf(
   handshake: Handshake,
   certificates: readonly Certificate[],
   nowMs: number,
-): Verdict {
+): HandshakeVerdict {
   if (handshake.kind !== 'shown') return handshake.kind === 'failed' ? 'failed' : 'none'
   if (certificates.some(({ fingerprint }) => fingerprint === handshake.fingerprint)) return 'cluster'
   if (handshake.isTraefikDefault) return 'default'

@@ -6,13 +6,13 @@ import type { Challenge } from '../ordering/solver.ts'
 import { CHALLENGE_PATH } from './routers.ts'
 
 /** Where one Traefik takes the requests that visitors send to ports 80 and 443. */
-export interface Entrance {
+export interface TraefikEntrance {
   readonly http: HostPort
   readonly https: HostPort
 }
 
 /** The codes of the findings about HTTP-01. */
-export type FaultCode =
+export type TokenFaultCode =
   | 'challenge-no-traefik'
   | 'challenge-not-fetched'
   | 'challenge-port-closed'
@@ -24,8 +24,8 @@ export type FaultCode =
   | 'challenge-listener-unreachable'
 
 /** Why a CA would not get the token. `seen` has no full stop. */
-export interface Fault {
-  readonly code: FaultCode
+export interface TokenFault {
+  readonly code: TokenFaultCode
   readonly seen: string
 }
 
@@ -44,9 +44,9 @@ const TRAEFIK_404 = '404 page not found\n'
  */
 export async function fetchToken(
   { name, token, keyAuthorization }: Challenge,
-  entrance: Entrance,
+  entrance: TraefikEntrance,
   signal: AbortSignal,
-): Promise<Fault | null> {
+): Promise<TokenFault | null> {
   let url = new URL(`http://${name}${CHALLENGE_PATH}${token}`)
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const place = formatHostPort(placeOf(url, entrance))
@@ -67,12 +67,12 @@ export async function fetchToken(
   return { code: 'challenge-redirect-fails', seen: `the redirects of http://${name} do not end` }
 }
 
-function placeOf({ protocol }: URL, { http, https }: Entrance): HostPort {
+function placeOf({ protocol }: URL, { http, https }: TraefikEntrance): HostPort {
   return protocol === 'https:' ? https : http
 }
 
 /** A private CA may be set to the very ports of the entrance. */
-function isFollowed(url: URL, entrance: Entrance): boolean {
+function isFollowed(url: URL, entrance: TraefikEntrance): boolean {
   if (!/^https?:$/.test(url.protocol)) return false
   return url.port === '' || Number(url.port) === placeOf(url, entrance).port
 }
@@ -94,7 +94,7 @@ async function ask(url: URL, place: string, signal: AbortSignal): Promise<HttpRe
   }
 }
 
-function ofError({ code, message }: HttpRequestError, asked: string, isRedirected: boolean): Fault {
+function ofError({ code, message }: HttpRequestError, asked: string, isRedirected: boolean): TokenFault {
   if (/unrecognized.name/i.test(`${code} ${message}`))
     return { code: 'challenge-sni-strict', seen: `${asked} refuses a name that has no certificate yet` }
   const [, alert] = /alert ([a-z ]+):/.exec(message) ?? []
@@ -104,7 +104,7 @@ function ofError({ code, message }: HttpRequestError, asked: string, isRedirecte
   return { code: isClosed ? 'challenge-port-closed' : 'challenge-intercepted', seen }
 }
 
-function ofAnswer({ status, headers, text }: HttpResponse, asked: string, isRedirected: boolean): Fault {
+function ofAnswer({ status, headers, text }: HttpResponse, asked: string, isRedirected: boolean): TokenFault {
   // Traefik does not name itself in a header, and its resolver answers an unknown token without a text.
   const { server } = headers
   if (status === 404 && text === '' && server === undefined && !isRedirected)

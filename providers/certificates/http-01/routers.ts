@@ -10,7 +10,7 @@ const PRIORITY = 2 ** 31 - 1001
 const SECURE = 'websecure'
 
 /** One router that each token gets. */
-export interface Template {
+export interface ChallengeRouterTemplate {
   readonly name: string
   readonly fields: JsonObject
 }
@@ -21,13 +21,13 @@ export interface Template {
  * The one with TLS goes only where HTTPS is already. On any other entry point, Traefik would begin to wait for the client's first
  * bytes, and protocols in which the server speaks first, such as MySQL and SMTP, would hang.
  */
-export function templatesFor(routers: readonly JsonObject[]): readonly Template[] {
+export function templatesFor(routers: readonly JsonObject[]): readonly ChallengeRouterTemplate[] {
   const secure = routers.filter(({ tls }) => tls !== undefined)
   const priority = routers.reduce((highest, { priority }) => {
     const above = Number(priority) + 1
     return Number.isSafeInteger(above) ? Math.max(highest, above) : highest
   }, PRIORITY)
-  const templates: Template[] = []
+  const templates: ChallengeRouterTemplate[] = []
   const add = (name: string, fields: JsonObject) =>
     templates.push({ name, fields: { ...fields, priority, service: CHALLENGE_NAME } })
   const named = entryPointsOf(routers)
@@ -42,7 +42,7 @@ export function templatesFor(routers: readonly JsonObject[]): readonly Template[
 /** The objects of the section `http` that lead these tokens to the listener at `url`, by kind and name. */
 export function challengeObjects(
   tokens: readonly string[],
-  templates: readonly Template[],
+  templates: readonly ChallengeRouterTemplate[],
   url: string,
 ): Readonly<Record<string, JsonObject>> {
   const routers = tokens.flatMap((token) =>

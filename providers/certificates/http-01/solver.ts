@@ -1,12 +1,12 @@
 import type { Logger } from 'pino'
 import type { HeldLease } from '../../../consensus/client.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
-import type { Fault } from './fetch-token.ts'
-import { isVague, type Outcome } from './look.ts'
+import type { TokenFault } from './fetch-token.ts'
+import { isVague, type TokenProbeOutcome } from './look.ts'
 import type { OpenChallenges } from './open-challenges.ts'
 
 /** What an agent has seen of one Traefik that polls it. */
-export interface Sighting {
+export interface TraefikObservation {
   readonly node: string
   /** The address from which it polls. */
   readonly poller: string
@@ -14,12 +14,12 @@ export interface Sighting {
   readonly silentMs: number
   /** It has fetched a document with the routes to all the tokens. */
   readonly hasRoutes: boolean
-  readonly outcome: Outcome
+  readonly outcome: TokenProbeOutcome
 }
 
 /** What the living nodes have seen. Nodes of a release without HTTP-01 are in neither list. */
-export interface Round {
-  readonly sightings: readonly Sighting[]
+export interface ProbeRound {
+  readonly observations: readonly TraefikObservation[]
   /** The nodes that gave no answer. */
   readonly missing: readonly string[]
 }
@@ -27,7 +27,7 @@ export interface Round {
 interface SolverCollaborators {
   readonly challenges: Pick<OpenChallenges, 'open' | 'close'>
   /** Has every agent fetch these tokens from the Traefiks that poll it. Never rejects. */
-  readonly look: (tokens: readonly string[], signal: AbortSignal) => Promise<Round>
+  readonly look: (tokens: readonly string[], signal: AbortSignal) => Promise<ProbeRound>
   /** Monotonic milliseconds. */
   readonly now: () => number
   /** Never rejects, and ends when the signal aborts. */
@@ -73,12 +73,12 @@ export class Http01Solver implements Solver {
       await pause(pauseMs, signal)
       // A slow node holds a round up, and what the others saw at its start is no older for that.
       const askedAt = now()
-      const { sightings, missing } = await look(tokens, signal)
+      const { observations, missing } = await look(tokens, signal)
       signal.throwIfAborted()
-      const verdicts = sightings.map((sighting) => {
-        const key = `${sighting.node} ${sighting.poller}`
-        const hadMs = sighting.hasRoutes ? askedAt - fetchedAt.getOrInsert(key, now()) : null
-        return judge(sighting, askedAt - began, hadMs)
+      const verdicts = observations.map((observation) => {
+        const key = `${observation.node} ${observation.poller}`
+        const hadMs = observation.hasRoutes ? askedAt - fetchedAt.getOrInsert(key, now()) : null
+        return judge(observation, askedAt - began, hadMs)
       })
       const fault = verdicts.find((verdict) => typeof verdict === 'object')
       // After a fault it is still worth a short wait to learn whether another Traefik serves the token.
@@ -93,7 +93,7 @@ export class Http01Solver implements Solver {
         )
       const unseen = [
         ...missing,
-        ...sightings.flatMap(({ node, outcome }) => (outcome === 'served' ? [] : node)),
+        ...observations.flatMap(({ node, outcome }) => (outcome === 'served' ? [] : node)),
       ]
       if (unseen.length > 0)
         log.info({ nodes: [...new Set(unseen)] }, 'cannot try the challenge at the Traefik of some nodes')
@@ -111,11 +111,11 @@ export class Http01Solver implements Solver {
  * @param hadMs for how long that Traefik has had the routes; null if it has not fetched them
  */
 function judge(
-  sighting: Sighting,
+  observation: TraefikObservation,
   waitedMs: number,
   hadMs: number | null,
-): 'good' | 'wait' | 'absent' | Fault {
-  const { node, outcome, silentMs } = sighting
+): 'good' | 'wait' | 'absent' | TokenFault {
+  const { node, outcome, silentMs } = observation
   if (outcome === 'served') return 'good'
   if (outcome === 'unseen') {
     if (hadMs !== null) return hadMs >= APPLY_MS ? 'good' : 'wait'
@@ -128,7 +128,7 @@ function judge(
   return { code: 'challenge-not-fetched', seen }
 }
 
-function patienceFor({ code }: Fault): number {
+function patienceFor({ code }: TokenFault): number {
   const isPlain = ['challenge-swallowed', 'challenge-port-closed', 'challenge-listener-unreachable'].includes(
     code,
   )

@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto'
 import { keyWarning, writeKey } from './keys.ts'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 
 /** An account at an ACME CA. The key is PEM (PKCS #8). */
 export interface ImportedAccount {
@@ -8,15 +8,15 @@ export interface ImportedAccount {
   readonly key: string
 }
 
-/** Checks what can be checked without asking the CA. @throws Refusal */
+/** Checks what can be checked without asking the CA. @throws ImportRefusal */
 export function vetAccount(url: string, key: KeyObject | undefined): ImportedAccount {
   if (!isAccountUrl(url))
-    throw new Refusal(
+    throw new ImportRefusal(
       'unreadable',
       'the address of the account is no https URL; the cluster makes its own account',
     )
   if (key === undefined || keyWarning(key) !== null)
-    throw new Refusal(
+    throw new ImportRefusal(
       'unusable-key',
       'the key of the account is damaged or of an unusual type; the cluster makes its own account',
     )

@@ -1,10 +1,10 @@
 import { fieldsOf, isObject, parseJson } from '../../../runtime/json.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { fromBase64 } from './pem.ts'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 
 /** What one resolver of Traefik has stored. Bytes are empty where a field is missing or is not base64. */
-export interface Resolver {
+export interface AcmeJsonResolver {
   /** Empty in a file of Traefik 1, which has only one. */
   readonly name: string
   /** Null until the CA has confirmed one. The key is DER. */
@@ -17,13 +17,13 @@ const FIELDS = /"(Account|Certificates)"\s*:/i
 
 /**
  * The resolvers in Traefik's acme.json; null if the text is something else.
- * @throws Refusal `unreadable` for broken JSON. The message of the parser is not passed on, because it quotes the text.
+ * @throws ImportRefusal `unreadable` for broken JSON. The message of the parser is not passed on, because it quotes the text.
  */
-export function readAcmeJson(text: string): readonly Resolver[] | null {
+export function readAcmeJson(text: string): readonly AcmeJsonResolver[] | null {
   if (!text.trimStart().startsWith('{') || !FIELDS.test(text)) return null
   const file = parseJson(text)
   if (!isObject(file))
-    throw new Refusal(
+    throw new ImportRefusal(
       'unreadable',
       'it looks like an acme.json, but is cut off or not valid JSON; copy it again while Traefik orders nothing',
     )
@@ -41,7 +41,7 @@ export function readAcmeJson(text: string): readonly Resolver[] | null {
   return resolvers.length === 0 ? null : resolvers.map(([name, stored]) => resolverOf(name, stored))
 }
 
-function resolverOf(name: string, stored: unknown): Resolver {
+function resolverOf(name: string, stored: unknown): AcmeJsonResolver {
   const account = field(stored, 'account')
   const url = field(field(account, 'registration'), 'uri')
   const certificates = field(stored, 'certificates')

@@ -3,7 +3,7 @@ import { getCACertificates } from 'node:tls'
 import { compareText } from '../../../runtime/text.ts'
 import { timeText } from '../certificate.ts'
 import { CHAIN_LENGTH_MAX } from './limits.ts'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 import { isIssuedBy, isSelfSigned, lapse, looksPublic, quotedName } from './x509.ts'
 
 /** CAs that have signed each other make more paths than anybody wants to walk. */
@@ -84,7 +84,7 @@ interface Path {
  *
  * Without a root nobody can tell a missing intermediate from a private root. So such a chain counts as complete only if it has
  * an intermediate and does not come from a public CA, or with `isPrivateCa`.
- * @throws Refusal `incomplete-chain`, `expired-chain`
+ * @throws ImportRefusal `incomplete-chain`, `expired-chain`
  */
 export function buildChain(leaf: X509Certificate, context: ChainContext): Chain {
   if (isSelfSigned(leaf))
@@ -100,7 +100,7 @@ export function buildChain(leaf: X509Certificate, context: ChainContext): Chain 
   const notes: string[] = []
   if (root === null) {
     if (lapsedText !== undefined)
-      throw new Refusal('expired-chain', `its issuer ${lapsedText}; get the current chain from the CA`)
+      throw new ImportRefusal('expired-chain', `its issuer ${lapsedText}; get the current chain from the CA`)
     demandPrivateRoot(leaf, last, context)
     notes.push(`its chain ends below ${quotedName(last.issuer)}, which clients must have as a root`)
   } else if (lapsed !== undefined && !isSelfSigned(lapsed)) {
@@ -152,7 +152,7 @@ function demandPrivateRoot(
   const source =
     url === undefined ? 'fullchain.pem, or the bundle of the CA' : `fullchain.pem, or from ${url}`
   const orRoot = mayBePrivate ? '. If it is the root of a private CA, add that root or --private-ca' : ''
-  throw new Refusal(
+  throw new ImportRefusal(
     'incomplete-chain',
     `its chain is incomplete: the issuer ${quotedName(last.issuer)} is neither in the files nor a known root; add its certificate (${source})${orRoot}`,
   )

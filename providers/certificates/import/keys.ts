@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, hash, type KeyObject, sign, verify } from 'node:crypto'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 
 /** The curves of TLS in Go, by OpenSSL's names. */
 const CURVES = ['prime256v1', 'secp384r1', 'secp521r1']
@@ -42,14 +42,17 @@ export function publicDer(key: KeyObject): Buffer {
 
 /**
  * A private key as PKCS #8 in PEM, as Go reads it.
- * @throws Refusal `unusable-key` for a key that Traefik or its clients would refuse
+ * @throws ImportRefusal `unusable-key` for a key that Traefik or its clients would refuse
  */
 export function writeKey(key: KeyObject): string {
   const kind = unusableKind(key)
   if (kind !== null)
-    throw new Refusal('unusable-key', `its key is ${kind}, which Traefik or browsers refuse; ${OTHER_KEY}`)
+    throw new ImportRefusal(
+      'unusable-key',
+      `its key is ${kind}, which Traefik or browsers refuse; ${OTHER_KEY}`,
+    )
   if (!isSound(key))
-    throw new Refusal(
+    throw new ImportRefusal(
       'unusable-key',
       'its key is damaged: the numbers in it do not fit together; copy it again',
     )

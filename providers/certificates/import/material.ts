@@ -2,11 +2,11 @@ import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:cry
 import { decodeAscii, EncodingError } from '../../../runtime/encoding.ts'
 import { keyFromDer, keyId } from './keys.ts'
 import { fromBase64, type PemBlock, pemBlocks, writePem } from './pem.ts'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 import { certificateFromDer } from './x509.ts'
 
 /** The certificates and private keys of a file, in its order. */
-export interface Material {
+export interface KeyMaterial {
   readonly certificates: readonly X509Certificate[]
   readonly keys: readonly KeyObject[]
 }
@@ -31,9 +31,9 @@ const IMPORT = 'constellation certificates import'
 
 /**
  * Reads PEM, DER, or either of them in base64. Both lists are empty for a file with anything else, such as a request.
- * @throws Refusal if a certificate or key is damaged or encrypted, or the file must be converted first
+ * @throws ImportRefusal if a certificate or key is damaged or encrypted, or the file must be converted first
  */
-export function readMaterial(bytes: Buffer, options: ReadOptions): Material {
+export function readMaterial(bytes: Buffer, options: ReadOptions): KeyMaterial {
   const binary = readBinary(bytes, options)
   if (binary !== null) return binary
   const text = textOf(bytes)
@@ -55,7 +55,7 @@ export function textOf(bytes: Buffer): string {
   }
 }
 
-function readBinary(bytes: Buffer, options: ReadOptions): Material | null {
+function readBinary(bytes: Buffer, options: ReadOptions): KeyMaterial | null {
   const { file } = options
   const head = bytes.subarray(0, 24).toString('hex')
   if (PKCS12.test(head))
@@ -81,7 +81,7 @@ function readBinary(bytes: Buffer, options: ReadOptions): Material | null {
   return readBlocks([{ label, line: 1, der: bytes, dekInfo: null }], options)
 }
 
-function readBlocks(blocks: readonly PemBlock[], options: ReadOptions): Material {
+function readBlocks(blocks: readonly PemBlock[], options: ReadOptions): KeyMaterial {
   const certificates: X509Certificate[] = []
   const keys: KeyObject[] = []
   for (const block of blocks) {
@@ -104,19 +104,19 @@ function keyOf(block: PemBlock, passphrase: string | undefined): KeyObject {
   if (der === null) return damaged('key', block)
   const isEncrypted = dekInfo !== null || label.startsWith('ENCRYPTED')
   if (isEncrypted && passphrase === undefined)
-    throw new Refusal('passphrase', 'its key is encrypted; give the passphrase with --passphrase-file')
+    throw new ImportRefusal('passphrase', 'its key is encrypted; give the passphrase with --passphrase-file')
   try {
     const key = isEncrypted ? createPrivateKey({ key: writePem(block), passphrase }) : keyFromDer(der)
     // OpenSSL reads some keys whose public part it cannot write.
     if (key !== null && keyId(key) !== '') return key
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ERR_OSSL_EVP_UNSUPPORTED')
-      throw new Refusal(
+      throw new ImportRefusal(
         'passphrase',
         'its key is encrypted with an old cipher; decrypt it: openssl pkey -provider legacy -provider default -in KEY',
       )
     if (isEncrypted)
-      throw new Refusal(
+      throw new ImportRefusal(
         'passphrase',
         'the passphrase does not open its key; check the file of --passphrase-file',
       )
@@ -128,14 +128,14 @@ function damaged(what: string, { line }: PemBlock): never {
   throw unreadable(`the ${what} that begins in line ${line} is cut off or damaged; copy it again`)
 }
 
-function pkcs7(input: string): Refusal {
+function pkcs7(input: string): ImportRefusal {
   return foreign(`it is PKCS #7; convert it: openssl pkcs7 -print_certs ${input} -out chain.pem`)
 }
 
-function unreadable(message: string): Refusal {
-  return new Refusal('unreadable', message)
+function unreadable(message: string): ImportRefusal {
+  return new ImportRefusal('unreadable', message)
 }
 
-function foreign(message: string): Refusal {
-  return new Refusal('format', message)
+function foreign(message: string): ImportRefusal {
+  return new ImportRefusal('format', message)
 }

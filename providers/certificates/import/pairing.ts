@@ -3,24 +3,24 @@ import { abridged } from '../../../runtime/text.ts'
 import { type Certificate, describeCertificate, namesOf } from '../certificate.ts'
 import { type ChainContext, Issuers } from './chain.ts'
 import { keyId } from './keys.ts'
-import type { Material } from './material.ts'
-import { attempt, Refusal } from './refusal.ts'
-import { type Vetted, vet, vetLeaf } from './vet.ts'
+import type { KeyMaterial } from './material.ts'
+import { attempt, ImportRefusal } from './refusal.ts'
+import { type VettedCertificate, vet, vetLeaf } from './vet.ts'
 import { isSelfSigned, nameOf } from './x509.ts'
 
 /** The content of a file, with the name that messages give it. */
-export interface Source extends Material {
+export interface NamedKeyMaterial extends KeyMaterial {
   readonly name: string
 }
 
 /** What became of a certificate, or of a key without one. */
-export interface Paired {
+export interface PairingResult {
   readonly source: string
   /** What a message calls it. */
   readonly subject: string
   /** Null for a key. */
   readonly leaf: Certificate | null
-  readonly result: Vetted | Refusal
+  readonly result: VettedCertificate | ImportRefusal
   /** It is refused, but nobody can have meant it, such as the key of the CA beside the certificates that it signed. */
   readonly isIncidental: boolean
 }
@@ -31,7 +31,10 @@ interface Found<T> {
 }
 
 /** Finds the key and the issuers of each server's certificate, wherever they are in these files, and vets it. */
-export function pair(sources: readonly Source[], rest: Omit<ChainContext, 'given'>): readonly Paired[] {
+export function pair(
+  sources: readonly NamedKeyMaterial[],
+  rest: Omit<ChainContext, 'given'>,
+): readonly PairingResult[] {
   const certificates = distinct(
     sources,
     (each) => each.certificates,
@@ -56,7 +59,7 @@ export function pair(sources: readonly Source[], rest: Omit<ChainContext, 'given
   const owned = new Set(all.map(({ item }) => keyId(item.publicKey)))
   const spareKeys = [...keys].filter(([id]) => !owned.has(id)).map(([, key]) => key)
 
-  const paired = meant.map(({ source, item: leaf }): Paired => {
+  const paired = meant.map(({ source, item: leaf }): PairingResult => {
     const result = attempt(() => {
       const key = keys.get(keyId(leaf.publicKey))
       const hasStrayCa = strays.some((stray) => meant.length === 1 || stray.source === source)
@@ -67,19 +70,24 @@ export function pair(sources: readonly Source[], rest: Omit<ChainContext, 'given
     return { ...described(source, leaf), result, isIncidental: false }
   })
   const authorities = all.filter((each) => !meant.includes(each) && keys.has(keyId(each.item.publicKey)))
-  const isKeyBlamed = paired.some(({ result }) => result instanceof Refusal && result.code === 'wrong-key')
+  const isKeyBlamed = paired.some(
+    ({ result }) => result instanceof ImportRefusal && result.code === 'wrong-key',
+  )
   return [
     ...paired,
     ...authorities.map(({ source, item }) => ({
       ...described(source, item),
-      result: new Refusal('authority', 'it is the certificate of a CA, whose key stays here'),
+      result: new ImportRefusal('authority', 'it is the certificate of a CA, whose key stays here'),
       isIncidental: true,
     })),
     ...(isKeyBlamed ? [] : spareKeys).map(({ source }) => ({
       source,
       subject: 'key',
       leaf: null,
-      result: new Refusal('no-certificate', 'no certificate in the files belongs to it; add its certificate'),
+      result: new ImportRefusal(
+        'no-certificate',
+        'no certificate in the files belongs to it; add its certificate',
+      ),
       isIncidental: paired.length > 0,
     })),
   ]
@@ -88,13 +96,13 @@ export function pair(sources: readonly Source[], rest: Omit<ChainContext, 'given
 function described(
   source: string,
   certificate: X509Certificate,
-): Pick<Paired, 'source' | 'subject' | 'leaf'> {
+): Pick<PairingResult, 'source' | 'subject' | 'leaf'> {
   return { source, leaf: describeCertificate(certificate.toString()), subject: nameOf(certificate) }
 }
 
 function distinct<T>(
-  sources: readonly Source[],
-  itemsOf: (source: Source) => readonly T[],
+  sources: readonly NamedKeyMaterial[],
+  itemsOf: (source: NamedKeyMaterial) => readonly T[],
   idOf: (item: T) => string,
 ): ReadonlyMap<string, Found<T>> {
   const found = new Map<string, Found<T>>()
@@ -107,11 +115,11 @@ function distinct<T>(
   return found
 }
 
-function missingKey(others: readonly Found<KeyObject>[]): Refusal {
+function missingKey(others: readonly Found<KeyObject>[]): ImportRefusal {
   if (others.length === 0)
-    return new Refusal('no-key', 'its private key is not in the files; add the file with the key')
+    return new ImportRefusal('no-key', 'its private key is not in the files; add the file with the key')
   const files = abridged([...new Set(others.map(({ source }) => source))], 3)
-  return new Refusal(
+  return new ImportRefusal(
     'wrong-key',
     `the key in ${files} does not belong to it; give the key from which its request was made`,
   )

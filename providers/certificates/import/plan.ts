@@ -7,9 +7,9 @@ import type { CertificateStore } from '../store.ts'
 import { accountName, type ImportedAccount, vetAccount } from './account.ts'
 import { Issuers } from './chain.ts'
 import { CERTIFICATES_MAX, CHAIN_BYTES_MAX, CHAIN_LENGTH_MAX, KEY_BYTES_MAX } from './limits.ts'
-import { type Material, readMaterial } from './material.ts'
-import { type Outcome, refusedOutcome } from './outcome.ts'
-import { attempt, Refusal } from './refusal.ts'
+import { type KeyMaterial, readMaterial } from './material.ts'
+import { type ImportOutcome, refusedOutcome } from './outcome.ts'
+import { attempt, ImportRefusal } from './refusal.ts'
 import { demandNoLoss, demandNoLostIssuer, hiderOf } from './rivals.ts'
 import { vet } from './vet.ts'
 import { nameOf } from './x509.ts'
@@ -30,7 +30,7 @@ export interface ImportRequest {
 
 export interface ImportPlan {
   /** In the order of the request: its certificates, then its accounts. */
-  readonly outcomes: readonly Outcome[]
+  readonly outcomes: readonly ImportOutcome[]
   /** Makes the operations of a `kv.txn`. @throws Error if this node has no cluster key */
   readonly changes: readonly (() => KvOperation)[]
 }
@@ -44,13 +44,16 @@ interface PlanContext {
 /** Vets what a client has sent, and compares it with the store. Other work of the process runs between two certificates. */
 export async function planImport(request: ImportRequest, context: PlanContext): Promise<ImportPlan> {
   const planner = new Planner(request, context)
-  const outcomes: Outcome[] = []
+  const outcomes: ImportOutcome[] = []
   for (const [at, offer] of request.certificates.entries()) {
     await nextTurn()
     const given = attempt(() => chainIn(offer.chain))
-    const subject = given instanceof Refusal ? `certificate ${at + 1}` : nameOf(given[0])
+    const subject = given instanceof ImportRefusal ? `certificate ${at + 1}` : nameOf(given[0])
     outcomes.push(
-      outcomeOf(subject, given instanceof Refusal ? given : attempt(() => planner.certificate(given, offer))),
+      outcomeOf(
+        subject,
+        given instanceof ImportRefusal ? given : attempt(() => planner.certificate(given, offer)),
+      ),
     )
   }
   for (const account of request.accounts) {
@@ -65,7 +68,7 @@ export async function planImport(request: ImportRequest, context: PlanContext): 
   return { outcomes, changes: [...planner.changes.values()] }
 }
 
-type Taken = Pick<Outcome, 'outcome' | 'id' | 'message'>
+type Taken = Pick<ImportOutcome, 'outcome' | 'id' | 'message'>
 type GivenChain = readonly [X509Certificate, ...X509Certificate[]]
 
 /** Decides about one thing after the other. Each sees the store as those before it would leave it. */
@@ -83,11 +86,11 @@ class Planner {
     this.#certificates = new Map(context.store.certificates)
   }
 
-  /** @throws Refusal */
+  /** @throws ImportRefusal */
   certificate(given: GivenChain, offer: ImportRequest['certificates'][number]): Taken {
     const { store, roots, nowMs } = this.#context
     const [privateKey] = read(offer.key, KEY_BYTES_MAX).keys
-    if (privateKey === undefined) throw new Refusal('no-key', 'its key is no private key in PEM')
+    if (privateKey === undefined) throw new ImportRefusal('no-key', 'its key is no private key in PEM')
     const isPrivateCa = offer.privateCa === true
     const { certificate, key, root } = vet(given[0], privateKey, {
       given: new Issuers(given),
@@ -107,7 +110,7 @@ class Planner {
 
     const isNew = present === undefined && !store.locked.includes(id)
     if (isNew && this.#certificates.size >= CERTIFICATES_MAX)
-      throw new Refusal(
+      throw new ImportRefusal(
         'limit',
         `the cluster has ${CERTIFICATES_MAX} certificates already; remove some, or use wildcards`,
       )
@@ -122,7 +125,7 @@ class Planner {
     return { outcome: isNew ? 'added' : 'replaced', id, message }
   }
 
-  /** @throws Refusal */
+  /** @throws ImportRefusal */
   account({ url, key }: ImportedAccount): Taken {
     const { store } = this.#context
     const account = vetAccount(url, read(key, KEY_BYTES_MAX).keys[0])
@@ -131,7 +134,7 @@ class Planner {
     if (present?.url === url && present.key === account.key)
       return { outcome: 'unchanged', id: null, message: url }
     if (present !== null && present.url !== null && !this.#request.replaceAccount)
-      throw new Refusal(
+      throw new ImportRefusal(
         'other-account',
         `the cluster keeps its account ${present.url}; --replace-account replaces it`,
       )
@@ -141,21 +144,22 @@ class Planner {
   }
 }
 
-function outcomeOf(subject: string, result: Taken | Refusal): Outcome {
-  if (!(result instanceof Refusal)) return { ...result, subject, code: null }
+function outcomeOf(subject: string, result: Taken | ImportRefusal): ImportOutcome {
+  if (!(result instanceof ImportRefusal)) return { ...result, subject, code: null }
   return refusedOutcome(subject, result, result.code === 'older' || result.code === 'other-account')
 }
 
 function chainIn(text: string): GivenChain {
   const [leaf, ...issuers] = read(text, 2 * CHAIN_BYTES_MAX).certificates
-  if (leaf === undefined) throw new Refusal('no-certificate', 'its chain holds no certificate in PEM')
+  if (leaf === undefined) throw new ImportRefusal('no-certificate', 'its chain holds no certificate in PEM')
   if (issuers.length >= 2 * CHAIN_LENGTH_MAX)
-    throw new Refusal('limit', `its chain has more than ${2 * CHAIN_LENGTH_MAX} certificates`)
+    throw new ImportRefusal('limit', `its chain has more than ${2 * CHAIN_LENGTH_MAX} certificates`)
   return [leaf, ...issuers]
 }
 
-function read(text: string, bytesMax: number): Material {
-  if (text.length > bytesMax) throw new Refusal('limit', `its chain or key has more than ${bytesMax} bytes`)
+function read(text: string, bytesMax: number): KeyMaterial {
+  if (text.length > bytesMax)
+    throw new ImportRefusal('limit', `its chain or key has more than ${bytesMax} bytes`)
   return readMaterial(Buffer.from(text), { file: 'FILE' })
 }
 

@@ -23,19 +23,19 @@ export const REFUSAL_CODES = [
   'limit',
 ] as const
 
-export type RefusalCode = (typeof REFUSAL_CODES)[number]
+export type ImportRefusalCode = (typeof REFUSAL_CODES)[number]
 
 /** The message gives the reason and what to do. It holds nothing of a key, and there is no `cause` that could. */
-export class Refusal extends CodedError<RefusalCode> {
-  override name = 'Refusal'
+export class ImportRefusal extends CodedError<ImportRefusalCode> {
+  override name = 'ImportRefusal'
 }
 
 /** The result of `step`, or its refusal. @throws any other error of `step` */
-export function attempt<T>(step: () => T): T | Refusal {
+export function attempt<T>(step: () => T): T | ImportRefusal {
   try {
     return step()
   } catch (error) {
-    if (error instanceof Refusal) return error
+    if (error instanceof ImportRefusal) return error
     throw error
   }
 }

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { type Certificate, coveringNames, timeText } from '../certificate.ts'
 import { readMaterial } from './material.ts'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 import { isIssuedBy, isSelfSigned, looksPublic, quotedName } from './x509.ts'
 
 const trusts = new WeakMap<Certificate, number>()
@@ -20,7 +20,7 @@ export function trustIn(certificate: Certificate): number {
 /**
  * Refuses what would leave visitors worse off than they are.
  * @param valid the certificates of the cluster that have not expired
- * @throws Refusal `less-trusted`, `older`
+ * @throws ImportRefusal `less-trusted`, `older`
  */
 export function demandNoLoss(offered: Certificate, valid: readonly Certificate[]): void {
   const present = valid.find(({ id }) => id === offered.id)
@@ -29,7 +29,7 @@ export function demandNoLoss(offered: Certificate, valid: readonly Certificate[]
   const better = rivals.find((each) => trustIn(each) > trustIn(offered))
   if (better !== undefined) {
     const kind = trustIn(offered) === 0 ? 'is self-signed' : 'comes from a private CA'
-    throw new Refusal(
+    throw new ImportRefusal(
       'less-trusted',
       `it ${kind}, so visitors may get a warning that they do not get with "${better.id}" ${origin(better)}; --force takes it all the same`,
     )
@@ -37,7 +37,7 @@ export function demandNoLoss(offered: Certificate, valid: readonly Certificate[]
   if (present === undefined || trustIn(offered) > trustIn(present)) return
   // A renewal may end sooner than its predecessor, since lifetimes shrink. So it must also have begun earlier.
   if (offered.notBefore <= present.notBefore && offered.notAfter < present.notAfter)
-    throw new Refusal('older', `the cluster keeps a newer one ${origin(present)}; --force replaces it`)
+    throw new ImportRefusal('older', `the cluster keeps a newer one ${origin(present)}; --force replaces it`)
 }
 
 /** A less trusted certificate that Traefik would serve for a name of this one: it prefers an exact name, and then the later end. */
@@ -54,7 +54,7 @@ export function hiderOf(offered: Certificate, valid: readonly Certificate[]): Ce
 
 /**
  * For a chain without a known root. It is not complete if the present chain shows that its last issuer is an intermediate.
- * @throws Refusal `incomplete-chain`
+ * @throws ImportRefusal `incomplete-chain`
  */
 export function demandNoLostIssuer(offered: Certificate, present: Certificate): void {
   const chainOf = ({ chain }: Certificate) => readMaterial(Buffer.from(chain), { file: 'FILE' }).certificates
@@ -63,7 +63,7 @@ export function demandNoLostIssuer(offered: Certificate, present: Certificate): 
     (each) => last !== undefined && isIssuedBy(last, each) && !isSelfSigned(each),
   )
   if (missing !== undefined)
-    throw new Refusal(
+    throw new ImportRefusal(
       'incomplete-chain',
       `its chain is incomplete: it lacks ${quotedName(missing.subject)}, which the present one has; add that certificate`,
     )

@@ -5,7 +5,7 @@ import type { KeyedCertificate } from '../store.ts'
 import { buildChain, type ChainContext } from './chain.ts'
 import { keyId, keyWarning, publicDer, writeKey } from './keys.ts'
 import { CHAIN_BYTES_MAX } from './limits.ts'
-import { Refusal } from './refusal.ts'
+import { ImportRefusal } from './refusal.ts'
 import { isSelfSigned, lapse, quotedName } from './x509.ts'
 
 const FOR_SERVERS = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']
@@ -13,18 +13,18 @@ const STAGING = /\(STAGING\)|^CN=Fake LE /m
 const WEAK_SIGNATURE = /md[245]|sha-?1(?!\d)/i
 
 /** A certificate that may be served, in PEM that was written anew. */
-export interface Vetted extends KeyedCertificate {
+export interface VettedCertificate extends KeyedCertificate {
   /** The root in PEM, if one is known. It is not stored. */
   readonly root: string | null
   /** What the operator should know, although it is no reason to refuse. */
   readonly notes: readonly string[]
 }
 
-/** Checks that Traefik can serve a certificate with this key now, and that clients will take it. @throws Refusal */
-export function vet(leaf: X509Certificate, key: KeyObject, context: ChainContext): Vetted {
+/** Checks that Traefik can serve a certificate with this key now, and that clients will take it. @throws ImportRefusal */
+export function vet(leaf: X509Certificate, key: KeyObject, context: ChainContext): VettedCertificate {
   vetLeaf(leaf, context.nowMs)
   if (keyId(key) !== keyId(leaf.publicKey))
-    throw new Refusal(
+    throw new ImportRefusal(
       'wrong-key',
       'the key belongs to another certificate; give the key from which its request was made',
     )
@@ -43,7 +43,7 @@ export function vet(leaf: X509Certificate, key: KeyObject, context: ChainContext
     )
   const chain = certificates.join('')
   if (chain.length > CHAIN_BYTES_MAX)
-    throw new Refusal(
+    throw new ImportRefusal(
       'limit',
       `with its chain it has more than ${CHAIN_BYTES_MAX} bytes; get certificates with fewer names`,
     )
@@ -56,7 +56,7 @@ export function vet(leaf: X509Certificate, key: KeyObject, context: ChainContext
   }
 }
 
-/** The checks that need neither key nor chain. @throws Refusal */
+/** The checks that need neither key nor chain. @throws ImportRefusal */
 export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
   const names = namesOf(leaf)
   const addNames = 'get one that lists its host names (openssl req -addext subjectAltName=DNS:example.com)'
@@ -64,30 +64,31 @@ export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
     const orNames = isSelfSigned(leaf)
       ? `. If it was meant for a server, it lacks a subject alternative name: ${addNames}`
       : ''
-    throw new Refusal(
+    throw new ImportRefusal(
       'authority',
       `it is the certificate of a CA; give the server's own, and keep the CA's key to yourself${orNames}`,
     )
   }
   // `openssl req -x509` marks all as CAs. That is harmless only where no root vouches for it.
   if (leaf.ca && !isSelfSigned(leaf))
-    throw new Refusal(
+    throw new ImportRefusal(
       'authority',
       'it has the rights of a CA, so Firefox refuses it and its key could sign for any name; have it issued with basicConstraints=CA:FALSE',
     )
   if (names.length === 0)
-    throw new Refusal(
+    throw new ImportRefusal(
       'no-names',
       `it has no subject alternative name, and clients ignore the common name; ${addNames}`,
     )
   if (STAGING.test(leaf.issuer ?? ''))
-    throw new Refusal(
+    throw new ImportRefusal(
       'staging',
       `it comes from the staging CA ${quotedName(leaf.issuer)}, which no browser trusts; order it from the production CA`,
     )
-  if (leaf.validToDate.getTime() <= nowMs) throw new Refusal('expired', `it ${lapse(leaf, nowMs)}; renew it`)
+  if (leaf.validToDate.getTime() <= nowMs)
+    throw new ImportRefusal('expired', `it ${lapse(leaf, nowMs)}; renew it`)
   if (lapse(leaf, nowMs) !== null)
-    throw new Refusal(
+    throw new ImportRefusal(
       'not-yet-valid',
       `it ${lapse(leaf, nowMs)}, and this host's clock shows ${timeText(nowMs)}; import it then, or set the clock`,
     )
@@ -99,6 +100,6 @@ export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
     throw unusable(`one of its names has more than ${HOST_NAME_CHARS_MAX} characters`)
 }
 
-function unusable(reason: string): Refusal {
-  return new Refusal('unusable-certificate', `${reason}; have it issued again`)
+function unusable(reason: string): ImportRefusal {
+  return new ImportRefusal('unusable-certificate', `${reason}; have it issued again`)
 }

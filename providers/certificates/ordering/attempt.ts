@@ -5,27 +5,27 @@ import { problemText } from '../acme/problem.ts'
 import type { AcmeAccount, Order } from '../acme/types.ts'
 import type { Certificate } from '../certificate.ts'
 import type { KeyedCertificate } from '../store.ts'
-import type { Attempts, NotedOrder } from './book.ts'
-import { isAboutAccount, isRefusal, isUnanswered, type Request } from './ca.ts'
+import type { AttemptsRecord, StoredOrder } from './book.ts'
+import { type CaRequest, isAboutAccount, isRefusal, isUnanswered } from './ca.ts'
 import { failureOf, isStuck, OrderFailure } from './failure.ts'
 import { badCertificate, readIssued } from './issued.ts'
 import { consequencesOf, renewalAfter } from './outcome.ts'
-import { Proof } from './proof.ts'
-import type { Turn } from './schedule.ts'
+import { DomainValidation } from './proof.ts'
+import type { NextAttempt } from './schedule.ts'
 import { digestOf } from './settings.ts'
 import type { Solver } from './solver.ts'
-import type { Planned, Survey } from './survey.ts'
-import { commit, passInterruption, type Tenure } from './tenure.ts'
+import type { OrderingView, PlannedOrder } from './survey.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
 import { closeToExpiryAt, DAY_MS, HOUR_MS, MINUTE_MS, retryMs } from './timing.ts'
-import { type Cas, validateAtStaging } from './trial.ts'
+import { type CaSessions, validateAtStaging } from './trial.ts'
 
 /** So many attempts in a row may be cut off before the next one waits as after a failure. */
 const INTERRUPTIONS_FREE = 3
 const RESUME_MS = 1000
-const FINALIZINGS_MAX = 3
+const FINALIZE_TRIES_MAX = 3
 /** A certificate with less time left would be due again before Traefik has it. */
 const LEFT_MS_MIN = 10_000
-const PATIENCE_MS_MIN = 10_000
+const TIMEOUT_MS_MIN = 10_000
 /** Only another key can mend these. */
 const KEY_REFUSALS: ReadonlySet<string | null> = new Set(['badCSR', 'badPublicKey'])
 
@@ -41,35 +41,40 @@ interface Open {
  * One attempt to get one certificate. Before each step that cannot be repeated, the replicated state has what the next holder needs:
  * the time of the attempt before the CA hears of it, and the key and the order's URL before the order is finalized.
  */
-export class Attempt {
-  readonly #wanted: Planned
-  readonly #survey: Survey
-  readonly #cas: Cas
-  readonly #tenure: Tenure
-  readonly #proof: Proof
-  readonly #patienceMs: number
+export class OrderAttempt {
+  readonly #wanted: PlannedOrder
+  readonly #view: OrderingView
+  readonly #cas: CaSessions
+  readonly #context: LeaseContext
+  readonly #validator: DomainValidation
+  readonly #timeoutMs: number
   /** An operator has asked again after a failure. */
-  readonly #isInsisted: boolean
-  #record: Attempts
+  readonly #isManualRetry: boolean
+  #record: AttemptsRecord
   #index: number
 
-  constructor(wanted: Planned, turn: Turn, { survey, cas }: { survey: Survey; cas: Cas }, tenure: Tenure) {
+  constructor(
+    wanted: PlannedOrder,
+    turn: NextAttempt,
+    { view, cas }: { view: OrderingView; cas: CaSessions },
+    context: LeaseContext,
+  ) {
     this.#wanted = wanted
-    this.#survey = survey
+    this.#view = view
     this.#cas = cas
-    this.#tenure = tenure
+    this.#context = context
     const { id, replaced } = wanted
-    const { settings, book } = survey
-    const now = tenure.clock.wall()
+    const { settings, book } = view
+    const now = context.clock.wall()
     // One request that hangs must not use up the time that a short-lived certificate has left.
-    this.#patienceMs = Math.max(((replaced?.notAfter ?? Number.POSITIVE_INFINITY) - now) / 6, PATIENCE_MS_MIN)
-    this.#proof = new Proof(
-      { name: id, owner: id, profile: settings.profile, patienceMs: this.#patienceMs },
-      tenure,
+    this.#timeoutMs = Math.max(((replaced?.notAfter ?? Number.POSITIVE_INFINITY) - now) / 6, TIMEOUT_MS_MIN)
+    this.#validator = new DomainValidation(
+      { name: id, owner: id, profile: settings.profile, timeoutMs: this.#timeoutMs },
+      context,
     )
     const { failures = 0, unfinished = 0, isStaged = false, order } = turn.attempts ?? {}
     const request = book.requests.get(id)?.index ?? 0
-    this.#isInsisted = failures > 0 && request > (turn.attempts?.request ?? 0)
+    this.#isManualRetry = failures > 0 && request > (turn.attempts?.request ?? 0)
     const excess = unfinished + 1 - INTERRUPTIONS_FREE
     this.#index = book.attempts.get(id)?.index ?? 0
     this.#record = {
@@ -86,22 +91,22 @@ export class Attempt {
     }
   }
 
-  /** Notes that the attempt begins. @throws Interrupted */
+  /** Notes that the attempt begins. @throws OrderingInterrupted */
   begin(beside: readonly KvOperation[]): Promise<void> {
-    return this.#note({}, beside)
+    return this.#saveRecord({}, beside)
   }
 
-  /** Stores the certificate, or why there is none. Answers `issued` or the code of the problem. @throws Interrupted */
+  /** Stores the certificate, or why there is none. Answers `issued` or the code of the problem. @throws OrderingInterrupted */
   async run(): Promise<string> {
-    const { log, book, store, clock } = this.#tenure
+    const { log, book, store, clock } = this.#context
     const { id: name } = this.#wanted
     try {
       const { certificate, key } = await this.#obtain()
-      await commit(this.#tenure, [
+      await commit(this.#context, [
         book.expecting('attempts', name, this.#index),
         store.storing({ certificate, key }),
         store.storingPendingKey(name, null),
-        book.setting('renewals', certificate.id, renewalAfter(certificate, this.#survey, clock.wall())),
+        book.setting('renewals', certificate.id, renewalAfter(certificate, this.#view, clock.wall())),
         book.removing('attempts', name),
         book.removing('requests', name),
         book.removing('outage', 'ca'),
@@ -109,10 +114,10 @@ export class Attempt {
       log.info({ name, notAfter: new Date(certificate.notAfter).toISOString() }, 'got a certificate')
       return 'issued'
     } catch (error) {
-      passInterruption(this.#tenure, error)
+      rethrowIfInterrupted(this.#context, error)
       const failure = failureOf(error, name)
-      const { record, operations } = await consequencesOf(failure, this.#wanted, this.#record, this.#tenure)
-      await this.#note(record, operations)
+      const { record, operations } = await consequencesOf(failure, this.#wanted, this.#record, this.#context)
+      await this.#saveRecord(record, operations)
       const nextAttemptAt = new Date(record.nextAttemptAt).toISOString()
       log.warn({ name, ...failure.problem, failures: record.failures, nextAttemptAt }, 'an order has failed')
       return failure.problem.code
@@ -120,7 +125,7 @@ export class Attempt {
   }
 
   async #obtain(): Promise<KeyedCertificate> {
-    const { problem } = this.#survey.settings
+    const { problem } = this.#view.settings
     if (problem !== null) throw new OrderFailure(problem, { isOutage: true })
     const resumed = await this.#resume()
     // The cluster may have been down for longer than the certificate has lived.
@@ -136,7 +141,7 @@ export class Attempt {
   /** Completes the order of an earlier attempt; null if a new one is needed. The old one stays noted until the CA has opened that. */
   async #resume(): Promise<KeyedCertificate | null> {
     const { id, solvers } = this.#wanted
-    const { store, clock, log } = this.#tenure
+    const { store, clock, log } = this.#context
     const { production: ca } = this.#cas
     const noted = this.#record.order
     const key = store.pendingKey(id)
@@ -148,7 +153,7 @@ export class Attempt {
     try {
       const order = await ca.ask(
         (client, signal) => client.order(account, noted.url, signal),
-        this.#patienceMs,
+        this.#timeoutMs,
       )
       mayHaveIssued = order.status === 'valid' || order.status === 'processing'
       // An order that has expired is no failure. One that failed while nobody looked is, and `#complete` finds out why.
@@ -156,7 +161,7 @@ export class Attempt {
       log.info({ name: id, status: order.status }, 'resuming an order')
       return { certificate: await this.#complete({ account, order, solver, key }), key }
     } catch (error) {
-      passInterruption(this.#tenure, error)
+      rethrowIfInterrupted(this.#context, error)
       if (isAboutAccount(error) && (await ca.successorOf(account)) !== null) return null
       const failure = failureOf(error, id)
       if (!isStuck(failure) || !this.#isOverdue(noted, mayHaveIssued, failure)) throw error
@@ -166,10 +171,10 @@ export class Attempt {
   }
 
   /** A new order costs little in place of one that was never finalized, and else perhaps a second certificate. */
-  #isOverdue({ openedAt }: NotedOrder, mayHaveIssued: boolean, { consequences }: OrderFailure): boolean {
+  #isOverdue({ openedAt }: StoredOrder, mayHaveIssued: boolean, { consequences }: OrderFailure): boolean {
     const { replaced } = this.#wanted
-    const now = this.#tenure.clock.wall()
-    if (this.#isInsisted) return true
+    const now = this.#context.clock.wall()
+    if (this.#isManualRetry) return true
     // What looks like an outage may concern only this order. That is worth a try only close to the end.
     if (consequences.isOutage && (replaced === null || now < closeToExpiryAt(replaced))) return false
     const leftMs = (replaced?.notAfter ?? Number.POSITIVE_INFINITY) - openedAt
@@ -177,17 +182,18 @@ export class Attempt {
   }
 
   async #open(): Promise<Open> {
-    const { store, book, clock, log } = this.#tenure
+    const { store, book, clock, log } = this.#context
     const { id: name, solvers, replaced } = this.#wanted
     const { production: ca, staging } = this.#cas
-    const [proof, survey] = [this.#proof, this.#survey]
-    const solver = await proof.dryRun(solvers)
-    await ca.check(this.#patienceMs)
-    if (this.#record.isStaged) await validateAtStaging(staging, { name, proof, solver, survey }, this.#tenure)
-    const unusedKey = await newKey(survey.settings.keyType)
+    const [validator, view] = [this.#validator, this.#view]
+    const solver = await validator.dryRun(solvers)
+    await ca.check(this.#timeoutMs)
+    if (this.#record.isStaged)
+      await validateAtStaging(staging, { name, validator, solver, view }, this.#context)
+    const unusedKey = await newKey(view.settings.keyType)
     const isSuccessor =
       replaced?.names.includes(name) && (replaced.directory ?? ca.directory) === ca.directory
-    const { account, order } = await proof.open(ca, isSuccessor && replaced ? replaced.chain : null)
+    const { account, order } = await validator.open(ca, isSuccessor && replaced ? replaced.chain : null)
     if (order.names.join() !== name)
       throw new OrderFailure({
         code: 'ca-refuses',
@@ -196,7 +202,10 @@ export class Attempt {
     // The CA may answer the noted order again, and a request to finalize it with the old key may be on its way.
     const key = (order.url === this.#record.order?.url && store.pendingKey(name)) || unusedKey
     const noted = { url: order.url, account: account.url, challenge: solver.type, openedAt: clock.wall() }
-    await this.#note({ order: noted }, [store.storingPendingKey(name, key), book.removing('outage', 'ca')])
+    await this.#saveRecord({ order: noted }, [
+      store.storingPendingKey(name, key),
+      book.removing('outage', 'ca'),
+    ])
     log.info({ name, challenge: solver.type }, 'ordered a certificate')
     return { account, order, solver, key }
   }
@@ -205,68 +214,71 @@ export class Attempt {
     const { account, solver, key } = open
     const { production: ca } = this.#cas
     let { order } = open
-    const read: Request<Order> = (client, signal) => client.order(account, open.order.url, signal)
+    const read: CaRequest<Order> = (client, signal) => client.order(account, open.order.url, signal)
     if (order.status === 'pending' || order.status === 'invalid') {
-      await this.#proof.authorize(ca, account, order, solver)
-      order = await this.#proof.poll(ca, read, ({ status }) => status !== 'pending')
+      await this.#validator.authorize(ca, account, order, solver)
+      order = await this.#validator.poll(ca, read, ({ status }) => status !== 'pending')
     }
     if (order.status === 'ready') order = await this.#finalize({ ...open, order }, read)
     if (order.status === 'processing') {
-      await wait(this.#tenure, Math.min(order.retryAfterMs ?? 0, MINUTE_MS))
-      order = await this.#proof.poll(ca, read, ({ status }) => status !== 'processing')
+      await wait(this.#context, Math.min(order.retryAfterMs ?? 0, MINUTE_MS))
+      order = await this.#validator.poll(ca, read, ({ status }) => status !== 'processing')
     }
     const { certificateUrl: url, problem, status } = order
     if (status !== 'valid' || url === null) {
       const message = `the CA has ended the order as ${status}${problem ? ` with ${problemText(problem)}` : ''}`
       throw new OrderFailure({ code: 'ca-refuses', message }, { endsOrder: true })
     }
-    const chain = await ca.ask((client, signal) => client.chain(account, url, signal), this.#patienceMs)
+    const chain = await ca.ask((client, signal) => client.chain(account, url, signal), this.#timeoutMs)
     const certificate = readIssued(chain, this.#wanted.id, key, ca.directory)
     await this.#awaitStart(certificate)
     return certificate
   }
 
   /** A CA issues one certificate for an order however often it is asked, so after any doubt the order says what has happened. */
-  async #finalize({ account, order, key }: Open, read: Request<Order>): Promise<Order> {
+  async #finalize({ account, order, key }: Open, read: CaRequest<Order>): Promise<Order> {
     const { production: ca } = this.#cas
-    for (let finalizings = 1; ; finalizings++) {
+    for (let tries = 1; ; tries++) {
       try {
         return await ca.send(
           (client, signal) => client.finalize(account, order, key, signal),
-          this.#patienceMs,
+          this.#timeoutMs,
         )
       } catch (error) {
         if (!isRefusal(error) && !isUnanswered(error)) throw error
-        await wait(this.#tenure, 1000)
-        const now = await ca.ask(read, this.#patienceMs)
+        await wait(this.#context, 1000)
+        const now = await ca.ask(read, this.#timeoutMs)
         if (now.status === 'processing' || now.status === 'valid') return now
         if (now.status !== 'ready' || (isRefusal(error) && KEY_REFUSALS.has(error.type)))
           throw new OrderFailure(failureOf(error, this.#wanted.id).problem, { endsOrder: true })
-        if (isRefusal(error) || finalizings === FINALIZINGS_MAX) throw error
+        if (isRefusal(error) || tries === FINALIZE_TRIES_MAX) throw error
       }
     }
   }
 
   /** One that is not valid yet would replace one that is. The order stays open, so a later attempt fetches the same one. */
   async #awaitStart({ notBefore }: Certificate): Promise<void> {
-    const earlyMs = notBefore - this.#tenure.clock.wall()
+    const earlyMs = notBefore - this.#context.clock.wall()
     if (earlyMs > MINUTE_MS) {
       const from = `is valid only from ${new Date(notBefore).toISOString()}; is the clock of this node right?`
       throw new OrderFailure(badCertificate(from).problem)
     }
-    if (earlyMs > 0) await wait(this.#tenure, earlyMs)
+    if (earlyMs > 0) await wait(this.#context, earlyMs)
   }
 
   #lasts({ notAfter }: Certificate): boolean {
-    return notAfter - this.#tenure.clock.wall() >= LEFT_MS_MIN
+    return notAfter - this.#context.clock.wall() >= LEFT_MS_MIN
   }
 
   /** A write that was in doubt may still arrive, so each one names the record that it follows. */
-  async #note(change: Partial<Attempts>, beside: readonly KvOperation[]): Promise<void> {
-    const { book } = this.#tenure
+  async #saveRecord(change: Partial<AttemptsRecord>, beside: readonly KvOperation[]): Promise<void> {
+    const { book } = this.#context
     const { id } = this.#wanted
     const record = { ...this.#record, ...change }
-    this.#index = await commit(this.#tenure, [book.replacing('attempts', id, record, this.#index), ...beside])
+    this.#index = await commit(this.#context, [
+      book.replacing('attempts', id, record, this.#index),
+      ...beside,
+    ])
     this.#record = record
   }
 }

@@ -8,11 +8,11 @@ import {
 } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
 import type { Challenge, Solver } from './solver.ts'
-import type { Problem, TrialResult } from './status.ts'
-import type { Renewal } from './timing.ts'
+import type { OrderProblem, TrialResult } from './status.ts'
+import type { RenewalRecord } from './timing.ts'
 
 /** The attempts to get one certificate. It is removed when the certificate is stored. */
-export interface Attempts {
+export interface AttemptsRecord {
   readonly directory: string
   /** `digestOf` the settings of the last attempt. */
   readonly settings: string
@@ -25,13 +25,13 @@ export interface Attempts {
   readonly unfinished: number
   /** The CA has failed to validate, so the next attempt asks the staging CA first. */
   readonly isStaged: boolean
-  readonly problem?: Problem | undefined
+  readonly problem?: OrderProblem | undefined
   /** The open order. Its key waits in the store. */
-  readonly order?: NotedOrder | undefined
+  readonly order?: StoredOrder | undefined
 }
 
 /** An order that a CA has opened for the account with this URL. */
-export interface NotedOrder {
+export interface StoredOrder {
   readonly url: string
   readonly account: string
   readonly challenge: Solver['type']
@@ -39,23 +39,23 @@ export interface NotedOrder {
 }
 
 /** Failures in a row that every name would meet, such as a CA that is down. */
-interface Outage extends Pick<Attempts, 'directory' | 'settings' | 'failures'> {
+interface Outage extends Pick<AttemptsRecord, 'directory' | 'settings' | 'failures'> {
   readonly at: number
-  readonly problem: Problem
+  readonly problem: OrderProblem
 }
 
 /** The records of ordering by kind. Times are milliseconds since the epoch. */
-export interface Records {
+export interface OrderRecordTypes {
   /** By name: what `certificates order` has asked for. Only these are backed up. */
   readonly asked: { readonly at: number }
   /** By id of the order. */
-  readonly attempts: Attempts
+  readonly attempts: AttemptsRecord
   /** By id of the order: an operator wants an attempt now, and with `isRenewal` also if nothing is due. */
   readonly requests: { readonly at: number; readonly isRenewal: boolean }
   /** By id of the certificate. */
-  readonly renewals: Renewal
+  readonly renewals: RenewalRecord
   /** By `limitName`: pauses that a CA has asked for. */
-  readonly limits: { readonly until: number; readonly problem: Problem }
+  readonly limits: { readonly until: number; readonly problem: OrderProblem }
   /** One, named `ca`. */
   readonly outage: Outage
   /** One, named `attempts`: when the attempts so far would have ended at the steady pace. */
@@ -73,13 +73,15 @@ export interface Records {
   readonly trials: { readonly name: string; readonly at: number; readonly result?: TrialResult }
 }
 
-type Kind = keyof Records
+type Kind = keyof OrderRecordTypes
 
 /** All records at one moment. `index` is the ModifyIndex. */
-export type Book = { readonly [K in Kind]: ReadonlyMap<string, Records[K] & { readonly index: number }> }
+export type OrderRecords = {
+  readonly [K in Kind]: ReadonlyMap<string, OrderRecordTypes[K] & { readonly index: number }>
+}
 
 const problem = { code: '', message: '' }
-const EXAMPLES: Records = {
+const EXAMPLES: OrderRecordTypes = {
   asked: { at: 0 },
   attempts: {
     directory: '',
@@ -115,11 +117,11 @@ export class OrderBook {
   }
 
   /** A record of another form counts as missing. @throws ConsensusError as `ConsensusClient.read` */
-  async read(consistency: Consistency, call: CallOptions = {}): Promise<Book> {
+  async read(consistency: Consistency, call: CallOptions = {}): Promise<OrderRecords> {
     const { view } = await this.#client.read(consistency, call)
     const all = <K extends Kind>(kind: K) => {
       const prefix = this.#key(kind, '')
-      const records = new Map<string, Records[K] & { readonly index: number }>()
+      const records = new Map<string, OrderRecordTypes[K] & { readonly index: number }>()
       for (const { key, value, modifyIndex: index } of view.kvList(prefix)) {
         const record = parseLike(EXAMPLES[kind], value)
         if (record !== null) records.set(keyToText(key.slice(prefix.length)), { ...record, index })
@@ -150,13 +152,17 @@ export class OrderBook {
     }
   }
 
-  setting<K extends Kind>(kind: K, name: string, record: Records[K]): KvOperation & { readonly verb: 'set' } {
+  setting<K extends Kind>(
+    kind: K,
+    name: string,
+    record: OrderRecordTypes[K],
+  ): KvOperation & { readonly verb: 'set' } {
     const value = Buffer.from(JSON.stringify({ ...record, index: undefined }))
     return { verb: 'set', key: this.#key(kind, name), value, flags: 0n }
   }
 
   /** Makes the transaction fail unless the record has this index, or with 0 is missing. */
-  replacing<K extends Kind>(kind: K, name: string, record: Records[K], index: number): KvOperation {
+  replacing<K extends Kind>(kind: K, name: string, record: OrderRecordTypes[K], index: number): KvOperation {
     return { ...this.setting(kind, name, record), verb: 'cas', index }
   }
 

@@ -8,19 +8,19 @@ import type { AcmeAccount } from '../acme/types.ts'
 import type { Account } from '../store.ts'
 import { failureOf, OrderFailure } from './failure.ts'
 import type { OrderSettings } from './settings.ts'
-import { commit, Interrupted, interrupt, passInterruption, type Tenure } from './tenure.ts'
+import { commit, interrupt, type LeaseContext, OrderingInterrupted, rethrowIfInterrupted } from './tenure.ts'
 
 /** One request to the CA. */
-export type Request<T> = (client: AcmeClient, signal: AbortSignal) => Promise<T>
+export type CaRequest<T> = (client: AcmeClient, signal: AbortSignal) => Promise<T>
 
 /** The pauses before a question that got no answer is asked again. */
 const AGAIN_MS = [1000, 3000]
 
 /** A CA as the holder of the lease talks to it, with the cluster's account there. */
-export class Ca {
+export class CaSession {
   readonly directory: string
   readonly #settings: OrderSettings
-  readonly #tenure: Tenure
+  readonly #context: LeaseContext
   readonly #client: AcmeClient
   /** Many orders begin at once, and only one of them may make the account. */
   readonly #accounts = new SerialQueue()
@@ -28,67 +28,67 @@ export class Ca {
   constructor(
     directory: string,
     settings: OrderSettings,
-    tenure: Tenure & Partial<Pick<AcmeCollaborators, 'send'>>,
+    context: LeaseContext & Partial<Pick<AcmeCollaborators, 'send'>>,
   ) {
     this.directory = directory
     this.#settings = settings
-    this.#tenure = tenure
-    this.#client = new AcmeClient({ directoryUrl: directory, roots: settings.roots }, tenure)
+    this.#context = context
+    this.#client = new AcmeClient({ directoryUrl: directory, roots: settings.roots }, context)
   }
 
-  /** Sends a request once. @param patienceMs how long the answer may take @throws AcmeError, Interrupted */
-  async send<T>(request: Request<T>, patienceMs = Number.POSITIVE_INFINITY): Promise<T> {
-    const { lease, clock, signal } = this.#tenure
-    if (!lease.holds()) throw new Interrupted('the lease has passed on')
-    if (!Number.isFinite(patienceMs)) return request(this.#client, signal)
+  /** Sends a request once. @param patienceMs how long the answer may take @throws AcmeError, OrderingInterrupted */
+  async send<T>(request: CaRequest<T>, timeoutMs = Number.POSITIVE_INFINITY): Promise<T> {
+    const { lease, clock, signal } = this.#context
+    if (!lease.holds()) throw new OrderingInterrupted('the lease has passed on')
+    if (!Number.isFinite(timeoutMs)) return request(this.#client, signal)
     const late = new AbortController()
-    const message = `the CA "${new URL(this.directory).host}" did not answer within ${Math.round(patienceMs / 1000)} s`
-    const timer = clock.after(patienceMs, () => late.abort(new AcmeError('ACME_OUTCOME_UNKNOWN', message)))
+    const message = `the CA "${new URL(this.directory).host}" did not answer within ${Math.round(timeoutMs / 1000)} s`
+    const timer = clock.after(timeoutMs, () => late.abort(new AcmeError('ACME_OUTCOME_UNKNOWN', message)))
     return request(this.#client, AbortSignal.any([signal, late.signal])).finally(() => timer.cancel())
   }
 
   /** As `send`, for a request that changes nothing. It is repeated twice if its answer is lost. */
-  async ask<T>(request: Request<T>, patienceMs?: number): Promise<T> {
+  async ask<T>(request: CaRequest<T>, timeoutMs?: number): Promise<T> {
     for (const pauseMs of AGAIN_MS) {
       try {
-        return await this.send(request, patienceMs)
+        return await this.send(request, timeoutMs)
       } catch (error) {
         if (!isUnanswered(error)) throw error
       }
-      await wait(this.#tenure, pauseMs)
+      await wait(this.#context, pauseMs)
     }
-    return this.send(request, patienceMs)
+    return this.send(request, timeoutMs)
   }
 
-  /** Asks the CA now, since `check` may answer from memory. @throws OrderFailure, Interrupted */
+  /** Asks the CA now, since `check` may answer from memory. @throws OrderFailure, OrderingInterrupted */
   async reach(): Promise<void> {
     await this.#ofAllNames(() => this.ask((client, signal) => client.directory(signal, 0)))
   }
 
-  /** Checks that the CA offers what the settings ask for, and makes nothing. @throws OrderFailure, Interrupted */
-  async check(patienceMs?: number): Promise<void> {
+  /** Checks that the CA offers what the settings ask for, and makes nothing. @throws OrderFailure, OrderingInterrupted */
+  async check(timeoutMs?: number): Promise<void> {
     const { profile, externalAccount } = this.#settings
     const offer = await this.#ofAllNames(() =>
-      this.ask((client, signal) => client.directory(signal), patienceMs),
+      this.ask((client, signal) => client.directory(signal), timeoutMs),
     )
     const refuse = (code: string, message: string) => new OrderFailure({ code, message }, { isOutage: true })
     if (profile !== null && !offer.profiles.includes(profile)) {
       const offered = offer.profiles.map((each) => `"${each}"`).join(', ') || 'none'
       throw refuse('ca-refuses', `the CA has no profile "${profile}"; it offers ${offered}`)
     }
-    const hasAccount = this.#tenure.store.account(this.directory)?.url
+    const hasAccount = this.#context.store.account(this.directory)?.url
     if (offer.externalAccountRequired && externalAccount === null && !hasAccount)
       throw refuse('ca-account-refused', 'the CA wants external account binding, and none is set')
   }
 
-  /** The stored account, or else a new one. @throws OrderFailure, Interrupted */
+  /** The stored account, or else a new one. @throws OrderFailure, OrderingInterrupted */
   account(): Promise<AcmeAccount> {
     return this.#withAccount((stored) =>
       stored?.url ? { ...stored, url: stored.url } : this.#register(stored),
     )
   }
 
-  /** Another account if the CA has forgotten or closed this one; null if it is good. @throws OrderFailure, Interrupted */
+  /** Another account if the CA has forgotten or closed this one; null if it is good. @throws OrderFailure, OrderingInterrupted */
   successorOf(account: AcmeAccount): Promise<AcmeAccount | null> {
     return this.#withAccount(async (stored) => {
       if (!stored?.url) return this.#register(stored)
@@ -101,13 +101,13 @@ export class Ca {
       )
       if (known?.status === 'valid')
         return known.url === account.url ? null : this.#store({ url: known.url, key: account.key })
-      this.#tenure.log.warn('the CA no longer knows the account of the cluster; making a new one')
+      this.#context.log.warn('the CA no longer knows the account of the cluster; making a new one')
       return this.#register(null)
     })
   }
 
   #withAccount<T>(use: (stored: Account | null) => T | Promise<T>): Promise<T> {
-    const { store, signal } = this.#tenure
+    const { store, signal } = this.#context
     return this.#accounts.run(async () => {
       await store.refresh({ signal }).catch(interrupt)
       return this.#ofAllNames(async () => use(store.account(this.directory)), 'ca-account-refused')
@@ -118,12 +118,12 @@ export class Ca {
   async #register(stored: Account | null): Promise<AcmeAccount> {
     const { key } = stored ?? (await this.#store({ url: null, key: await newKey() }))
     const { url } = await this.ask((client, signal) => client.createAccount(key, this.#settings, signal))
-    this.#tenure.log.info({ ca: new URL(this.directory).host }, 'made an account at the CA')
+    this.#context.log.info({ ca: new URL(this.directory).host }, 'made an account at the CA')
     return this.#store({ url, key })
   }
 
   async #store<T extends Account>(account: T): Promise<T> {
-    await commit(this.#tenure, [this.#tenure.store.storingAccount(this.directory, account)])
+    await commit(this.#context, [this.#context.store.storingAccount(this.directory, account)])
     return account
   }
 
@@ -132,7 +132,7 @@ export class Ca {
     try {
       return await work()
     } catch (error) {
-      passInterruption(this.#tenure, error)
+      rethrowIfInterrupted(this.#context, error)
       const { problem, consequences } = failureOf(error, new URL(this.directory).host)
       const limit = consequences.limit && { limit: { ...consequences.limit, scope: 'account' as const } }
       const code = problem.code === 'ca-refuses' ? codeOfRefusal : problem.code

@@ -3,15 +3,15 @@ import type { CallOptions, KvOperation } from '../../../consensus/client.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import { plainName, sortedNames } from '../certificate.ts'
-import type { Book } from './book.ts'
+import type { OrderRecords } from './book.ts'
 import { OrderingError } from './errors.ts'
 import { whyUnorderable } from './names.ts'
 import { statusOf } from './schedule.ts'
 import type { OrderSettings } from './settings.ts'
-import type { Ordering, OrderStatus, Problem, TrialResult } from './status.ts'
-import type { OrderingCollaborators, Planned, Survey } from './survey.ts'
+import type { Ordering, OrderProblem, OrderStatus, TrialResult } from './status.ts'
+import type { OrderingCollaborators, OrderingView, PlannedOrder } from './survey.ts'
 
-const surveyModule = onFirstUse<typeof import('./survey.ts')>(import.meta, './survey.ts')
+const viewModule = onFirstUse<typeof import('./survey.ts')>(import.meta, './survey.ts')
 
 import { TRIAL_MS_MAX } from './tidy.ts'
 
@@ -22,7 +22,7 @@ const REFRESH_MS = 500
 const NO_END = new AbortController().signal
 
 /** Answers and passes on what operators ask, on any node. The holder of the lease finds their requests in the replicated state. */
-export class OrderDesk implements Ordering {
+export class OrderService implements Ordering {
   readonly #with: OrderingCollaborators
 
   constructor(collaborators: OrderingCollaborators) {
@@ -30,7 +30,7 @@ export class OrderDesk implements Ordering {
   }
 
   /** The plan as this node sees it; null while ordering is off. */
-  async survey(): Promise<Survey | null> {
+  async view(): Promise<OrderingView | null> {
     const { book, store, clock } = this.#with
     const settings = this.#with.settings()
     if (settings === null) return null
@@ -41,12 +41,12 @@ export class OrderDesk implements Ordering {
         clock.wall() - issuedAt < STORE_LAG_MS && store.certificates.get(id)?.fingerprint !== fingerprint,
     )
     if (isBehind) await store.refresh({ timeoutMs: REFRESH_MS }).catch(() => {})
-    return surveyModule().surveyOf(records, settings, this.#with, NO_END)
+    return viewModule().orderingViewOf(records, settings, this.#with, NO_END)
   }
 
   async orders(): Promise<readonly OrderStatus[]> {
-    const survey = await this.survey()
-    return survey?.plan.map((wanted) => statusOf(wanted, survey)) ?? []
+    const view = await this.view()
+    return view?.plan.map((wanted) => statusOf(wanted, view)) ?? []
   }
 
   async order(given: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]> {
@@ -55,13 +55,13 @@ export class OrderDesk implements Ordering {
     const names = cleaned(given)
     for (const name of names) {
       const isServed = async () =>
-        (await surveyModule().solversFor(name, settings, solvers, call.signal ?? NO_END)).length > 0
+        (await viewModule().solversFor(name, settings, solvers, call.signal ?? NO_END)).length > 0
       const reason =
         whyUnorderable(name, settings.directory) ??
-        ((await isServed()) ? null : surveyModule().needsDns(name).message)
+        ((await isServed()) ? null : viewModule().needsDns(name).message)
       if (reason !== null) throw new OrderingError('ORD_BAD_NAME', `"${name}" cannot be ordered: ${reason}`)
     }
-    const before = await surveyModule().readFresh(this.#with, call)
+    const before = await viewModule().readFresh(this.#with, call)
     const asked = new Map([
       ...before.asked,
       ...names.map((name) => [name, { at: clock.wall(), index: 0 }] as const),
@@ -71,9 +71,9 @@ export class OrderDesk implements Ordering {
         'ORD_TOO_MANY',
         `at most ${ASKED_MAX} names can be ordered by hand; remove some`,
       )
-    const survey = await this.#survey({ ...before, asked }, call)
-    const concerned = survey.plan.filter((wanted) => wanted.names.some((name) => names.includes(name)))
-    const failing = concerned.filter((wanted) => statusOf(wanted, survey).state === 'failing')
+    const view = await this.#view({ ...before, asked }, call)
+    const concerned = view.plan.filter((wanted) => wanted.names.some((name) => names.includes(name)))
+    const failing = concerned.filter((wanted) => statusOf(wanted, view).state === 'failing')
     const request = (id: string) => ({
       at: clock.wall(),
       isRenewal: before.requests.get(id)?.isRenewal ?? false,
@@ -88,7 +88,7 @@ export class OrderDesk implements Ordering {
   async renew(given: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]> {
     const { book, clock } = this.#with
     this.#settings()
-    const { plan } = await this.#survey(await surveyModule().readFresh(this.#with, call), call)
+    const { plan } = await this.#view(await viewModule().readFresh(this.#with, call), call)
     const concerned = new Set(cleaned(given).flatMap((name) => renewable(name, plan)))
     const operations = [...concerned].map(({ id }) =>
       book.setting('requests', id, { at: clock.wall(), isRenewal: true }),
@@ -144,7 +144,7 @@ export class OrderDesk implements Ordering {
         )
         .catch(() => {})
     }
-    const problem: Problem = {
+    const problem: OrderProblem = {
       code: 'order-failed',
       message: 'the holder of the lease has not ended the trial in time',
     }
@@ -155,17 +155,17 @@ export class OrderDesk implements Ordering {
 
   async #submit(
     operations: readonly KvOperation[],
-    concerned: readonly Planned[],
+    concerned: readonly PlannedOrder[],
     call: CallOptions,
   ): Promise<readonly OrderStatus[]> {
     await this.#with.book.write(operations, call)
-    const survey = await this.#survey(await surveyModule().readFresh(this.#with, call), call)
+    const view = await this.#view(await viewModule().readFresh(this.#with, call), call)
     const ids = new Set(concerned.map(({ id }) => id))
-    return survey.plan.filter(({ id }) => ids.has(id)).map((wanted) => statusOf(wanted, survey))
+    return view.plan.filter(({ id }) => ids.has(id)).map((wanted) => statusOf(wanted, view))
   }
 
-  #survey(book: Book, call: CallOptions): Promise<Survey> {
-    return surveyModule().surveyOf(book, this.#settings(), this.#with, call.signal ?? NO_END)
+  #view(book: OrderRecords, call: CallOptions): Promise<OrderingView> {
+    return viewModule().orderingViewOf(book, this.#settings(), this.#with, call.signal ?? NO_END)
   }
 
   #settings(): OrderSettings {
@@ -179,7 +179,7 @@ export class OrderDesk implements Ordering {
 }
 
 /** The orders that an operator may mean by a name or by the id of a certificate. @throws OrderingError if there is none */
-function renewable(name: string, plan: readonly Planned[]): readonly Planned[] {
+function renewable(name: string, plan: readonly PlannedOrder[]): readonly PlannedOrder[] {
   const meant = plan.filter(({ id, names, covers }) =>
     [id, ...names, ...covers.map((each) => each.id)].includes(name),
   )

@@ -3,23 +3,23 @@ import { isDeepStrictEqual } from 'node:util'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import { wait } from '../../../runtime/wait.ts'
-import { Attempt } from './attempt.ts'
-import type { Book } from './book.ts'
-import { Ca } from './ca.ts'
+import { OrderAttempt } from './attempt.ts'
+import type { OrderRecords } from './book.ts'
+import { CaSession } from './ca.ts'
 import { RECHECK_MS, recheck, withSolversFor } from './doubts.ts'
 import { obsoleteOf } from './plan.ts'
 import { withdraw } from './proof.ts'
-import { askRenewalInfo, questionsOf } from './renewal-info.ts'
-import { PACE_MS, type Turn, turnOf } from './schedule.ts'
+import { askRenewalInfo, renewalInfoSchedule } from './renewal-info.ts'
+import { type NextAttempt, nextAttemptOf, PACE_MS } from './schedule.ts'
 import { digestOf, type OrderSettings } from './settings.ts'
-import { type Planned, readFresh, type Survey, surveyOf } from './survey.ts'
-import { commit, Interrupted, type Tenure } from './tenure.ts'
+import { type OrderingView, orderingViewOf, type PlannedOrder, readFresh } from './survey.ts'
+import { commit, type LeaseContext, OrderingInterrupted } from './tenure.ts'
 import { staleRecordsOf } from './tidy.ts'
 import { HOUR_MS, MINUTE_MS } from './timing.ts'
-import { type Cas, runTrial } from './trial.ts'
+import { type CaSessions, runTrial } from './trial.ts'
 
 /** How many jobs of each kind run at once. Urgent renewals have room of their own. */
-const JOBS_MAX = { attempt: 4, urgent: 4, trial: 4, withdrawal: 2, question: 1 }
+const JOBS_MAX = { attempt: 4, urgent: 4, trial: 4, withdrawal: 2, renewalInfo: 1 }
 const BATCH = 32
 const RETRY_MS = 1000
 /** The wall clock may jump, and records grow stale. */
@@ -29,30 +29,30 @@ const WITHDRAWING_MS_MAX = HOUR_MS
 /** How long the challenge of an open order stays published between attempts, because the CA may be looking at it. */
 const CHALLENGE_KEPT_MS = 15 * MINUTE_MS
 
-interface DispatcherCollaborators extends Tenure {
+interface DispatcherCollaborators extends LeaseContext {
   readonly count: (result: string) => void
   readonly watch: (wake: () => void) => readonly (() => void)[]
 }
 
 /** What one step works from. */
-interface Round {
-  readonly survey: Survey
-  readonly cas: Cas
+interface StepInputs {
+  readonly view: OrderingView
+  readonly cas: CaSessions
 }
 
 /** Starts the jobs that are due, during one tenure of the lease. Two jobs with the same owner never overlap. */
-export class Dispatcher {
-  readonly #tenure: DispatcherCollaborators
+export class OrderDispatcher {
+  readonly #context: DispatcherCollaborators
   readonly #loop: Loop
   readonly #jobs = new Map<string, { readonly kind: keyof typeof JOBS_MAX; readonly done: Promise<void> }>()
   /** The owners whose jobs ran when this step began. It may have read their records before their last write. */
   #busy = new Set<string>()
   #withdrawnAt = new Map<string, number>()
-  #cas: (Cas & { readonly digest: string }) | null = null
+  #cas: (CaSessions & { readonly digest: string }) | null = null
 
-  constructor(tenure: DispatcherCollaborators) {
-    this.#tenure = tenure
-    const { clock, watch } = tenure
+  constructor(context: DispatcherCollaborators) {
+    this.#context = context
+    const { clock, watch } = context
     this.#loop = new Loop(
       { retryMs: RETRY_MS },
       { watch, timers: clock, step: () => this.#step(), failed: (error) => this.#failed(error) },
@@ -61,7 +61,7 @@ export class Dispatcher {
 
   /** Resolves when the signal of the tenure has aborted and all jobs have stopped. */
   async run(): Promise<void> {
-    const { signal } = this.#tenure
+    const { signal } = this.#context
     this.#loop.start()
     if (!signal.aborted) await once(signal, 'abort')
     await this.#loop.stop()
@@ -70,45 +70,48 @@ export class Dispatcher {
 
   /** Answers when the next step is due. What is due and has found no room waits for a job to end, which wakes the loop. */
   async #step(): Promise<number> {
-    const { signal, clock } = this.#tenure
+    const { signal, clock } = this.#context
     this.#busy = new Set(this.#jobs.keys())
-    const book = await readFresh(this.#tenure, { signal })
-    const settings = this.#tenure.settings()
-    const survey = settings && (await surveyOf(book, settings, this.#tenure, signal))
+    const book = await readFresh(this.#context, { signal })
+    const settings = this.#context.settings()
+    const view = settings && (await orderingViewOf(book, settings, this.#context, signal))
     // New wishes must not go to the CA of the old settings.
-    if (!isDeepStrictEqual(settings, this.#tenure.settings())) return 0
-    const times = survey === null ? [] : await this.#startJobs(survey)
+    if (!isDeepStrictEqual(settings, this.#context.settings())) return 0
+    const times = view === null ? [] : await this.#startJobs(view)
     const now = clock.wall()
-    return [...times, ...this.#startWithdrawals(book, survey !== null)].reduce(
+    return [...times, ...this.#startWithdrawals(book, view !== null)].reduce(
       (ms, at) => Math.min(ms, Math.max(at - now, 0)),
       PAUSE_MS_MAX,
     )
   }
 
   /** Answers when further jobs fall due. */
-  async #startJobs(survey: Survey): Promise<readonly number[]> {
-    const { settings, wishes, plan, nowMs } = survey
+  async #startJobs(view: OrderingView): Promise<readonly number[]> {
+    const { settings, wishes, plan, nowMs } = view
     const cas = this.#casOf(settings)
-    const round = { survey, cas }
-    this.#startTrials(round)
+    const inputs = { view, cas }
+    this.#startTrials(inputs)
     if (wishes.gap !== null) return []
     const turns = plan
       .filter(({ refusal }) => refusal === null)
-      .map((wanted) => ({ wanted, turn: turnOf(wanted, survey, cas.digest) }))
+      .map((wanted) => ({ wanted, turn: nextAttemptOf(wanted, view, cas.digest) }))
     const times = [
       ...turns.map(({ turn }) => turn.at),
-      ...this.#startQuestions(round),
-      ...this.#startRechecks(survey),
+      ...this.#startRenewalInfo(inputs),
+      ...this.#startRechecks(view),
     ]
-    await this.#startAttempt(turns, round)
-    await this.#tidy(survey)
+    await this.#startAttempt(turns, inputs)
+    await this.#tidy(view)
     return times.filter((at) => at > nowMs)
   }
 
   /** Names that keep failing come last, so that they cannot keep the others waiting. */
-  async #startAttempt(turns: readonly { wanted: Planned; turn: Turn }[], round: Round): Promise<void> {
-    const { book, count } = this.#tenure
-    const { nowMs } = round.survey
+  async #startAttempt(
+    turns: readonly { wanted: PlannedOrder; turn: NextAttempt }[],
+    inputs: StepInputs,
+  ): Promise<void> {
+    const { book, count } = this.#context
+    const { nowMs } = inputs.view
     const [next] = turns
       .filter(
         ({ wanted, turn }) =>
@@ -122,8 +125,8 @@ export class Dispatcher {
       )
     if (next === undefined) return
     const { wanted, turn } = next
-    const attempt = new Attempt(withSolversFor(wanted, turn, this.#tenure), turn, round, this.#tenure)
-    const at = Math.max(round.survey.book.pace.get('attempts')?.at ?? 0, nowMs) + PACE_MS
+    const attempt = new OrderAttempt(withSolversFor(wanted, turn, this.#context), turn, inputs, this.#context)
+    const at = Math.max(inputs.view.book.pace.get('attempts')?.at ?? 0, nowMs) + PACE_MS
     await attempt.begin(turn.isPaced ? [book.setting('pace', 'attempts', { at })] : [])
     this.#start(turn.isUrgent ? 'urgent' : 'attempt', wanted.id, async () => {
       let result = 'interrupted'
@@ -137,41 +140,41 @@ export class Dispatcher {
     this.#loop.wake()
   }
 
-  #startTrials(round: Round): void {
-    const { book } = this.#tenure
-    for (const [id, trial] of round.survey.book.trials) {
+  #startTrials(inputs: StepInputs): void {
+    const { book } = this.#context
+    for (const [id, trial] of inputs.view.book.trials) {
       const owner = `trial/${id}`
       if (trial.result !== undefined || !this.#hasRoom('trial', owner)) continue
       this.#start('trial', owner, async () => {
-        const result = await runTrial({ name: trial.name, owner }, round, this.#tenure)
-        await commit(this.#tenure, [book.replacing('trials', id, { ...trial, result }, trial.index)])
+        const result = await runTrial({ name: trial.name, owner }, inputs, this.#context)
+        await commit(this.#context, [book.replacing('trials', id, { ...trial, result }, trial.index)])
       })
     }
   }
 
-  #startRechecks({ book, nowMs }: Survey): readonly number[] {
-    for (const [code, doubt] of book.doubts) {
+  #startRechecks({ book, nowMs }: OrderingView): readonly number[] {
+    for (const [code, fault] of book.doubts) {
       const owner = `doubt/${code}`
-      if (doubt.at + RECHECK_MS <= nowMs && this.#hasRoom('trial', owner))
-        this.#start('trial', owner, () => recheck(code, doubt, owner, this.#tenure))
+      if (fault.at + RECHECK_MS <= nowMs && this.#hasRoom('trial', owner))
+        this.#start('trial', owner, () => recheck(code, fault, owner, this.#context))
     }
     return [...book.doubts.values()].map(({ at }) => at + RECHECK_MS)
   }
 
-  #startQuestions({ survey, cas }: Round): readonly number[] {
-    if (survey.settings.problem !== null) return []
-    const questions = questionsOf(survey).toSorted((a, b) => a.at - b.at)
-    const due = questions.filter(({ at }) => at <= survey.nowMs).map(({ certificate }) => certificate)
-    if (due.length > 0 && this.#hasRoom('question', 'renewal/info'))
-      this.#start('question', 'renewal/info', () =>
-        askRenewalInfo(due.slice(0, BATCH), { survey, ca: cas.production }, this.#tenure),
+  #startRenewalInfo({ view, cas }: StepInputs): readonly number[] {
+    if (view.settings.problem !== null) return []
+    const schedule = renewalInfoSchedule(view).toSorted((a, b) => a.at - b.at)
+    const due = schedule.filter(({ at }) => at <= view.nowMs).map(({ certificate }) => certificate)
+    if (due.length > 0 && this.#hasRoom('renewalInfo', 'renewal/info'))
+      this.#start('renewalInfo', 'renewal/info', () =>
+        askRenewalInfo(due.slice(0, BATCH), { view, ca: cas.production }, this.#context),
       )
-    return questions.map(({ at }) => at)
+    return schedule.map(({ at }) => at)
   }
 
   /** Withdraws the challenges that no job looks after. Answers when to look again. */
-  #startWithdrawals({ challenges, attempts }: Book, isOrdering: boolean): readonly number[] {
-    const { solvers, clock, book } = this.#tenure
+  #startWithdrawals({ challenges, attempts }: OrderRecords, isOrdering: boolean): readonly number[] {
+    const { solvers, clock, book } = this.#context
     const now = clock.wall()
     this.#withdrawnAt = new Map([...this.#withdrawnAt].filter(([, at]) => now - at < WITHDRAW_AGAIN_MS))
     const times: number[] = []
@@ -183,24 +186,24 @@ export class Dispatcher {
       this.#withdrawnAt.set(token, now)
       this.#start('withdrawal', owner, async () => {
         const solver = solvers.find((each) => each.type === type)
-        if (solver !== undefined) await withdraw(this.#tenure, solver, challenge)
-        if (now - at > WITHDRAWING_MS_MAX) await commit(this.#tenure, [book.removing('challenges', token)])
+        if (solver !== undefined) await withdraw(this.#context, solver, challenge)
+        if (now - at > WITHDRAWING_MS_MAX) await commit(this.#context, [book.removing('challenges', token)])
       })
     }
     return [...times, ...[...this.#withdrawnAt.values()].map((at) => at + WITHDRAW_AGAIN_MS)]
   }
 
-  async #tidy(survey: Survey): Promise<void> {
-    const { store, log } = this.#tenure
+  async #tidy(view: OrderingView): Promise<void> {
+    const { store, log } = this.#context
     const isIdle = (id: string): boolean => !this.#busy.has(id) && !this.#jobs.has(id)
-    const obsolete = obsoleteOf(survey.plan, survey).filter(isIdle).slice(0, BATCH)
-    const keys = store.pending.filter((id) => isIdle(id) && !survey.book.attempts.get(id)?.order)
+    const obsolete = obsoleteOf(view.plan, view).filter(isIdle).slice(0, BATCH)
+    const keys = store.pending.filter((id) => isIdle(id) && !view.book.attempts.get(id)?.order)
     const operations = [
       ...obsolete.map((id) => store.removing(id)),
       ...keys.slice(0, BATCH).map((id) => store.storingPendingKey(id, null)),
-      ...staleRecordsOf(survey, this.#tenure).slice(0, BATCH),
+      ...staleRecordsOf(view, this.#context).slice(0, BATCH),
     ]
-    if (operations.length > 0) await commit(this.#tenure, operations)
+    if (operations.length > 0) await commit(this.#context, operations)
     for (const name of obsolete) log.info({ name }, 'removed a certificate that has expired or is replaced')
   }
 
@@ -214,7 +217,7 @@ export class Dispatcher {
       .catch((error) => {
         this.#failed(error)
         // Its records may be as they were, so the next step would start it again at once.
-        return wait(this.#tenure, RETRY_MS).catch(() => {})
+        return wait(this.#context, RETRY_MS).catch(() => {})
       })
       .finally(() => {
         this.#jobs.delete(owner)
@@ -223,7 +226,7 @@ export class Dispatcher {
     this.#jobs.set(owner, { kind, done })
   }
 
-  #casOf(settings: OrderSettings): Cas & { readonly digest: string } {
+  #casOf(settings: OrderSettings): CaSessions & { readonly digest: string } {
     const { directory, stagingDirectory: staging } = settings
     const digest = digestOf(settings)
     // The store keeps one account for each origin.
@@ -231,16 +234,16 @@ export class Dispatcher {
     if (this.#cas?.digest !== digest)
       this.#cas = {
         digest,
-        production: new Ca(directory, settings, this.#tenure),
-        staging: isApart ? new Ca(staging, settings, this.#tenure) : null,
+        production: new CaSession(directory, settings, this.#context),
+        staging: isApart ? new CaSession(staging, settings, this.#context) : null,
       }
     return this.#cas
   }
 
   #failed(err: unknown): void {
-    const { signal, log } = this.#tenure
+    const { signal, log } = this.#context
     if (signal.aborted) return
-    log[err instanceof Interrupted || isConsensusError(err) ? 'debug' : 'warn'](
+    log[err instanceof OrderingInterrupted || isConsensusError(err) ? 'debug' : 'warn'](
       { err },
       'ordering was interrupted',
     )

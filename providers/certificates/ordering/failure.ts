@@ -2,14 +2,14 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { AcmeError } from '../acme/errors.ts'
 import { baseOf, isWithin } from './names.ts'
 import { ChallengeError } from './solver.ts'
-import type { Problem } from './status.ts'
-import type { Scope } from './survey.ts'
+import type { OrderProblem } from './status.ts'
+import type { RateLimitScope } from './survey.ts'
 
 interface Consequences {
   /** Every name would meet it. */
   readonly isOutage?: boolean
   /** The CA's word on when to come again. */
-  readonly limit?: { readonly scope: Scope; readonly ms: number }
+  readonly limit?: { readonly scope: RateLimitScope; readonly ms: number }
   /** The CA is still at work on the order. */
   readonly isSlow?: boolean
   /** Nothing can come of the open order any more. */
@@ -23,10 +23,10 @@ interface Consequences {
 /** Why an attempt has failed, and what follows from it. */
 export class OrderFailure extends Error {
   override name = 'OrderFailure'
-  readonly problem: Problem
+  readonly problem: OrderProblem
   readonly consequences: Consequences
 
-  constructor(problem: Problem, consequences: Consequences = {}) {
+  constructor(problem: OrderProblem, consequences: Consequences = {}) {
     super(problem.message)
     this.problem = problem
     this.consequences = consequences
@@ -42,7 +42,8 @@ export function failureOf(error: unknown, name: string): OrderFailure {
   if (error instanceof ChallengeError) return failure(error.code)
   if (!(error instanceof AcmeError)) return failure('order-failed')
   const { code, status, retryAfterMs } = error
-  const limit = (scope: Scope): Consequences => (retryAfterMs ? { limit: { scope, ms: retryAfterMs } } : {})
+  const limit = (scope: RateLimitScope): Consequences =>
+    retryAfterMs ? { limit: { scope, ms: retryAfterMs } } : {}
   switch (code) {
     case 'ACME_RATE_LIMITED': {
       const scope = scopeOf(error, name)
@@ -71,7 +72,7 @@ export function isStuck({ problem, consequences }: OrderFailure): boolean {
 }
 
 /** Only the CA's words say which limit it is. One that names nothing is taken for the account's, so that no other name runs into it. */
-function scopeOf({ problem }: AcmeError, name: string): Scope {
+function scopeOf({ problem }: AcmeError, name: string): RateLimitScope {
   const { detail = '', subproblems = [] } = problem ?? {}
   const named = (detail.match(/[\w-]+(?:\.[\w-]+)+/g) ?? []).filter((each) => isWithin(name, [each]))
   const [domain] = named

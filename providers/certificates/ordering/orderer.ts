@@ -42,7 +42,7 @@ export class Orderer {
   /** The task for `whileHeld`. It resolves when the signal has aborted and all work has stopped. */
   async run(lease: HeldLease, signal: AbortSignal): Promise<void> {
     const { book, store } = this.#with
-    const dispatcher = new (dispatcherModule().Dispatcher)({
+    const dispatcher = new (dispatcherModule().OrderDispatcher)({
       ...this.#with,
       lease,
       signal,

@@ -1,23 +1,23 @@
 import type { KvOperation } from '../../../consensus/client.ts'
 import type { Certificate } from '../certificate.ts'
-import type { Attempts } from './book.ts'
+import type { AttemptsRecord } from './book.ts'
 import type { OrderFailure } from './failure.ts'
-import { limitName, type Planned, type Survey } from './survey.ts'
-import { interrupt, type Tenure } from './tenure.ts'
-import { type Renewal, retryMs } from './timing.ts'
+import { limitName, type OrderingView, type PlannedOrder } from './survey.ts'
+import { interrupt, type LeaseContext } from './tenure.ts'
+import { type RenewalRecord, retryMs } from './timing.ts'
 
 /** So many failures give the longest pause. */
 const FAILURES_COSTLY = 10
 /** That pause so many times makes 36 hours. Let's Encrypt allows a name another certificate every 34. */
 const STRETCH_COSTLY = 6
 
-/** The record of a failed attempt, and what else to write with it. @throws Interrupted */
+/** The record of a failed attempt, and what else to write with it. @throws OrderingInterrupted */
 export async function consequencesOf(
   { problem, consequences }: OrderFailure,
-  { id, previous }: Planned,
-  before: Attempts,
-  { book, store, clock, signal }: Tenure,
-): Promise<{ readonly record: Attempts; readonly operations: readonly KvOperation[] }> {
+  { id, previous }: PlannedOrder,
+  before: AttemptsRecord,
+  { book, store, clock, signal }: LeaseContext,
+): Promise<{ readonly record: AttemptsRecord; readonly operations: readonly KvOperation[] }> {
   const { isOutage, limit, endsOrder, validation, isCostly } = consequences
   const { directory, settings, attemptAt } = before
   const known = await book.read('consistent', { signal }).catch(interrupt)
@@ -56,8 +56,12 @@ export async function consequencesOf(
 }
 
 /** What to note about a certificate that has just come. */
-export function renewalAfter({ id, fingerprint }: Certificate, survey: Survey, nowMs: number): Renewal {
-  const { certificates, renewals, book, settings } = survey
+export function renewalAfter(
+  { id, fingerprint }: Certificate,
+  view: OrderingView,
+  nowMs: number,
+): RenewalRecord {
+  const { certificates, renewals, book, settings } = view
   const old = certificates.get(id)
   const { issuedAt = 0, early = 0 } = renewals.get(id) ?? {}
   const isAdvised = old?.directory === settings.directory && !book.requests.get(id)?.isRenewal

@@ -3,11 +3,11 @@ import type { Ordered } from '../../traefik/document/resolvers.ts'
 import { type Certificate, coveringNames } from '../certificate.ts'
 import { baseOf, isWithin, whyUnorderable } from './names.ts'
 import type { OrderSettings } from './settings.ts'
-import type { Problem } from './status.ts'
-import { closeToExpiryAt, HOUR_MS, type Renewal, renewAtOf } from './timing.ts'
+import type { OrderProblem } from './status.ts'
+import { closeToExpiryAt, HOUR_MS, type RenewalRecord, renewAtOf } from './timing.ts'
 
 /** What the labels and the settings ask for. */
-export interface Wishes {
+export interface CertificateWishes {
   readonly routers: readonly Ordered[]
   /** `certificates.names`. */
   readonly names: readonly string[]
@@ -21,21 +21,21 @@ export interface Wishes {
 }
 
 /** All that the plan follows from. */
-export interface PlanInputs {
-  readonly wishes: Wishes
+export interface OrderPlanInputs {
+  readonly wishes: CertificateWishes
   /** The names of `certificates order`. */
   readonly asked: Iterable<string>
   readonly settings: Pick<OrderSettings, 'directory' | 'challenge'>
   readonly certificates: ReadonlyMap<string, Certificate>
   /** By id of the certificate. */
-  readonly renewals: ReadonlyMap<string, Renewal>
+  readonly renewals: ReadonlyMap<string, RenewalRecord>
   /** Whether the orders for this wildcard keep failing. */
   readonly keepsFailing: (wildcard: string) => boolean
   readonly nowMs: number
 }
 
 /** A certificate to have. Each has one name, so that no name depends on another one's fate. */
-export interface Wanted {
+export interface WantedCertificate {
   /** The name to order. */
   readonly id: string
   /** The wanted names that it is for, sorted. */
@@ -50,7 +50,7 @@ export interface Wanted {
   /** When the first of `names` needs a new certificate; 0 if one has none. */
   readonly dueAt: number
   /** Why it must not be ordered. */
-  readonly refusal: Problem | null
+  readonly refusal: OrderProblem | null
 }
 
 interface Wish {
@@ -63,7 +63,7 @@ interface Wish {
 const SKEW_MS = HOUR_MS
 
 /** The certificates that the cluster should have, sorted by id. Pure. */
-export function planOrders(inputs: PlanInputs): readonly Wanted[] {
+export function planOrders(inputs: OrderPlanInputs): readonly WantedCertificate[] {
   const wishes = wishesByName(inputs)
   // An operator has let these names in, and a change-over from Traefik's resolver must not lose them at their first renewal.
   const held = new Set([...inputs.certificates.values()].flatMap(({ names }) => names))
@@ -81,7 +81,7 @@ export function planOrders(inputs: PlanInputs): readonly Wanted[] {
   )
   const coverOf = coverFinder(inputs)
   return [...groups]
-    .map(([id, names]): Wanted => {
+    .map(([id, names]): WantedCertificate => {
       const covers = names.map(coverOf)
       const first = covers.reduce((a, b) => (b.dueAt < a.dueAt ? b : a))
       return {
@@ -102,7 +102,7 @@ export function planOrders(inputs: PlanInputs): readonly Wanted[] {
  * The ids of the certificates that the cluster has ordered and should remove: those that have expired and are not ordered again, and
  * those whose place another one has taken. Traefik would prefer such a one to a newer wildcard.
  */
-export function obsoleteOf(plan: readonly Wanted[], inputs: PlanInputs): readonly string[] {
+export function obsoleteOf(plan: readonly WantedCertificate[], inputs: OrderPlanInputs): readonly string[] {
   const { certificates, nowMs } = inputs
   const ordered = new Set(plan.flatMap(({ id, refusal }) => (refusal === null ? [id] : [])))
   const coverOf = coverFinder(inputs)
@@ -119,7 +119,7 @@ export function obsoleteOf(plan: readonly Wanted[], inputs: PlanInputs): readonl
     .map(({ id }) => id)
 }
 
-function wishesByName({ wishes, asked }: PlanInputs): ReadonlyMap<string, Wish> {
+function wishesByName({ wishes, asked }: OrderPlanInputs): ReadonlyMap<string, Wish> {
   const all = new Map<string, Wish>()
   const add = (names: Iterable<string>, by: string, isExplicit: boolean): void => {
     for (const name of names) {
@@ -136,7 +136,11 @@ function wishesByName({ wishes, asked }: PlanInputs): ReadonlyMap<string, Wish> 
   return all
 }
 
-function refusalOf(name: string, isAdmitted: boolean, { wishes, settings }: PlanInputs): Problem | null {
+function refusalOf(
+  name: string,
+  isAdmitted: boolean,
+  { wishes, settings }: OrderPlanInputs,
+): OrderProblem | null {
   const reason = whyUnorderable(name, settings.directory)
   if (reason !== null) return { code: 'name-not-orderable', message: reason }
   if (isAdmitted || isAllowed(name, wishes)) return null
@@ -144,12 +148,12 @@ function refusalOf(name: string, isAdmitted: boolean, { wishes, settings }: Plan
   return { code: 'name-outside-domains', message: `labels may ask only for names in ${domains}` }
 }
 
-function isAllowed(name: string, { domains }: Wishes): boolean {
+function isAllowed(name: string, { domains }: CertificateWishes): boolean {
   return domains.length === 0 || isWithin(name, domains)
 }
 
 /** The wildcard, if any, that this wish makes the cluster order in place of single names. */
-function wildcardFor(name: string, { isExplicit }: Wish, inputs: PlanInputs): readonly string[] {
+function wildcardFor(name: string, { isExplicit }: Wish, inputs: OrderPlanInputs): readonly string[] {
   const { wishes, settings, certificates, nowMs } = inputs
   const wildcard = coveringNames(name).at(-1) ?? name
   const isImplied = wildcard !== name
@@ -164,7 +168,7 @@ function wildcardFor(name: string, { isExplicit }: Wish, inputs: PlanInputs): re
 
 /** Answers, for a name, the valid certificate that is due last. The one that ends last may be due while a newer one is not. */
 function coverFinder(
-  inputs: PlanInputs,
+  inputs: OrderPlanInputs,
 ): (name: string) => { certificate: Certificate | null; dueAt: number } {
   const best = new Map<string, { certificate: Certificate; dueAt: number }>()
   for (const certificate of inputs.certificates.values()) {
@@ -180,7 +184,7 @@ function coverFinder(
 }
 
 /** One from another CA than the present one is due from its start. */
-function dueAtOf(certificate: Certificate, { settings, renewals, nowMs }: PlanInputs): number {
+function dueAtOf(certificate: Certificate, { settings, renewals, nowMs }: OrderPlanInputs): number {
   const { id, directory, notBefore } = certificate
   const isForeign = directory !== null && directory !== settings.directory
   return Math.max(isForeign ? Math.min(notBefore, nowMs) : renewAtOf(certificate, renewals.get(id)), 1)

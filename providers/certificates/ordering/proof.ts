@@ -4,12 +4,12 @@ import { AcmeError } from '../acme/errors.ts'
 import { keyAuthorization } from '../acme/keys.ts'
 import { problemText } from '../acme/problem.ts'
 import type { AcmeAccount, Authorization, Order } from '../acme/types.ts'
-import { type Ca, isAboutAccount, isRefusal, isUnanswered, type Request } from './ca.ts'
+import { type CaRequest, type CaSession, isAboutAccount, isRefusal, isUnanswered } from './ca.ts'
 import { failureOf, OrderFailure } from './failure.ts'
 import { baseOf } from './names.ts'
 import type { Challenge, Solver } from './solver.ts'
-import type { Problem } from './status.ts'
-import { commit, passInterruption, type Tenure } from './tenure.ts'
+import type { OrderProblem } from './status.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
 import { MINUTE_MS } from './timing.ts'
 
 const POLL_MS_FIRST = 250
@@ -17,41 +17,41 @@ const POLL_MS_MAX = 5000
 const POLLING_MS_MAX = 3 * MINUTE_MS
 /** ZeroSSL at times says to ask again in a day, and is done within minutes. */
 const RETRY_AFTER_MS_MAX = MINUTE_MS
-const TELLINGS_MAX = 3
+const VALIDATE_TRIES_MAX = 3
 
-interface ProofOptions {
+interface ValidationOptions {
   /** The name or wildcard to prove. */
   readonly name: string
   /** What the records of its challenges belong to. */
   readonly owner: string
   readonly profile: string | null
   /** How long each answer of the CA may take. */
-  readonly patienceMs?: number
+  readonly timeoutMs?: number
 }
 
-/** Shows that the cluster controls one name: to itself, or to a CA. Each call throws what `failureOf` reads, or Interrupted. */
-export class Proof {
-  readonly #options: ProofOptions
-  readonly #tenure: Tenure
+/** Shows that the cluster controls one name: to itself, or to a CA. Each call throws what `failureOf` reads, or OrderingInterrupted. */
+export class DomainValidation {
+  readonly #options: ValidationOptions
+  readonly #context: LeaseContext
 
-  constructor(options: ProofOptions, tenure: Tenure) {
+  constructor(options: ValidationOptions, context: LeaseContext) {
     this.#options = options
-    this.#tenure = tenure
+    this.#context = context
   }
 
   /** Answers the first of the solvers that can publish a made-up challenge. No CA is asked. */
   async dryRun(solvers: readonly Solver[]): Promise<Solver> {
     const { name } = this.#options
-    const problems: Problem[] = []
+    const problems: OrderProblem[] = []
     for (const solver of solvers) {
       const [token = '', thumbprint] = [0, 1].map(() => randomBytes(32).toString('base64url'))
       try {
         await this.#presenting(solver, { token, keyAuthorization: `${token}.${thumbprint}` }, async () => {})
         if (problems[0])
-          this.#tenure.log.warn({ name, ...problems[0] }, 'DNS-01 does not work; using HTTP-01')
+          this.#context.log.warn({ name, ...problems[0] }, 'DNS-01 does not work; using HTTP-01')
         return solver
       } catch (error) {
-        passInterruption(this.#tenure, error)
+        rethrowIfInterrupted(this.#context, error)
         problems.push(failureOf(error, name).problem)
       }
     }
@@ -60,13 +60,13 @@ export class Proof {
   }
 
   /** Opens an order, with a new account if the CA has forgotten the old one. @param replaces the chain that it renews */
-  async open(ca: Ca, replaces: string | null): Promise<{ account: AcmeAccount; order: Order }> {
-    const { name, profile, patienceMs } = this.#options
+  async open(ca: CaSession, replaces: string | null): Promise<{ account: AcmeAccount; order: Order }> {
+    const { name, profile, timeoutMs } = this.#options
     const open = async (account: AcmeAccount, replaces: string | null) => ({
       account,
       order: await ca.send(
         (client, signal) => client.newOrder(account, { names: [name], profile, replaces }, signal),
-        patienceMs,
+        timeoutMs,
       ),
     })
     const account = await ca.account()
@@ -82,11 +82,11 @@ export class Proof {
   }
 
   /** Has the CA validate what the order still lacks. It goes on wherever an earlier holder has stopped. */
-  async authorize(ca: Ca, account: AcmeAccount, order: Order, solver: Solver): Promise<void> {
-    const { name, patienceMs } = this.#options
+  async authorize(ca: CaSession, account: AcmeAccount, order: Order, solver: Solver): Promise<void> {
+    const { name, timeoutMs } = this.#options
     for (const url of order.authorizationUrls) {
-      const read: Request<Authorization> = (client, signal) => client.authorization(account, url, signal)
-      let authorization = await ca.ask(read, patienceMs)
+      const read: CaRequest<Authorization> = (client, signal) => client.authorization(account, url, signal)
+      let authorization = await ca.ask(read, timeoutMs)
       if (authorization.name !== baseOf(name)) throw refusal(`the CA wants proof of "${authorization.name}"`)
       if (authorization.status === 'pending') {
         const challenge = authorization.challenges.find(({ type }) => type === solver.type)
@@ -94,7 +94,7 @@ export class Proof {
         const { token } = challenge
         const answer = { token, keyAuthorization: keyAuthorization(token, account.key) }
         authorization = await this.#presenting(solver, answer, async () => {
-          if (challenge.status === 'pending') await this.#tell(ca, account, challenge.url, read)
+          if (challenge.status === 'pending') await this.#requestValidation(ca, account, challenge.url, read)
           return this.poll(ca, read, ({ status }) => status !== 'pending')
         })
       }
@@ -111,15 +111,15 @@ export class Proof {
 
   /** Asks until the answer is final, as often as the CA wants but at least once a minute, and for three minutes at most. */
   async poll<T extends { readonly status: string; readonly retryAfterMs: number | null }>(
-    ca: Ca,
-    read: Request<T>,
+    ca: CaSession,
+    read: CaRequest<T>,
     isFinal: (answer: T) => boolean,
   ): Promise<T> {
-    const { clock } = this.#tenure
-    const { name, patienceMs = Number.POSITIVE_INFINITY } = this.#options
-    const deadline = clock.now() + Math.min(POLLING_MS_MAX, 2 * patienceMs)
+    const { clock } = this.#context
+    const { name, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
+    const deadline = clock.now() + Math.min(POLLING_MS_MAX, 2 * timeoutMs)
     for (let ownMs = POLL_MS_FIRST; ; ownMs = Math.min(2 * ownMs, POLL_MS_MAX)) {
-      const answer = await ca.ask(read, patienceMs)
+      const answer = await ca.ask(read, timeoutMs)
       if (isFinal(answer)) return answer
       const { status, retryAfterMs } = answer
       const ms = Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS_MAX)
@@ -129,59 +129,64 @@ export class Proof {
           { code: 'ca-unreachable', message: `the CA takes long: the order is still ${status}` },
           {
             isSlow: true,
-            ...(ms > 0 && { limit: { scope: `name/${name}`, ms: Math.min(ms, patienceMs) } }),
+            ...(ms > 0 && { limit: { scope: `name/${name}`, ms: Math.min(ms, timeoutMs) } }),
           },
         )
-      await wait(this.#tenure, pauseMs)
+      await wait(this.#context, pauseMs)
     }
   }
 
   /** The CA may have been told already, by a dead holder or by a request whose answer was lost. Its authorization knows. */
-  async #tell(ca: Ca, account: AcmeAccount, url: string, read: Request<Authorization>): Promise<void> {
-    const { patienceMs } = this.#options
-    for (let tellings = 1; ; tellings++) {
+  async #requestValidation(
+    ca: CaSession,
+    account: AcmeAccount,
+    url: string,
+    read: CaRequest<Authorization>,
+  ): Promise<void> {
+    const { timeoutMs } = this.#options
+    for (let tries = 1; ; tries++) {
       try {
-        return await ca.send((client, signal) => client.validate(account, url, signal), patienceMs)
+        return await ca.send((client, signal) => client.validate(account, url, signal), timeoutMs)
       } catch (error) {
         if (!isRefusal(error) && !isUnanswered(error)) throw error
-        await wait(this.#tenure, 1000)
-        const { status, challenges } = await ca.ask(read, patienceMs)
+        await wait(this.#context, 1000)
+        const { status, challenges } = await ca.ask(read, timeoutMs)
         if (status !== 'pending' || challenges.some((each) => each.url === url && each.status !== 'pending'))
           return
-        if (tellings === TELLINGS_MAX) throw error
+        if (tries === VALIDATE_TRIES_MAX) throw error
       }
     }
   }
 
   /** The record comes first and goes last, so that the next holder withdraws what this one could not. */
   async #presenting<T>(solver: Solver, answer: Omit<Challenge, 'name'>, work: () => Promise<T>): Promise<T> {
-    const { book, lease, signal, clock } = this.#tenure
+    const { book, lease, signal, clock } = this.#context
     const { name, owner } = this.#options
     const challenge = { name: baseOf(name), ...answer }
     const record = { ...challenge, type: solver.type, owner, at: clock.wall() }
-    await commit(this.#tenure, [book.setting('challenges', challenge.token, record)])
+    await commit(this.#context, [book.setting('challenges', challenge.token, record)])
     await solver.present([challenge], lease, signal).catch(async (error) => {
-      passInterruption(this.#tenure, error)
-      await withdraw(this.#tenure, solver, challenge)
+      rethrowIfInterrupted(this.#context, error)
+      await withdraw(this.#context, solver, challenge)
       throw error
     })
     // If this fails, the CA may still be looking. The next attempt takes the challenge over, or the dispatcher withdraws it.
     const result = await work()
-    await withdraw(this.#tenure, solver, challenge)
+    await withdraw(this.#context, solver, challenge)
     return result
   }
 }
 
-/** Removes an answer and its record. If the solver fails, the record stays for a later try. @throws Interrupted */
-export async function withdraw(tenure: Tenure, solver: Solver, challenge: Challenge): Promise<void> {
+/** Removes an answer and its record. If the solver fails, the record stays for a later try. @throws OrderingInterrupted */
+export async function withdraw(context: LeaseContext, solver: Solver, challenge: Challenge): Promise<void> {
   const { name, token, keyAuthorization } = challenge
   try {
-    await solver.withdraw([{ name, token, keyAuthorization }], tenure.lease, tenure.signal)
+    await solver.withdraw([{ name, token, keyAuthorization }], context.lease, context.signal)
   } catch (err) {
-    passInterruption(tenure, err)
-    return tenure.log.warn({ err, name, challenge: solver.type }, 'cannot withdraw a challenge')
+    rethrowIfInterrupted(context, err)
+    return context.log.warn({ err, name, challenge: solver.type }, 'cannot withdraw a challenge')
   }
-  await commit(tenure, [tenure.book.removing('challenges', token)])
+  await commit(context, [context.book.removing('challenges', token)])
 }
 
 function refusal(message: string): OrderFailure {

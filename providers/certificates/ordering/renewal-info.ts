@@ -1,38 +1,38 @@
 import type { KvOperation } from '../../../consensus/client.ts'
 import type { Certificate } from '../certificate.ts'
-import { type Ca, isRefusal } from './ca.ts'
+import { type CaSession, isRefusal } from './ca.ts'
 import { failureOf } from './failure.ts'
-import { limitName, type Survey } from './survey.ts'
-import { commit, passInterruption, type Tenure } from './tenure.ts'
-import { HOUR_MS, type Renewal } from './timing.ts'
+import { limitName, type OrderingView } from './survey.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
+import { HOUR_MS, type RenewalRecord } from './timing.ts'
 
 const ASK_AGAIN_MS = 12 * HOUR_MS
 const PAUSE_AFTER_FAILURE_MS = HOUR_MS
 
 /** When to ask the CA about each certificate that covers a wanted name and may be one of its own. Pure. */
-export function questionsOf(
-  survey: Survey,
+export function renewalInfoSchedule(
+  view: OrderingView,
 ): readonly { readonly certificate: Certificate; readonly at: number }[] {
-  const { plan, settings, book } = survey
+  const { plan, settings, book } = view
   const pauses = (['renewal-info', 'account'] as const).map(
     (scope) => book.limits.get(limitName(settings.directory, scope))?.until ?? 0,
   )
   return [...new Set(plan.flatMap(({ covers, refusal }) => (refusal === null ? covers : [])))]
     .filter(({ directory }) => directory === null || directory === settings.directory)
-    .map((certificate) => ({ certificate, at: Math.max(renewalOf(certificate, survey).askAt, ...pauses) }))
+    .map((certificate) => ({ certificate, at: Math.max(renewalOf(certificate, view).askAt, ...pauses) }))
 }
 
-/** Asks when to renew these certificates, and notes the answers. After a failure the last advice stays. @throws Interrupted */
+/** Asks when to renew these certificates, and notes the answers. After a failure the last advice stays. @throws OrderingInterrupted */
 export async function askRenewalInfo(
   certificates: readonly Certificate[],
-  { survey, ca }: { readonly survey: Survey; readonly ca: Ca },
-  tenure: Tenure,
+  { view, ca }: { readonly view: OrderingView; readonly ca: CaSession },
+  context: LeaseContext,
 ): Promise<void> {
-  const { book, clock, log } = tenure
+  const { book, clock, log } = context
   const operations: KvOperation[] = []
   for (const certificate of certificates) {
     const { id, chain } = certificate
-    const before = renewalOf(certificate, survey)
+    const before = renewalOf(certificate, view)
     try {
       // The CA refuses to speak about a certificate of another one.
       const info = await ca
@@ -40,7 +40,7 @@ export async function askRenewalInfo(
         .catch((error) => (isRefusal(error) ? null : Promise.reject(error)))
       const askAt = clock.wall() + (info?.retryAfterMs ?? ASK_AGAIN_MS)
       const advice = info && { window: { start: info.start, end: info.end } }
-      const index = survey.book.renewals.get(id)?.index ?? 0
+      const index = view.book.renewals.get(id)?.index ?? 0
       operations.push(book.replacing('renewals', id, { ...before, askAt, ...advice }, index))
       if (info?.explanationUrl && info.start !== before.window?.start)
         log.warn(
@@ -48,21 +48,21 @@ export async function askRenewalInfo(
           'the CA has moved the renewal of a certificate',
         )
     } catch (error) {
-      passInterruption(tenure, error)
+      rethrowIfInterrupted(context, error)
       const { problem, consequences } = failureOf(error, id)
       const until = clock.wall() + Math.max(consequences.limit?.ms ?? 0, PAUSE_AFTER_FAILURE_MS)
       operations.push(book.setting('limits', limitName(ca.directory, 'renewal-info'), { until, problem }))
       // The others come first next time, in case the CA fails only for this one.
-      const index = survey.book.renewals.get(id)?.index ?? 0
+      const index = view.book.renewals.get(id)?.index ?? 0
       operations.push(book.replacing('renewals', id, { ...before, askAt: until + 1 }, index))
       log.warn({ name: id, ...problem }, 'cannot get renewal information')
       break
     }
   }
-  await commit(tenure, operations)
+  await commit(context, operations)
 }
 
-function renewalOf({ id, fingerprint }: Certificate, { renewals }: Survey): Renewal {
+function renewalOf({ id, fingerprint }: Certificate, { renewals }: OrderingView): RenewalRecord {
   const renewal = renewals.get(id)
   return renewal?.fingerprint === fingerprint ? renewal : { fingerprint, issuedAt: 0, early: 0, askAt: 0 }
 }

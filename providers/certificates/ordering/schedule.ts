@@ -1,7 +1,7 @@
-import type { Book, Records } from './book.ts'
+import type { OrderRecords, OrderRecordTypes } from './book.ts'
 import { baseOf } from './names.ts'
-import type { OrderStatus, Problem } from './status.ts'
-import type { Planned, Survey } from './survey.ts'
+import type { OrderProblem, OrderStatus } from './status.ts'
+import type { OrderingView, PlannedOrder } from './survey.ts'
 import { isUrgent, retryMs } from './timing.ts'
 
 /** Let's Encrypt allows an account 300 orders at once, and then one each 36 s. */
@@ -9,7 +9,7 @@ export const PACE_MS = 36_000
 const PACE_BURST = 200
 
 /** When the next attempt for a certificate may begin. */
-export interface Turn {
+export interface NextAttempt {
   /** It needs a new certificate now, or an operator has asked for one. */
   readonly isDue: boolean
   /** Milliseconds since the epoch; perhaps long past. */
@@ -18,17 +18,17 @@ export interface Turn {
   /** It counts against the pace of new orders. */
   readonly isPaced: boolean
   /** What the attempt waits for, or what the last one met; null once an operator has asked for another. */
-  readonly problem: Problem | null
+  readonly problem: OrderProblem | null
   /** Those at the present CA. */
-  readonly attempts: ReturnType<Book['attempts']['get']>
+  readonly attempts: ReturnType<OrderRecords['attempts']['get']>
 }
 
 /**
  * Pure. A request of an operator and a change of the settings end the cluster's own backoff, and never a pause that the CA has asked for.
  * @param digest of the settings; null on a node whose files may differ from the holder's
  */
-export function turnOf(wanted: Planned, survey: Survey, digest: string | null): Turn {
-  const { book, settings, nowMs } = survey
+export function nextAttemptOf(wanted: PlannedOrder, view: OrderingView, digest: string | null): NextAttempt {
+  const { book, settings, nowMs } = view
   const { id, replaced } = wanted
   const ofThisCa = <T extends { readonly directory: string }>(record: T | undefined): T | undefined =>
     record?.directory === settings.directory ? record : undefined
@@ -39,7 +39,7 @@ export function turnOf(wanted: Planned, survey: Survey, digest: string | null): 
   const counts = (record: { readonly settings: string }): boolean =>
     !isAsked && (digest === null || digest === record.settings)
 
-  const waits: { readonly until: number; readonly problem?: Problem | undefined }[] = []
+  const waits: { readonly until: number; readonly problem?: OrderProblem | undefined }[] = []
   if (attempts && counts(attempts)) waits.push({ until: attempts.nextAttemptAt, problem: attempts.problem })
   const own = waits[0]?.problem
   if (outage && counts(outage))
@@ -47,7 +47,7 @@ export function turnOf(wanted: Planned, survey: Survey, digest: string | null): 
       until: outage.at + retryMs(outage.failures, wanted.previous, outage.at),
       problem: outage.problem,
     })
-  waits.push(...limitsOf(wanted, survey).filter(({ until }) => until > nowMs))
+  waits.push(...limitsOf(wanted, view).filter(({ until }) => until > nowMs))
   const urgent = replaced !== null && isUrgent(replaced, nowMs)
   const dueAt = request?.isRenewal ? 0 : wanted.dueAt
   const isPaced = !urgent && !isAsked && attempts?.order === undefined
@@ -65,9 +65,9 @@ export function turnOf(wanted: Planned, survey: Survey, digest: string | null): 
 }
 
 /** What people see of a wanted certificate. Pure. */
-export function statusOf(wanted: Planned, survey: Survey): OrderStatus {
+export function statusOf(wanted: PlannedOrder, view: OrderingView): OrderStatus {
   const { id, names, wantedBy, covers, replaced, dueAt, refusal, solvers } = wanted
-  const { isDue, at, problem, attempts } = turnOf(wanted, survey, null)
+  const { isDue, at, problem, attempts } = nextAttemptOf(wanted, view, null)
   const status = {
     id,
     names,
@@ -83,11 +83,14 @@ export function statusOf(wanted: Planned, survey: Survey): OrderStatus {
   if (!isDue) return { ...status, state: 'valid' }
   const tried = { ...status, failures: attempts?.failures ?? 0, problem }
   if ((attempts?.unfinished ?? 0) > 0) return { ...tried, state: 'ordering' }
-  return { ...tried, state: problem ? 'failing' : 'waiting', nextAttemptAt: Math.max(at, survey.nowMs) }
+  return { ...tried, state: problem ? 'failing' : 'waiting', nextAttemptAt: Math.max(at, view.nowMs) }
 }
 
 /** A limit for a domain counts new certificates, and leaves out renewals. */
-function limitsOf({ id }: Planned, { certificates, settings, limits }: Survey): readonly Records['limits'][] {
+function limitsOf(
+  { id }: PlannedOrder,
+  { certificates, settings, limits }: OrderingView,
+): readonly OrderRecordTypes['limits'][] {
   if (limits.size === 0) return []
   const isRenewal = certificates.get(id)?.directory === settings.directory
   const labels = isRenewal ? [] : baseOf(id).split('.')

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import type { KeyType } from '../acme/keys.ts'
 import type { ExternalAccount } from '../acme/types.ts'
-import type { Problem } from './status.ts'
+import type { OrderProblem } from './status.ts'
 
 /** How to order, with the content of the files that the settings name. */
 export interface OrderSettings {
@@ -15,7 +15,7 @@ export interface OrderSettings {
   readonly keyType: KeyType
   readonly challenge: 'auto' | 'http' | 'dns'
   /** Why this node cannot order, such as a file that it cannot read. */
-  readonly problem: Problem | null
+  readonly problem: OrderProblem | null
 }
 
 /** Differs once a setting or a file has changed. Nothing can be read from it. */

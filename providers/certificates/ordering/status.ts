@@ -2,11 +2,11 @@ import type { CallOptions } from '../../../consensus/client.ts'
 import type { Solver } from './solver.ts'
 
 /** Why a certificate is not there. `code` is that of its finding. */
-export interface Problem {
+export interface OrderProblem {
   readonly code: string
   readonly message: string
   /** Why the other type of challenge did not work either. */
-  readonly also?: Problem
+  readonly also?: OrderProblem
 }
 
 /**
@@ -33,7 +33,7 @@ export interface OrderStatus {
   readonly nextAttemptAt: number | null
   /** Failed attempts in a row. */
   readonly failures: number
-  readonly problem: Problem | null
+  readonly problem: OrderProblem | null
 }
 
 /** What a trial has shown about one name. */
@@ -43,7 +43,7 @@ export interface TrialResult {
   /** Whether a staging CA has validated the name too. Otherwise only the cluster has looked at its own answer. */
   readonly isStaged: boolean
   /** Null if an order would probably succeed. */
-  readonly problem: Problem | null
+  readonly problem: OrderProblem | null
 }
 
 /** What every node can tell and ask about ordering. Calls that write throw ConsensusError. */

@@ -2,11 +2,11 @@ import { hash } from 'node:crypto'
 import type { CallOptions } from '../../../consensus/client.ts'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import type { CertificateStore } from '../store.ts'
-import type { Book, OrderBook, Records } from './book.ts'
-import { type PlanInputs, planOrders, type Wanted, type Wishes } from './plan.ts'
+import type { OrderBook, OrderRecords, OrderRecordTypes } from './book.ts'
+import { type CertificateWishes, type OrderPlanInputs, planOrders, type WantedCertificate } from './plan.ts'
 import type { OrderSettings } from './settings.ts'
 import type { Solver } from './solver.ts'
-import type { Problem } from './status.ts'
+import type { OrderProblem } from './status.ts'
 
 /** What ordering reads, on every node. */
 export interface OrderingCollaborators {
@@ -15,22 +15,22 @@ export interface OrderingCollaborators {
   readonly solvers: readonly Solver[]
   /** Null while ordering is off. */
   readonly settings: () => OrderSettings | null
-  readonly wishes: (signal: AbortSignal) => Promise<Wishes>
+  readonly wishes: (signal: AbortSignal) => Promise<CertificateWishes>
   readonly clock: Clock & Timers
 }
 
 /** A wanted certificate with the solvers that may prove its name, the best first. Without any it has a refusal. */
-export interface Planned extends Wanted {
+export interface PlannedOrder extends WantedCertificate {
   readonly solvers: readonly Solver[]
 }
 
 /** The plan at one moment, and what it follows from. */
-export interface Survey extends PlanInputs {
+export interface OrderingView extends OrderPlanInputs {
   readonly settings: OrderSettings
-  readonly book: Book
-  readonly plan: readonly Planned[]
+  readonly book: OrderRecords
+  readonly plan: readonly PlannedOrder[]
   /** Those of the present CA, by scope. */
-  readonly limits: ReadonlyMap<string, Records['limits']>
+  readonly limits: ReadonlyMap<string, OrderRecordTypes['limits']>
 }
 
 const FAILURES_BEFORE_SINGLE_NAMES = 2
@@ -38,19 +38,22 @@ const FAILURES_BEFORE_SINGLE_NAMES = 2
 const NOT_ABOUT_WILDCARDS = /^(ca-(unreachable|untrusted|rate-limit|account)|order-)/
 
 /** Reads the records, and then the certificates. With the other order, one that is stored in between would seem neither there nor ordered. */
-export async function readFresh({ book, store }: OrderingCollaborators, call: CallOptions): Promise<Book> {
+export async function readFresh(
+  { book, store }: OrderingCollaborators,
+  call: CallOptions,
+): Promise<OrderRecords> {
   const records = await book.read('consistent', call)
   await store.refresh(call)
   return records
 }
 
 /** Makes the plan from these records, the store and the present wishes. */
-export async function surveyOf(
-  book: Book,
+export async function orderingViewOf(
+  book: OrderRecords,
   settings: OrderSettings,
   collaborators: OrderingCollaborators,
   signal: AbortSignal,
-): Promise<Survey> {
+): Promise<OrderingView> {
   const keepsFailing = (wildcard: string): boolean => {
     const { directory, failures = 0, problem } = book.attempts.get(wildcard) ?? {}
     const isOwnFault = problem !== undefined && !NOT_ABOUT_WILDCARDS.test(problem.code)
@@ -66,7 +69,7 @@ export async function surveyOf(
     nowMs: collaborators.clock.wall(),
   }
   const plan = await Promise.all(
-    planOrders(inputs).map(async (wanted): Promise<Planned> => {
+    planOrders(inputs).map(async (wanted): Promise<PlannedOrder> => {
       if (wanted.refusal !== null) return { ...wanted, solvers: [] }
       const solvers = await solversFor(wanted.id, settings, collaborators.solvers, signal)
       return { ...wanted, solvers, refusal: solvers.length > 0 ? null : needsDns(wanted.id) }
@@ -98,7 +101,7 @@ export async function solversFor(
 }
 
 /** The problem of a name that no solver serves. */
-export function needsDns(name: string): Problem {
+export function needsDns(name: string): OrderProblem {
   const why = name.startsWith('*.') ? 'a wildcard needs' : 'the settings ask for'
   return {
     code: 'name-needs-dns',
@@ -107,10 +110,10 @@ export function needsDns(name: string): Problem {
 }
 
 /** Whom a pause of the CA concerns. */
-export type Scope = 'account' | 'renewal-info' | `domain/${string}` | `name/${string}`
+export type RateLimitScope = 'account' | 'renewal-info' | `domain/${string}` | `name/${string}`
 
 /** The name of a record in `limits`. */
-export function limitName(directory: string, scope: Scope): string {
+export function limitName(directory: string, scope: RateLimitScope): string {
   return limitPrefix(directory) + scope
 }
 

@@ -1,7 +1,7 @@
 import type { KvOperation } from '../../../consensus/client.ts'
 import type { CertificateStore } from '../store.ts'
-import type { OrderBook, Records } from './book.ts'
-import type { Survey } from './survey.ts'
+import type { OrderBook, OrderRecordTypes } from './book.ts'
+import type { OrderingView } from './survey.ts'
 import { DAY_MS, MINUTE_MS } from './timing.ts'
 
 /** A name that goes and comes back within this time finds its backoff and its open order. No CA keeps an order for longer. */
@@ -13,10 +13,13 @@ export const TRIAL_MS_MAX = 10 * MINUTE_MS
 
 /** The operations that remove the records that nothing needs any more. Pure. */
 export function staleRecordsOf(
-  { book: records, plan, certificates, nowMs }: Survey,
+  { book: records, plan, certificates, nowMs }: OrderingView,
   { book, store }: { readonly book: OrderBook; readonly store: CertificateStore },
 ): readonly KvOperation[] {
-  const stale = <K extends keyof Records>(kind: K, isStale: (record: Records[K], name: string) => boolean) =>
+  const stale = <K extends keyof OrderRecordTypes>(
+    kind: K,
+    isStale: (record: OrderRecordTypes[K], name: string) => boolean,
+  ) =>
     [...records[kind]]
       .filter(([name, record]) => isStale(record, name))
       .map(([name, { index }]) => book.removing(kind, name, index))

@@ -10,7 +10,7 @@ const RETRY_MS_MIN = 5000
 const SHORT_LIFE_MS = 10 * DAY_MS
 
 /** What the cluster has noted about the renewal of one certificate. Times are milliseconds since the epoch. */
-export interface Renewal {
+export interface RenewalRecord {
   /** Of the certificate that it is about. */
   readonly fingerprint: string
   /** When the cluster stored it; 0 if it was imported. */
@@ -26,7 +26,7 @@ export interface Renewal {
 type Dates = Pick<Certificate, 'notBefore' | 'notAfter'>
 
 /** When to renew a certificate, in milliseconds since the epoch. Every node comes to the same time. */
-export function renewAtOf(certificate: Certificate, renewal: Renewal | undefined): number {
+export function renewAtOf(certificate: Certificate, renewal: RenewalRecord | undefined): number {
   const { notAfter, fingerprint } = certificate
   const { issuedAt = 0, early = 0, window } = renewal?.fingerprint === fingerprint ? renewal : {}
   // CAs date certificates back, some by more than half the life of a short one.

@@ -3,11 +3,11 @@ import type { Copies } from '../copies.ts'
 import { SourceError } from '../errors.ts'
 import { type Manifest, missingManifestBlobs } from '../manifest.ts'
 import type { Origin } from '../source.ts'
-import type { Fetched, Fetcher, FetchJob } from './fetcher.ts'
+import type { Fetcher, FetchJob, FetchResult } from './fetcher.ts'
 import { FetchedTree, type KnownFiles } from './tree.ts'
 
 /** What a fetch has found and stored. */
-export interface Found extends Fetched {
+export interface StoredFetch extends FetchResult {
   readonly manifest: Manifest
 }
 
@@ -39,7 +39,7 @@ export async function fetchOrigin(
     copies,
     fetcher,
   }: { readonly copies: Pick<Copies, 'blobs' | 'obtain'>; readonly fetcher: Fetcher<Origin> },
-): Promise<Found | null> {
+): Promise<StoredFetch | null> {
   await mkdir(job.folder, { recursive: true, mode: 0o700 })
   const blobs = copies.blobs(name)
   const writer = await blobs.writer()

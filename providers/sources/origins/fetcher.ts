@@ -13,7 +13,7 @@ export interface OriginFile {
  * Takes the tree of an origin, in any order. Several `file` may be under way at once.
  * Each method throws SourceError `SRC_REFUSED` for a path or link that leaves the tree, and beyond the limits.
  */
-export interface Tree {
+export interface TreeBuilder {
   /** Takes a file without its content if this host knows that `version` of that path. False if `file` is needed. */
   reuse(file: OriginFile): boolean
   file(file: OriginFile, content: Content): Promise<void>
@@ -32,7 +32,7 @@ export interface FetchJob<Kind> {
   readonly secret: Buffer | null
   /** What the last fetch has answered; null to fetch in any case. */
   readonly stamp: string | null
-  readonly tree: Tree
+  readonly tree: TreeBuilder
   /** An existing folder that is the fetcher's own on this host. It lasts while the origin stays the same, but may be emptied. */
   readonly folder: string
   /** The most that the files of a revision may hold together. `tree` enforces it for what it is given. */
@@ -41,7 +41,7 @@ export interface FetchJob<Kind> {
 }
 
 /** What a fetch has found. */
-export interface Fetched {
+export interface FetchResult {
   /** Tells the next fetch, on any host, whether the origin has changed. Short, and not secret. Null if the origin gives nothing. */
   readonly stamp: string | null
   readonly commit?: string
@@ -52,4 +52,4 @@ export interface Fetched {
  * the origin stalls.
  * @throws SourceError; nothing of the tree counts then
  */
-export type Fetcher<Kind> = (job: FetchJob<Kind>) => Promise<Fetched | null>
+export type Fetcher<Kind> = (job: FetchJob<Kind>) => Promise<FetchResult | null>

@@ -1,14 +1,14 @@
-import type { BlobWriter, Content, Stored } from '../blobs.ts'
+import type { BlobWriter, Content, StoredBlob } from '../blobs.ts'
 import { checkLink, checkPath, type Entry, type FileEntry, refuse } from '../entry.ts'
 import { FolderCount } from '../folder-count.ts'
 import { buildManifest, checkCount, type Manifest } from '../manifest.ts'
-import type { OriginFile, Tree } from './fetcher.ts'
+import type { OriginFile, TreeBuilder } from './fetcher.ts'
 
 /** The blobs that earlier fetches of an origin have stored, by path, with the version that each had. */
-export type KnownFiles = Map<string, Stored & { readonly version: string }>
+export type KnownFiles = Map<string, StoredBlob & { readonly version: string }>
 
 /** Collects the tree of one fetch: the contents go to the writer as they come, and the entries become a manifest. */
-export class FetchedTree implements Tree {
+export class FetchedTree implements TreeBuilder {
   readonly #writer: Pick<BlobWriter, 'add'>
   readonly #known: KnownFiles
   readonly #bytesMax: number

@@ -10,7 +10,7 @@ import type { Copies } from '../copies.ts'
 import { SourceError } from '../errors.ts'
 import type { SourceChange, SourceRecords } from '../records.ts'
 import { type FetchReport, type Origin, type Source, withRevision } from '../source.ts'
-import { type Found, fetchOrigin } from './fetch-origin.ts'
+import { fetchOrigin, type StoredFetch } from './fetch-origin.ts'
 import type { Fetcher } from './fetcher.ts'
 import type { KnownFiles } from './tree.ts'
 
@@ -139,7 +139,7 @@ export class OriginWatcher {
   async #fetch(source: Source, isLost: boolean, signal: AbortSignal): Promise<void> {
     const { records, clock, log } = this.#with
     const begunAt = clock.now()
-    let found: Found | null = null
+    let found: StoredFetch | null = null
     let failure: unknown = null
     try {
       found = await this.#download(source, isLost, signal)
@@ -160,7 +160,7 @@ export class OriginWatcher {
     this.#isRefused = failure instanceof SourceError && failure.code === 'SRC_REFUSED'
   }
 
-  async #download(source: Source, isLost: boolean, signal: AbortSignal): Promise<Found | null> {
+  async #download(source: Source, isLost: boolean, signal: AbortSignal): Promise<StoredFetch | null> {
     const { name, origin, folder } = this.#options
     const secret = origin.secret === null ? null : this.#with.secret(origin.secret)
     if (origin.secret !== null && secret === null)
@@ -194,7 +194,7 @@ export class OriginWatcher {
   #change(
     old: Source | null,
     request: string,
-    found: Found | null,
+    found: StoredFetch | null,
     error: string | null,
   ): SourceChange | undefined {
     const { node, lease, records, clock } = this.#with
@@ -218,7 +218,7 @@ export function isSameOrigin(a: Origin | null, b: Origin): boolean {
 }
 
 /** Files that the origin had at the last fetch too make no revision, so a rollback stays. */
-function withFound(old: Source, { manifest, stamp, commit }: Found, at: string, node: string): Source {
+function withFound(old: Source, { manifest, stamp, commit }: StoredFetch, at: string, node: string): Source {
   const { id, files, bytes } = manifest
   if (old.fetched?.id === id) return old.fetched.stamp === stamp ? old : { ...old, fetched: { id, stamp } }
   const revision = { id, files, bytes, commit: commit ?? null, at, by: node, cause: 'fetch', node } as const

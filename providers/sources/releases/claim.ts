@@ -9,7 +9,7 @@ import { ABSENT, unless } from './disk.ts'
 import { RELEASE_NAME } from './release.ts'
 
 /** Where things lie in a target folder. */
-export interface Layout {
+export interface TargetLayout {
   readonly folder: string
   readonly current: string
   readonly releases: string
@@ -21,14 +21,14 @@ export interface Layout {
   readonly work: string
 }
 
-export function layoutOf(folder: string): Layout {
+export function layoutOf(folder: string): TargetLayout {
   const state = join(folder, '.constellation')
   const [current, releases] = [join(folder, 'current'), join(folder, 'releases')]
   return { folder, current, releases, state, records: join(state, 'records'), work: join(state, 'work') }
 }
 
 /** The name of the release that `current` points to. @throws SourceError `SRC_REFUSED` if it is anything but such a link */
-export async function readCurrent({ current }: Layout): Promise<string | null> {
+export async function readCurrent({ current }: TargetLayout): Promise<string | null> {
   const found = await unless(ABSENT, () => lstat(current))
   if (found === null) return null
   const target = found.isSymbolicLink() ? await readlink(current) : null
@@ -39,12 +39,12 @@ export async function readCurrent({ current }: Layout): Promise<string | null> {
 }
 
 /** The right of this process to write a target folder. */
-export class Claim {
-  readonly #layout: Layout
+export class TargetLock {
+  readonly #layout: TargetLayout
   readonly #source: string
   readonly #lock = new FileLock()
 
-  constructor(layout: Layout, source: string) {
+  constructor(layout: TargetLayout, source: string) {
     this.#layout = layout
     this.#source = source
   }

@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 type Later<T = void> = T | Promise<T>
 
 /** The calls of the file system that are made once for each file of a release. */
-export interface Disk {
+export interface ReleaseFileSystem {
   lstat(path: PathLike): Later<Stats>
   readdir(path: PathLike, options: { withFileTypes: true; encoding: 'buffer' }): Later<Dirent<Buffer>[]>
   readlink(path: string): Later<string>
@@ -36,7 +36,7 @@ export function pace(signal: AbortSignal): Later {
 }
 
 /** Several times as fast as `THREADED_DISK`, but a slow disk holds up the whole process. */
-export const BLOCKING_DISK: Disk = {
+export const BLOCKING_DISK: ReleaseFileSystem = {
   lstat: (path) => fs.lstatSync(path),
   readdir: fs.readdirSync,
   readlink: (path) => fs.readlinkSync(path),
@@ -54,7 +54,7 @@ export const BLOCKING_DISK: Disk = {
 }
 
 /** Never blocks the event loop. Its callers make one call at a time, so they take one of libuv's threads. */
-export const THREADED_DISK: Disk = {
+export const THREADED_DISK: ReleaseFileSystem = {
   lstat: (path) => fs.promises.lstat(path),
   readdir: fs.promises.readdir,
   readlink: (path) => fs.promises.readlink(path),
@@ -87,7 +87,11 @@ export const ABSENT = ['ENOENT', 'ENOTDIR']
 const SLASH = Buffer.from('/')
 
 /** Removes whatever is at `path`, and follows no link. Names are bytes, since one that was added by hand need not be UTF-8. */
-export async function removeTree(disk: Disk, path: string | Buffer, signal: AbortSignal): Promise<void> {
+export async function removeTree(
+  disk: ReleaseFileSystem,
+  path: string | Buffer,
+  signal: AbortSignal,
+): Promise<void> {
   const found = await unless(ABSENT, () => disk.lstat(path))
   if (found === null) return
   if (!found.isDirectory()) return disk.unlink(path)

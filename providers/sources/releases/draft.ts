@@ -7,11 +7,11 @@ import type { BlobReader, Content } from '../blobs.ts'
 import { type Entry, type FileEntry, quoted, refuse } from '../entry.ts'
 import { SourceError } from '../errors.ts'
 import { changesBetween, entriesOf, type Manifest } from '../manifest.ts'
-import { ABSENT, type Disk, pace, removeTree, unless } from './disk.ts'
+import { ABSENT, pace, type ReleaseFileSystem, removeTree, unless } from './disk.ts'
 import { alteredIn, parentOf } from './drift.ts'
 import { mtimesOf, nextMtime } from './mtimes.ts'
-import { modeOf, type Tree } from './release.ts'
-import { Unsynced } from './unsynced.ts'
+import { modeOf, type WrittenTree } from './release.ts'
+import { UnsyncedPaths } from './unsynced.ts'
 
 /** A file that cannot be linked, for one of these reasons, is written anew. */
 const NOT_LINKED = [...ABSENT, 'EACCES', 'ELOOP', 'EMLINK', 'ENOTSUP', 'EPERM', 'EXDEV']
@@ -20,23 +20,23 @@ const NOT_LINKED = [...ABSENT, 'EACCES', 'ELOOP', 'EMLINK', 'ENOTSUP', 'EPERM', 
 type Lacking = readonly [entry: FileEntry, mtime: number]
 
 /** The next release while it is written, in a folder that no other user can reach. After an error it is of no more use. */
-export class Draft {
+export class ReleaseDraft {
   readonly folder: string
   /** The tree that it begins as. */
-  readonly base: Tree | null
+  readonly base: WrittenTree | null
   /** Whether the last look at the release of `base`, taken after `link`, has found no drift. `patch` then spares its own. */
   isBaseIntact = false
-  readonly #disk: Disk
-  readonly #unsynced: Unsynced
+  readonly #disk: ReleaseFileSystem
+  readonly #unsynced: UnsyncedPaths
   readonly #garbage = new Garbage()
   /** Those that are known to be real folders. */
   readonly #folders = new Set<string>()
 
-  constructor(disk: Disk, folder: string, base: Tree | null) {
+  constructor(disk: ReleaseFileSystem, folder: string, base: WrittenTree | null) {
     this.#disk = disk
     this.folder = folder
     this.base = base
-    this.#unsynced = new Unsynced(folder)
+    this.#unsynced = new UnsyncedPaths(folder)
   }
 
   /** Makes it a durable copy of its base, which lies in the folder `from`, out of hard links. */
@@ -56,7 +56,7 @@ export class Draft {
    * @param at the time of the revision in Unix seconds
    * @throws SourceError `SRC_FAILED` for a blob that is not what the manifest says; what `blobs` and the file system throw
    */
-  async patch(manifest: Manifest, at: number, blobs: BlobReader, signal: AbortSignal): Promise<Tree> {
+  async patch(manifest: Manifest, at: number, blobs: BlobReader, signal: AbortSignal): Promise<WrittenTree> {
     const changes = changesBetween(this.base?.manifest ?? null, manifest)
     const { mtimes, changed } = await mtimesOf(this.base, manifest, at)
     for (const { before } of changes) if (before !== null) await this.#remove(before, signal)

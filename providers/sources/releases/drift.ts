@@ -1,11 +1,11 @@
 import type { Stats } from 'node:fs'
 import type { Entry } from '../entry.ts'
 import type { TargetReport } from '../source.ts'
-import { ABSENT, type Disk, pace, unless } from './disk.ts'
-import { modeOf, type Tree } from './release.ts'
+import { ABSENT, pace, type ReleaseFileSystem, unless } from './disk.ts'
+import { modeOf, type WrittenTree } from './release.ts'
 
 /** An entry that is not on the disk as it was written. */
-export interface Altered {
+export interface AlteredEntry {
   readonly entry: Entry
   /** What is in its place. */
   readonly found: Stats | null
@@ -19,13 +19,13 @@ const UNREACHABLE = [...ABSENT, 'EACCES', 'ELOOP']
  * but every new hard link changes it.
  */
 export async function alteredIn(
-  disk: Disk,
+  disk: ReleaseFileSystem,
   folder: string,
-  { manifest, mtimes }: Tree,
+  { manifest, mtimes }: WrittenTree,
   signal: AbortSignal,
-): Promise<Altered[]> {
+): Promise<AlteredEntry[]> {
   const uid = process.geteuid?.()
-  const altered: Altered[] = []
+  const altered: AlteredEntry[] = []
   for (const [page, { entries }] of manifest.pages.entries()) {
     await pace(signal)
     for (const [i, entry] of entries.entries()) {
@@ -49,9 +49,9 @@ export async function alteredIn(
 
 /** What was edited, deleted or added by hand in the folder of a tree; null if nothing. An added folder counts once. */
 export async function driftIn(
-  disk: Disk,
+  disk: ReleaseFileSystem,
   folder: string,
-  tree: Tree,
+  tree: WrittenTree,
   signal: AbortSignal,
 ): Promise<TargetReport['drift']> {
   const paths = new Set((await alteredIn(disk, folder, tree, signal)).map(({ entry }) => entry.path))

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Entry, isSame } from '../entry.ts'
 import type { Manifest } from '../manifest.ts'
-import type { Tree } from './release.ts'
+import type { WrittenTree } from './release.ts'
 
 const DAY_S = 86_400
 const PAGES_AT_ONCE = 64
@@ -17,10 +17,10 @@ export function nextMtime(at: number, replaced: number | undefined): number {
 
 /** The mtimes of a tree that follows `base`, and by path those of its new and changed entries. */
 export async function mtimesOf(
-  base: Tree | null,
+  base: WrittenTree | null,
   manifest: Manifest,
   at: number,
-): Promise<{ readonly mtimes: Tree['mtimes']; readonly changed: ReadonlyMap<string, number> }> {
+): Promise<{ readonly mtimes: WrittenTree['mtimes']; readonly changed: ReadonlyMap<string, number> }> {
   const kept = new Set(manifest.pages.map(({ hash }) => hash))
   const shared = new Map<string, readonly number[]>()
   const before = new Map<string, readonly [Entry, number]>()

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { lstat, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncPath } from '../../../runtime/atomic-file.ts'
-import type { Layout } from './claim.ts'
+import type { TargetLayout } from './claim.ts'
 import { ABSENT, unless } from './disk.ts'
 import { RELEASE_NAME } from './release.ts'
 
@@ -19,7 +19,7 @@ export const GRACED_MAX = 20
  * @param needed those that stay in any case
  */
 export async function retire(
-  layout: Layout,
+  layout: TargetLayout,
   needed: readonly (string | null)[],
   keep: number,
   nowMs: number,

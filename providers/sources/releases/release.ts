@@ -4,17 +4,17 @@ import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readIfThere } from '../../../runtime/read.ts'
 import type { Entry } from '../entry.ts'
 import { SourceError } from '../errors.ts'
-import { hashOf, type Manifest, type Page, pageBlob, readManifest, rootBlob } from '../manifest.ts'
+import { hashOf, type Manifest, type ManifestPage, pageBlob, readManifest, rootBlob } from '../manifest.ts'
 
 /** A tree as it was written. */
-export interface Tree {
+export interface WrittenTree {
   readonly manifest: Manifest
   /** For each page and each of its entries: the mtime that the file was given, in Unix seconds. */
   readonly mtimes: readonly (readonly number[])[]
 }
 
 /** One folder below `releases`. */
-export interface Release extends Tree {
+export interface Release extends WrittenTree {
   /** The id of its revision. A further release of the same revision adds `.2`, `.3` and so on. */
   readonly name: string
   /** The `at` of its revision. */
@@ -82,7 +82,7 @@ export async function readRecord(path: string, name: string): Promise<Release | 
   }
 }
 
-function linesOf(page: Page, times: readonly number[]): Buffer {
+function linesOf(page: ManifestPage, times: readonly number[]): Buffer {
   const lines = spelt.get(times) ?? Buffer.from(`${pageBlob(page)}\n${JSON.stringify(times)}\n`)
   spelt.set(times, lines)
   return lines

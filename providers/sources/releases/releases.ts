@@ -6,10 +6,10 @@ import { type Clock, systemClock } from '../../../runtime/clock.ts'
 import type { BlobReader } from '../blobs.ts'
 import type { Manifest } from '../manifest.ts'
 import type { Revision, TargetReport } from '../source.ts'
-import { Claim, type Layout, layoutOf, readCurrent } from './claim.ts'
-import { beginTrial, endTrial, readTrial, switchCurrent, type Trial } from './current-link.ts'
-import { ABSENT, BLOCKING_DISK, type Disk, removeTree, THREADED_DISK, unless } from './disk.ts'
-import { Draft } from './draft.ts'
+import { layoutOf, readCurrent, type TargetLayout, TargetLock } from './claim.ts'
+import { beginTrial, endTrial, readTrial, switchCurrent, type UnconfirmedSwitch } from './current-link.ts'
+import { ABSENT, BLOCKING_DISK, type ReleaseFileSystem, removeTree, THREADED_DISK, unless } from './disk.ts'
+import { ReleaseDraft } from './draft.ts'
 import { driftIn } from './drift.ts'
 import { explained } from './explained.ts'
 import { KEEP_DEFAULT, retire } from './prune.ts'
@@ -36,14 +36,14 @@ const DISCARDED_MAX = 2
  * or the reason of their signal. After any error, and after a crash at any point, `current` points to a whole release.
  */
 export class Releases {
-  readonly #layout: Layout
-  readonly #claim: Claim
-  readonly #disk: Disk
+  readonly #layout: TargetLayout
+  readonly #claim: TargetLock
+  readonly #disk: ReleaseFileSystem
   readonly #keep: number
   readonly #clock: Pick<Clock, 'wall'>
   #current: Release | null = null
   #written: Release | null = null
-  #draft: Draft | null = null
+  #draft: ReleaseDraft | null = null
 
   /** Touches nothing yet. The first call takes the lock of the folder, and `close` gives it back. */
   constructor({
@@ -54,7 +54,7 @@ export class Releases {
     clock = systemClock,
   }: ReleasesOptions) {
     this.#layout = layoutOf(resolve(folder))
-    this.#claim = new Claim(this.#layout, source)
+    this.#claim = new TargetLock(this.#layout, source)
     this.#disk = mayBlock ? BLOCKING_DISK : THREADED_DISK
     this.#keep = keep
     this.#clock = clock
@@ -127,7 +127,7 @@ export class Releases {
   }
 
   /** The switch that waits for `confirm`. Its last good release is not pruned; it is null if it was removed by hand. */
-  trial(): Promise<Trial | null> {
+  trial(): Promise<UnconfirmedSwitch | null> {
     return this.#step(async () => {
       const trial = await readTrial(this.#layout)
       return trial?.lastGood && !(await this.#has(trial.lastGood)) ? { lastGood: null } : trial
@@ -180,11 +180,11 @@ export class Releases {
   }
 
   /** Hands a copy of the current release to `use`, and removes it at once after an error, since the disk may be full. */
-  async #drafting<T>(signal: AbortSignal, use: (draft: Draft) => Promise<T>): Promise<T> {
+  async #drafting<T>(signal: AbortSignal, use: (draft: ReleaseDraft) => Promise<T>): Promise<T> {
     const [ready, base] = [this.#draft, this.#current]
     this.#draft = null
     const isReady = ready !== null && ready.base === base && (await exists(ready.folder))
-    const draft = isReady ? ready : new Draft(this.#disk, join(this.#layout.work, randomUUID()), base)
+    const draft = isReady ? ready : new ReleaseDraft(this.#disk, join(this.#layout.work, randomUUID()), base)
     try {
       if (!isReady) await draft.link(this.pathOf(base?.name ?? ''), signal)
       return await use(draft)

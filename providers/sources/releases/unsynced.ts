@@ -8,7 +8,7 @@ const SINGLE_SYNCS_MAX = 32
 const BYTES_MAX = 32 * 2 ** 20
 
 /** The files and folders below one folder that a power cut could still lose. */
-export class Unsynced {
+export class UnsyncedPaths {
   readonly #folder: string
   readonly #paths = new Set<string>()
   #bytes = 0

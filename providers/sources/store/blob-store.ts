@@ -3,7 +3,7 @@ import type { Blob, Blobs, BlobWriter } from '../blobs.ts'
 import { BLOBS_AT_ONCE, inBatches } from './batches.ts'
 import { Packs, type PacksCollaborators } from './packs.ts'
 import { readBlobs } from './read.ts'
-import { type Keep, sweep } from './sweep.ts'
+import { type SweepRetention, sweep } from './sweep.ts'
 import { PackWriter } from './writer.ts'
 
 interface StoreCollaborators extends PacksCollaborators {
@@ -87,7 +87,7 @@ export class BlobStore implements Blobs {
   }
 
   /** As `sweep`. It also keeps all that was used since the oldest open writer was opened. Two calls must not overlap. */
-  sweep(keep: Keep, signal: AbortSignal): Promise<boolean> {
+  sweep(keep: SweepRetention, signal: AbortSignal): Promise<boolean> {
     const usedSince = Math.min(keep.usedSince, ...Array.from(this.#writers, ({ since }) => since))
     return sweep(this.#packs, { ...keep, usedSince }, signal)
   }

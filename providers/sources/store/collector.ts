@@ -8,14 +8,14 @@ import { inBatches, PAGES_AT_ONCE } from './batches.ts'
 import type { BlobStore } from './blob-store.ts'
 import type { Disk } from './disk.ts'
 import { hashesOf, type Obtainer } from './obtain.ts'
-import { hasVanished, type Saved } from './saved.ts'
+import { hasVanished, type SavedCopyState } from './saved.ts'
 
 interface CollectorCollaborators {
   readonly store: BlobStore
   readonly obtainer: Pick<Obtainer, 'manifest'>
   readonly records: SourceRecords
   readonly disk: Disk
-  readonly saved: () => Saved
+  readonly saved: () => SavedCopyState
   /** Hears that neither the cluster nor this host has anything of the source. */
   readonly emptied: () => void
   readonly clock: Clock & Timers
@@ -32,7 +32,7 @@ export const VANISHED_GRACE_MS = 7 * 24 * 3_600_000
 const HOSTS_MAX = 4
 
 /** Frees the room of the blobs of one source that nobody needs any more. It decides nothing without a leader. */
-export class Collector {
+export class BlobCollector {
   readonly #name: string
   readonly #with: CollectorCollaborators
   readonly #loop: Loop

@@ -15,8 +15,8 @@ import type { Manifest } from '../manifest.ts'
 import type { SourceRecords } from '../records.ts'
 import { type HostReport, type Revision, SOURCE_NAME } from '../source.ts'
 import type { Peers } from '../transfer/download.ts'
-import { Bulk } from '../transfer/protocol.ts'
-import { Sender } from '../transfer/sender.ts'
+import { BulkTransfers } from '../transfer/protocol.ts'
+import { BlobSender } from '../transfer/sender.ts'
 import { Disk } from './disk.ts'
 
 const readModule = onFirstUse<typeof import('./read.ts')>(import.meta, './read.ts')
@@ -42,8 +42,8 @@ export class HostCopies implements Copies {
   readonly #folder: string
   readonly #with: CopiesCollaborators
   readonly #disk: Disk
-  readonly #bulk = new Bulk()
-  readonly #sender: Sender
+  readonly #bulk = new BulkTransfers()
+  readonly #sender: BlobSender
   readonly #copies = new Map<string, SourceCopy>()
   readonly #listeners: Listeners
   /** Null while it does not run. */
@@ -56,7 +56,7 @@ export class HostCopies implements Copies {
     this.#with = { ...collaborators, clock: neverBack(collaborators.clock) }
     this.#disk = new Disk(dataDir, peers.node)
     this.#listeners = new Listeners((err) => log.error({ err }, 'a change of a source was not handled'))
-    this.#sender = new Sender({
+    this.#sender = new BlobSender({
       ...collaborators,
       traffic: peers.traffic,
       storeOf: (name) => this.#copies.get(name)?.store,

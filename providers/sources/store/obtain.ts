@@ -8,14 +8,14 @@ import {
   hashOf,
   MANIFEST_BLOB_BYTES_MAX,
   type Manifest,
-  type Page,
+  type ManifestPage,
   pageBlob,
   readManifest,
   rootBlob,
 } from '../manifest.ts'
 import { type Revision, short } from '../source.ts'
 import { Download, type Peers } from '../transfer/download.ts'
-import type { Bulk } from '../transfer/protocol.ts'
+import type { BulkTransfers } from '../transfer/protocol.ts'
 import { BLOBS_AT_ONCE, inBatches, PAGES_AT_ONCE } from './batches.ts'
 import type { BlobStore } from './blob-store.ts'
 import { type Disk, DiskError } from './disk.ts'
@@ -25,7 +25,7 @@ export interface ObtainerCollaborators {
   readonly disk: Disk
   readonly peers: Peers
   /** What this host receives of all sources. */
-  readonly bulk: Bulk
+  readonly bulk: BulkTransfers
   /** The record of a revision, if it has one. */
   readonly revisionOf: (id: string) => Revision | undefined
   readonly bytesMax: () => number
@@ -42,7 +42,7 @@ export interface ObtainOptions {
 }
 
 /** The pages that are known to give their hash when they are written from their entries. */
-const soundPages = new WeakSet<Page>()
+const soundPages = new WeakSet<ManifestPage>()
 
 /** Completes revisions of one source on this host. */
 export class Obtainer {
@@ -183,7 +183,7 @@ export class Obtainer {
     await writer.flush()
   }
 
-  #pagesToCheck({ pages }: Manifest): readonly Page[] {
+  #pagesToCheck({ pages }: Manifest): readonly ManifestPage[] {
     return pages.filter(({ hash }) => !this.#wholePages.has(hash))
   }
 
@@ -232,7 +232,7 @@ export class Obtainer {
 }
 
 /** The hashes of a page and of its files. */
-export function hashesOf({ hash, entries }: Page): string[] {
+export function hashesOf({ hash, entries }: ManifestPage): string[] {
   const hashes = [hash]
   for (const entry of entries) if (entry.kind === 'file') hashes.push(entry.hash)
   return hashes
@@ -267,7 +267,7 @@ async function manifestBlob({ hash, bytes, content }: Blob): Promise<Buffer> {
  */
 async function verifyAndStoreManifest(
   manifest: Manifest,
-  pages: readonly Page[],
+  pages: readonly ManifestPage[],
   store: BlobStore,
   writer: BlobWriter,
 ): Promise<void> {
@@ -282,7 +282,10 @@ async function verifyAndStoreManifest(
 }
 
 /** The lengths of the lacking files, by hash. A list that lied about them would get round the limit of a revision. */
-async function lackingOf(pages: readonly Page[], store: BlobStore): Promise<ReadonlyMap<string, number>> {
+async function lackingOf(
+  pages: readonly ManifestPage[],
+  store: BlobStore,
+): Promise<ReadonlyMap<string, number>> {
   const lacking = new Map<string, number>()
   for await (const some of inBatches(pages, PAGES_AT_ONCE)) {
     for (const entry of some.flatMap(({ entries }) => entries)) {

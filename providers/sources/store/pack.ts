@@ -2,7 +2,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { syncPath } from '../../../runtime/atomic-file.ts'
-import type { Stored } from '../blobs.ts'
+import type { StoredBlob } from '../blobs.ts'
 import { type Disk, makeFolder } from './disk.ts'
 
 /*
@@ -49,7 +49,7 @@ export class PackFile {
   }
 
   /** Appends the last contents and the list of all blobs, and makes the pack durable. */
-  finish(contents: readonly Uint8Array[], blobs: readonly Stored[]): Promise<void> {
+  finish(contents: readonly Uint8Array[], blobs: readonly StoredBlob[]): Promise<void> {
     return this.#disk.write(async () => {
       const file = await this.#write(Buffer.concat([...contents, encodeList(blobs)]))
       await file.datasync()
@@ -85,7 +85,7 @@ export class PackFile {
 /** The blobs of a pack in their order, and when it was written in Unix ms. Null if it is damaged. @throws errors of the file system */
 export async function readList(
   file: FileHandle,
-): Promise<{ readonly blobs: readonly Stored[]; readonly writtenAt: number } | null> {
+): Promise<{ readonly blobs: readonly StoredBlob[]; readonly writtenAt: number } | null> {
   const { size, mtimeMs } = await file.stat()
   if (size < FOOT_BYTES) return null
   const foot = await readAt(file, size - FOOT_BYTES, FOOT_BYTES)
@@ -127,7 +127,7 @@ export function nullIfLost(error: unknown): null {
   throw error
 }
 
-function encodeList(blobs: readonly Stored[]): Buffer {
+function encodeList(blobs: readonly StoredBlob[]): Buffer {
   const footAt = blobs.length * ROW_BYTES
   const list = Buffer.alloc(footAt + FOOT_BYTES)
   for (const [i, { hash, bytes }] of blobs.entries()) {

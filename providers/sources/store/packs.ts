@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { Clock } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
-import type { Stored } from '../blobs.ts'
+import type { StoredBlob } from '../blobs.ts'
 import type { Disk } from './disk.ts'
 import { nullIfLost, PackFile, readList, withFile } from './pack.ts'
 
@@ -73,7 +73,7 @@ export class Packs {
   }
 
   /** Takes the blobs of a finished pack in place of their earlier copies. */
-  add(path: string, blobs: readonly Stored[], writtenAt = this.#with.clock.wall()): void {
+  add(path: string, blobs: readonly StoredBlob[], writtenAt = this.#with.clock.wall()): void {
     const bytes = blobs.reduce((sum, blob) => sum + blob.bytes, 0)
     const pack: Pack = { path, writtenAt, bytes, slots: blobs.length, usedBytes: bytes }
     this.all.add(pack)

@@ -7,20 +7,20 @@ import type { Revision, Source } from '../source.ts'
 import { makeFolder } from './disk.ts'
 
 /** What a host remembers of a source beside its blobs. */
-export interface Saved {
+export interface SavedCopyState {
   readonly current: Revision | null
   /** When revisions last vanished from the record for no known reason, as by a restore, in Unix ms; 0 if never. */
   readonly vanishedAt: number
 }
 
-export const NOTHING: Saved = { current: null, vanishedAt: 0 }
+export const NOTHING: SavedCopyState = { current: null, vanishedAt: 0 }
 const FILE = 'current.json'
 
 /** Never throws. A file that cannot be read counts as revisions that have vanished `now`. */
-export function readSaved(folder: string, now: number): Saved {
+export function readSaved(folder: string, now: number): SavedCopyState {
   try {
     const bytes = readFileSync(join(folder, FILE))
-    const saved = parseLike({ vanishedAt: 0 }, bytes) as Saved | null
+    const saved = parseLike({ vanishedAt: 0 }, bytes) as SavedCopyState | null
     if (
       saved !== null &&
       (saved.current === null || parseLike({ current: { id: '', at: '' } }, bytes) !== null)
@@ -33,7 +33,7 @@ export function readSaved(folder: string, now: number): Saved {
 }
 
 /** @throws errors of the file system */
-export async function writeSaved(folder: string, saved: Saved): Promise<void> {
+export async function writeSaved(folder: string, saved: SavedCopyState): Promise<void> {
   const path = join(folder, FILE)
   if (saved === NOTHING) return rm(path, { force: true })
   await makeFolder(folder)

@@ -8,18 +8,18 @@ import { SourceError } from '../errors.ts'
 import type { SourceRecords } from '../records.ts'
 import type { HostReport, Revision } from '../source.ts'
 import type { Peers } from '../transfer/download.ts'
-import type { Bulk } from '../transfer/protocol.ts'
+import type { BulkTransfers } from '../transfer/protocol.ts'
 import { BlobStore } from './blob-store.ts'
-import { Collector, SHORT_GRACE_MS } from './collector.ts'
+import { BlobCollector, SHORT_GRACE_MS } from './collector.ts'
 import type { Disk } from './disk.ts'
 import { Obtainer } from './obtain.ts'
-import { hasVanished, NOTHING, readSaved, type Saved, writeSaved } from './saved.ts'
+import { hasVanished, NOTHING, readSaved, type SavedCopyState, writeSaved } from './saved.ts'
 
 export interface CopyCollaborators {
   readonly records: SourceRecords
   readonly disk: Disk
   readonly peers: Peers
-  readonly bulk: Bulk
+  readonly bulk: BulkTransfers
   /** The most that the files of a revision may hold together. */
   readonly bytesMax: () => number
   /** Hears that the current revision or the error may have changed. */
@@ -46,8 +46,8 @@ export class SourceCopy {
   readonly #folder: string
   readonly #with: CopyCollaborators
   readonly #loop: Loop
-  readonly #collector: Collector
-  #saved: Saved
+  readonly #collector: BlobCollector
+  #saved: SavedCopyState
   /** The newest revision of the record when that was last looked at. */
   #seen: Revision | null = null
   #attempt: { readonly id: string; readonly begunAt: number; readonly abort: AbortController } | null = null
@@ -68,7 +68,7 @@ export class SourceCopy {
     const obtainer = new Obtainer(name, { ...collaborators, store, revisionOf })
     this.store = store
     this.obtainer = obtainer
-    this.#collector = new Collector(name, { ...collaborators, store, obtainer, saved: () => this.#saved })
+    this.#collector = new BlobCollector(name, { ...collaborators, store, obtainer, saved: () => this.#saved })
     const retryMs = (): number =>
       Math.min(backoffMs(RETRY, this.#failures - 1), this.#isBusy ? BUSY_MS_MAX : Infinity) *
       (0.5 + Math.random() / 2)

@@ -1,11 +1,11 @@
-import type { Stored } from '../blobs.ts'
+import type { StoredBlob } from '../blobs.ts'
 import { BLOBS_AT_ONCE, inBatches } from './batches.ts'
 import { PACK_BLOBS_MAX, PACK_BYTES } from './pack.ts'
 import type { Pack, Packs, Slot } from './packs.ts'
 import { readBlobs } from './read.ts'
 
 /** What a sweep must leave. Times are Unix ms. */
-export interface Keep {
+export interface SweepRetention {
   readonly hashes: ReadonlySet<string>
   /** All that was used from then on. */
   readonly usedSince: number
@@ -23,7 +23,7 @@ const TINY = { bytes: 128 * 1024, slots: 128 }
  * Drops all other blobs, and frees their room. At most as much as is kept stays in packs that are still in use. Answers whether
  * it has kept blobs only for their times. @throws SourceError
  */
-export async function sweep(packs: Packs, keep: Keep, signal: AbortSignal): Promise<boolean> {
+export async function sweep(packs: Packs, keep: SweepRetention, signal: AbortSignal): Promise<boolean> {
   await packs.load()
   let hasSpared = false
   for await (const hashes of inBatches(packs.slots.keys(), BLOBS_AT_ONCE)) {
@@ -43,7 +43,7 @@ export async function sweep(packs: Packs, keep: Keep, signal: AbortSignal): Prom
   return hasSpared
 }
 
-function isSpared({ pack, usedAt, isAwaited }: Slot, keep: Keep): boolean {
+function isSpared({ pack, usedAt, isAwaited }: Slot, keep: SweepRetention): boolean {
   return (
     usedAt >= keep.usedSince ||
     (isAwaited && usedAt >= keep.awaitedSince) ||
@@ -56,7 +56,7 @@ async function repack(packs: Packs, old: ReadonlySet<Pack>, signal: AbortSignal)
   if (old.size === 0) return
   const hashes: string[] = []
   for (const [hash, { pack }] of packs.slots) if (old.has(pack)) hashes.push(hash)
-  let [blobs, contents, bytesInAll]: [Stored[], Uint8Array[], number] = [[], [], 0]
+  let [blobs, contents, bytesInAll]: [StoredBlob[], Uint8Array[], number] = [[], [], 0]
   const write = async (): Promise<void> => {
     const file = packs.begin(true)
     await file.finish(contents, blobs).finally(() => file.discard())

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { Garbage } from '../../../runtime/garbage.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import type { BlobWriter, Content, Stored } from '../blobs.ts'
+import type { BlobWriter, Content, StoredBlob } from '../blobs.ts'
 import { SourceError } from '../errors.ts'
 import { hashOf } from '../manifest.ts'
 import { short } from '../source.ts'
@@ -32,7 +32,7 @@ export class PackWriter implements BlobWriter {
     this.#options = options
   }
 
-  async add(content: Content, expected?: string): Promise<Stored> {
+  async add(content: Content, expected?: string): Promise<StoredBlob> {
     this.#demandOpen()
     const pieces: Buffer[] = []
     let bytes = 0
@@ -82,7 +82,7 @@ export class PackWriter implements BlobWriter {
     this.#options.closed()
   }
 
-  async #addSmall(content: Buffer, expected: string | undefined): Promise<Stored> {
+  async #addSmall(content: Buffer, expected: string | undefined): Promise<StoredBlob> {
     const stored = checked({ hash: hashOf(content), bytes: content.length }, expected)
     if (this.#packs.use(stored.hash) || this.#waiting.has(stored.hash)) return stored
     while (this.#isFull()) await this.#flushes.run(() => (this.#isFull() ? this.#writePack() : undefined))
@@ -147,7 +147,7 @@ class LargeBlob {
   }
 
   /** Answers the path of the pack. */
-  async finish(stored: Stored): Promise<string> {
+  async finish(stored: StoredBlob): Promise<string> {
     await this.#written
     await this.#file.finish([this.#buffer.subarray(0, this.#filled)], [stored])
     return this.#file.path
@@ -159,7 +159,7 @@ class LargeBlob {
   }
 }
 
-function checked(stored: Stored, expected: string | undefined): Stored {
+function checked(stored: StoredBlob, expected: string | undefined): StoredBlob {
   if (expected === undefined || stored.hash === expected) return stored
   throw new SourceError('SRC_FAILED', `the content of the blob ${short(expected)} has changed on its way`)
 }

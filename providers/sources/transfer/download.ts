@@ -9,7 +9,7 @@ import { type Revision, short } from '../source.ts'
 import { DiskError } from '../store/disk.ts'
 import { decodeBlobs, encodeHashes, jsonFrame } from './frames.ts'
 import { hostsToAsk } from './hosts.ts'
-import type { Request, Traffic } from './protocol.ts'
+import type { BlobRequest, TransferTraffic } from './protocol.ts'
 
 /** How a host reaches the others. */
 export interface Peers {
@@ -17,7 +17,7 @@ export interface Peers {
   readonly membership: Pick<Membership, 'members' | 'onChange'>
   /** As `MeshSockets.open`. */
   readonly connect: (peer: PeerId, signal: AbortSignal) => Promise<Socket>
-  readonly traffic: Traffic
+  readonly traffic: TransferTraffic
 }
 
 interface DownloadOptions {
@@ -128,7 +128,7 @@ export class Download {
   ): Promise<void> {
     const { source, revision } = this.#options
     const { wire } = this.#link as Link
-    const request: Request = { source, ...(isParent && revision && { after: revision.at }) }
+    const request: BlobRequest = { source, ...(isParent && revision && { after: revision.at }) }
     await wire.writeEncoded(
       Buffer.concat([jsonFrame(FRAMES.request, request), encodeHashes([...left.keys()])]),
     )

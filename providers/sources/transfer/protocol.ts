@@ -13,7 +13,7 @@ import { errorOf } from './frames.ts'
 /** Names the protocol. An incompatible one gets another name. */
 export const PURPOSE = 'files/1'
 
-export interface Request {
+export interface BlobRequest {
   readonly source: string
   /** The `at` of a revision that the sender is likely to be copying itself. It waits a moment for that. */
   readonly after?: string
@@ -26,7 +26,7 @@ export const BULK_PER_SOURCE_MAX = 3
 export const STALL_MS = 30_000
 
 /** The large transfers of a host in one direction. */
-export class Bulk {
+export class BulkTransfers {
   readonly #sources: string[] = []
 
   /** Runs a transfer of so many bytes. @throws SourceError `SRC_BUSY` at once if there are too many; what `transfer` throws */
@@ -47,7 +47,7 @@ export class Bulk {
 }
 
 /** The sockets of transfers, and the bytes that they have carried. */
-export class Traffic {
+export class TransferTraffic {
   readonly #open = new Set<Socket>()
   readonly #closed = { bytesRead: 0, bytesWritten: 0 }
   readonly #stallMs: number

@@ -6,14 +6,14 @@ import { fieldsOf } from '../../../runtime/json.ts'
 import { SourceError } from '../errors.ts'
 import type { BlobStore } from '../store/blob-store.ts'
 import { decodeHashes, encodeBlobs, errorFrame } from './frames.ts'
-import { Bulk, type Traffic } from './protocol.ts'
+import { BulkTransfers, type TransferTraffic } from './protocol.ts'
 
 interface SenderCollaborators {
   /** Undefined if this host has nothing of a source. */
   readonly storeOf: (source: string) => BlobStore | undefined
   /** Resolves when this host has a revision of that `at` or a later one, or has waited a moment for it. */
   readonly caughtUp: (source: string, at: string) => Promise<void>
-  readonly traffic: Traffic
+  readonly traffic: TransferTraffic
   readonly clock: Timers
   readonly log: Logger
 }
@@ -24,9 +24,9 @@ const BYTES_PER_MS_MIN = 16
 const SLACK_MS = 120_000
 
 /** Gives the blobs of this host to the others. */
-export class Sender {
+export class BlobSender {
   readonly #with: SenderCollaborators
-  readonly #bulk = new Bulk()
+  readonly #bulk = new BulkTransfers()
   readonly #sockets = new Set<Socket>()
 
   constructor(collaborators: SenderCollaborators) {

@@ -1,8 +1,8 @@
 import { mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
-import type { Allowance } from '../../../agent/features/sources/push/allowance.ts'
-import { type PushCopies, Receiver } from '../../../agent/features/sources/push/receiver.ts'
+import type { UploadQuota } from '../../../agent/features/sources/push/allowance.ts'
+import { type PushCopies, PushReceiver } from '../../../agent/features/sources/push/receiver.ts'
 import type { Entry } from '../../../providers/sources/entry.ts'
 import { FolderCount } from '../../../providers/sources/folder-count.ts'
 import {
@@ -160,7 +160,7 @@ t.test('folders that only paths imply are bounded in new trees, and stored ones 
   const stored = await readPages(deep(401))
   t.equal(stored.files, 401)
 
-  const receiver = new Receiver({} as PushCopies, {} as Allowance, () => 2 ** 30)
+  const receiver = new PushReceiver({} as PushCopies, {} as UploadQuota, () => 2 ** 30)
   const blobs = blobsOf(stored).map((blob) => ({ hash: hashOf(blob), bytes: blob.length, content: [blob] }))
   const body = Buffer.concat(await Array.fromAsync(encodeBlobs(blobs)))
   await t.rejects(

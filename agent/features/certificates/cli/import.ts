@@ -1,7 +1,7 @@
 import { type Issuers, knownRoots } from '../../../../providers/certificates/import/chain.ts'
 import {
   type FileOutcome,
-  type Gathered,
+  type GatheredImport,
   gather,
   LEFTOVERS,
 } from '../../../../providers/certificates/import/gather.ts'
@@ -119,7 +119,7 @@ async function passphraseOf(
 }
 
 /** The agent answers for certificates first. */
-function itemsOf({ certificates, accounts }: Gathered): readonly Item[] {
+function itemsOf({ certificates, accounts }: GatheredImport): readonly Item[] {
   return [
     ...certificates.map(({ source, notes, certificate, key, root }) => ({
       source,

@@ -8,7 +8,7 @@ import {
   INPUT_BYTES_MAX,
 } from '../../../../providers/certificates/import/limits.ts'
 import { refusedOutcome } from '../../../../providers/certificates/import/outcome.ts'
-import { Refusal } from '../../../../providers/certificates/import/refusal.ts'
+import { ImportRefusal } from '../../../../providers/certificates/import/refusal.ts'
 import { readUpTo } from '../../../../runtime/read.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { CliError } from '../../../cli/errors.ts'
@@ -33,7 +33,7 @@ export async function readInputFiles(
   const files: InputFile[] = []
   const unread: FileOutcome[] = []
   let bytesRead = 0
-  const tooLarge = () => new Refusal('limit', `it has more than ${FILE_BYTES_MAX >> 20} MiB`)
+  const tooLarge = () => new ImportRefusal('limit', `it has more than ${FILE_BYTES_MAX >> 20} MiB`)
 
   const read = async (path: string, depth: number, entry?: Dirent): Promise<void> => {
     const name = depth === 0 && path === '-' ? inputName(path) : path
@@ -56,9 +56,9 @@ export async function readInputFiles(
       if (error instanceof CliError) throw error
       const { code = 'unknown' } = error as NodeJS.ErrnoException
       const refusal =
-        error instanceof Refusal
+        error instanceof ImportRefusal
           ? error
-          : new Refusal('unreadable', REASONS[code] ?? `it cannot be read (${code})`)
+          : new ImportRefusal('unreadable', REASONS[code] ?? `it cannot be read (${code})`)
       unread.push({ source: name, ...refusedOutcome('', refusal) })
     }
     if (files.length + unread.length > FILES_MAX || bytesRead > INPUT_BYTES_MAX)

@@ -1,7 +1,7 @@
 import { abridged } from '../../../../runtime/text.ts'
 import { counted, lasting, listed } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable } from '../../../cli/table.ts'
-import type { CheckAnswer, HostState, Result, TrialAnswer } from './model.ts'
+import type { CheckAnswer, CheckedHost, NameCheckResult, TrialAnswer } from './model.ts'
 import { UNTRUSTED } from './shared.ts'
 
 const HOSTS_MAX = 6
@@ -20,7 +20,7 @@ const SERVES: Readonly<Record<string, string>> = {
 export function checkText({ hosts, names }: CheckAnswer, nowMs = Date.now()): readonly string[] {
   if (names.length === 0)
     return ['No name has or wants a certificate. Name one to see what the hosts serve for it.']
-  const fails = (results: readonly Result[]): number =>
+  const fails = (results: readonly NameCheckResult[]): number =>
     Number(results.some(({ problem }) => problem !== null))
   // Of hundreds of rows, a terminal shows the last.
   const rows = names
@@ -53,7 +53,7 @@ export function checkText({ hosts, names }: CheckAnswer, nowMs = Date.now()): re
   ])
 }
 
-function cellsOf({ serves, issuer, notAfter, problem }: Result, nowMs: number): readonly string[] {
+function cellsOf({ serves, issuer, notAfter, problem }: NameCheckResult, nowMs: number): readonly string[] {
   // Each Traefik makes a default certificate of its own, and their dates mean nothing.
   const ends = serves === 'default' || notAfter === null ? '-' : endText(notAfter, nowMs)
   const verifies = serves === 'passed' ? '-' : problem === null ? 'yes' : `no: ${problem}`
@@ -65,7 +65,7 @@ function endText(notAfter: string, nowMs: number): string {
   return `${notAfter.slice(0, 10)} (${leftMs < 0 ? `${lasting(-leftMs)} ago` : `in ${lasting(leftMs)}`})`
 }
 
-function whyUnseen({ state, places }: HostState): string | null {
+function whyUnseen({ state, places }: CheckedHost): string | null {
   if (state === 'seen') return null
   if (state === 'no-traefik') return 'no Traefik on this host polls its agent'
   if (state === 'not-found')

@@ -5,8 +5,8 @@ import type { Member } from '../../../../discovery/membership/types.ts'
 import { askEach } from '../../../../discovery/mesh/reports.ts'
 import {
   type Handshake,
+  type HandshakeProbe,
   handshaker,
-  type Shake,
 } from '../../../../providers/certificates/health/handshake.ts'
 import { isPassed } from '../../../../providers/certificates/health/routed-names.ts'
 import {
@@ -22,7 +22,7 @@ import type { Host } from '../../../contract/host.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import type { CertificateHealth } from './health.ts'
 import { membersOf, stateOf } from './hosts.ts'
-import type { CheckAnswer, HostState, Result } from './model.ts'
+import type { CheckAnswer, CheckedHost, NameCheckResult } from './model.ts'
 import { UNTRUSTED } from './shared.ts'
 
 const entryPointModule = onFirstUse<
@@ -47,14 +47,14 @@ const CHAIN_ERRORS: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its issuer is neither sent nor trusted',
 }
 
-type Seen = Omit<Result, 'node'>
+type Seen = Omit<NameCheckResult, 'node'>
 const NOTHING = { fingerprint: null, issuer: null, notAfter: null }
 
 /** Has every host shake hands with its Traefik now. It needs no leader. */
 export class ClusterCheck {
   readonly #host: Host<CertificatesOptions>
   readonly #health: CertificateHealth
-  #shaker: { readonly roots: string; readonly shake: Shake } | null = null
+  #shaker: { readonly roots: string; readonly shake: HandshakeProbe } | null = null
 
   /** Also answers the other nodes. */
   constructor(host: Host<CertificatesOptions>, health: CertificateHealth) {
@@ -97,8 +97,8 @@ export class ClusterCheck {
   }
 
   async #ask(member: Member, names: readonly string[], roots: string, signal: AbortSignal) {
-    const results: Result[] = []
-    let host: HostState
+    const results: NameCheckResult[] = []
+    let host: CheckedHost
     do {
       const batch = names.slice(results.length, results.length + BATCH)
       const answer = await this.#host.reports.ask(
@@ -145,7 +145,7 @@ export class ClusterCheck {
   }
 
   /** Reading the public roots costs more than a batch of handshakes. */
-  #shakeWith(roots: string): Shake {
+  #shakeWith(roots: string): HandshakeProbe {
     if (this.#shaker?.roots !== roots) {
       const all = [...getCACertificates('default'), ...getCACertificates('system'), ...(roots ? [roots] : [])]
       this.#shaker = { roots, shake: handshaker([...new Set(all)], HANDSHAKE_MS) }
@@ -165,7 +165,7 @@ function problemOf(handshake: Handshake, nowMs: number): string | null {
   return chainError === null ? null : (CHAIN_ERRORS[chainError] ?? chainError)
 }
 
-function resultIn(node: string, seen: unknown): Result {
+function resultIn(node: string, seen: unknown): NameCheckResult {
   const { serves = 'failed', fingerprint, issuer, notAfter, problem = 'the handshake failed' } = Object(seen)
   const text = (value: unknown): string | null => (typeof value === 'string' ? value : null)
   return {

@@ -1,5 +1,9 @@
 import { timeText } from '../../../../providers/certificates/certificate.ts'
-import { earlyIssuer, type Needed, nearness } from '../../../../providers/certificates/health/expiry.ts'
+import {
+  earlyIssuer,
+  type NeededCertificate,
+  nearness,
+} from '../../../../providers/certificates/health/expiry.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { counted, listed } from '../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
@@ -10,7 +14,7 @@ const FINDINGS_MAX = 5
 const IMPORT = 'Import its successor with `constellation certificates import FILE`'
 
 /** What the rules need beside a certificate. */
-export interface Circumstances {
+export interface ExpiryContext {
   readonly orders: readonly OrderStatus[]
   /** Whether `certificates.email` is set. */
   readonly isOrdering: boolean
@@ -18,7 +22,10 @@ export interface Circumstances {
 }
 
 /** Certificates and issuers that end soon or have ended. Texts name dates, so that they do not change from look to look. */
-export function expiryFindings(needed: readonly Needed[], circumstances: Circumstances): readonly Finding[] {
+export function expiryFindings(
+  needed: readonly NeededCertificate[],
+  circumstances: ExpiryContext,
+): readonly Finding[] {
   const found = needed.flatMap((each) => ownEnd(each, circumstances) ?? issuerEnd(each, circumstances) ?? [])
   return [...Map.groupBy(found, ({ code }) => code).values()].flatMap((all) => {
     const [next, ...others] = all.slice(FINDINGS_MAX)
@@ -37,7 +44,10 @@ export function expiryFindings(needed: readonly Needed[], circumstances: Circums
   })
 }
 
-function ownEnd({ certificate, routed, isRenewed }: Needed, circumstances: Circumstances): Finding | null {
+function ownEnd(
+  { certificate, routed, isRenewed }: NeededCertificate,
+  circumstances: ExpiryContext,
+): Finding | null {
   const { id, notAfter } = certificate
   const near = nearness(certificate, notAfter, circumstances.nowMs)
   if (near === 'far') return null
@@ -93,8 +103,8 @@ function ownEnd({ certificate, routed, isRenewed }: Needed, circumstances: Circu
 }
 
 function issuerEnd(
-  { certificate, routed, isRenewed }: Needed,
-  { orders, nowMs }: Circumstances,
+  { certificate, routed, isRenewed }: NeededCertificate,
+  { orders, nowMs }: ExpiryContext,
 ): Finding | null {
   const issuer = earlyIssuer(certificate)
   const near = issuer === null ? 'far' : nearness(certificate, issuer.notAfter, nowMs)
@@ -116,7 +126,7 @@ function issuerEnd(
   })
 }
 
-function successor(names: readonly string[], { isOrdering }: Circumstances): string {
+function successor(names: readonly string[], { isOrdering }: ExpiryContext): string {
   const order = `\`constellation certificates order ${names.length > 3 ? 'NAME...' : names.map((name) => word([name])).join(' ')}\``
   return `${IMPORT}, or ${isOrdering ? 'have the cluster order one with' : 'set `certificates.email` and run'} ${order}.`
 }

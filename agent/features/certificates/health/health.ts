@@ -1,5 +1,5 @@
 import type { HostPort } from '../../../../discovery/host-port.ts'
-import { type Needed, neededOf } from '../../../../providers/certificates/health/expiry.ts'
+import { type NeededCertificate, neededOf } from '../../../../providers/certificates/health/expiry.ts'
 import { handshaker } from '../../../../providers/certificates/health/handshake.ts'
 import {
   type RoutedNames,
@@ -7,9 +7,9 @@ import {
   routesIn,
 } from '../../../../providers/certificates/health/routed-names.ts'
 import { ServedWatch } from '../../../../providers/certificates/health/served-watch.ts'
-import { type Target, targetsOf } from '../../../../providers/certificates/health/targets.ts'
+import { type HandshakeTarget, targetsOf } from '../../../../providers/certificates/health/targets.ts'
 import type { Ordering, OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
-import { type Served, servedOf } from '../../../../providers/certificates/served.ts'
+import { type ServedCertificates, servedOf } from '../../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import { sameItems } from '../../../../providers/traefik/document/merge.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
@@ -34,9 +34,9 @@ const ORDERS_MS = 1500
 
 /** The certificates that Traefik should serve now, and the names that this concerns. */
 interface Expected {
-  readonly served: Served
+  readonly served: ServedCertificates
   readonly routed: RoutedNames
-  readonly targets: readonly Target[]
+  readonly targets: readonly HandshakeTarget[]
 }
 
 /** What this node knows about the state of the certificates. It watches the Traefik of its host while the cluster has any. */
@@ -148,7 +148,10 @@ export class CertificateHealth {
   }
 
   /** The certificates whose end matters, and the orders. Without a use of certificates it costs nothing. */
-  async needs(): Promise<{ readonly needed: readonly Needed[]; readonly orders: readonly OrderStatus[] }> {
+  async needs(): Promise<{
+    readonly needed: readonly NeededCertificate[]
+    readonly orders: readonly OrderStatus[]
+  }> {
     if (!this.isUsed) return { needed: [], orders: [] }
     const [{ routed }, orders] = await Promise.all([this.expected(), this.#orders()])
     const wanted = orders.flatMap(({ id, names, state }) => (state === 'refused' ? [] : [id, ...names]))
@@ -175,7 +178,7 @@ export class CertificateHealth {
     this.#isIdle = this.#store.certificates.size === 0 || this.#host.views.traefik === undefined
     await this.watch.look(this.#isIdle || !this.hasTraefik ? [] : (await this.expected()).targets, signal)
     const before = this.#warned
-    this.#warned = warnedNames(this.watch.sightings(), this.#host.clock.wall())
+    this.#warned = warnedNames(this.watch.observations(), this.#host.clock.wall())
     if (before.length !== this.#warned.length) this.#listeners.notify()
     return this.#isIdle ? Number.POSITIVE_INFINITY : LOOK_MS
   }

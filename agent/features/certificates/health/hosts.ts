@@ -5,7 +5,7 @@ import type { CertificateStore } from '../../../../providers/certificates/store.
 import { byName } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { CertificateHealth } from './health.ts'
-import type { HealthAnswer, HostState } from './model.ts'
+import type { CheckedHost, HealthAnswer } from './model.ts'
 
 const REPORT = 'certificates-served'
 const ASK_MS = 1500
@@ -27,7 +27,7 @@ export function membersOf({ membership }: Pick<Host, 'membership'>): { all: Memb
 }
 
 /** A member's state from its answer, which may come from another release; without one, why there is none. */
-export function stateOf(member: Member, answer: unknown): HostState {
+export function stateOf(member: Member, answer: unknown): CheckedHost {
   const { state, places } = Object(answer)
   if (typeof state === 'string') return { node: member.name, state, places: textsIn(places) }
   const isOld = member.status === 'alive' && isOldRelease(member)
@@ -46,13 +46,13 @@ export function overviewOf(
 ): (signal: AbortSignal) => Promise<HealthAnswer> {
   host.reports.offer(REPORT, () => {
     const { place, isLost } = health.watch
-    const sightings = health.watch.sightings()
-    const serves = sightings.flatMap(({ target, handshake }) =>
+    const observations = health.watch.observations()
+    const serves = observations.flatMap(({ target, handshake }) =>
       target.certificates.filter(
         ({ fingerprint }) => handshake.kind === 'shown' && handshake.fingerprint === fingerprint,
       ),
     )
-    const lacks = sightings.flatMap(({ target, verdict }) =>
+    const lacks = observations.flatMap(({ target, verdict }) =>
       verdict === 'cluster' ? [] : target.certificates.slice(0, 1),
     )
     return {

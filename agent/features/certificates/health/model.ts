@@ -73,9 +73,9 @@ export const TrialSchema = Type.Object({
 })
 
 /** A host, and whether its Traefik could be looked at. */
-export type HostState = Static<typeof HostSchema>
+export type CheckedHost = Static<typeof HostSchema>
 /** What one host serves for one name. */
-export type Result = Static<typeof ResultSchema>
+export type NameCheckResult = Static<typeof ResultSchema>
 export type HealthAnswer = Static<typeof HealthSchema>
 export type CheckAnswer = Static<typeof CheckSchema>
 export type TrialAnswer = Static<typeof TrialSchema>

@@ -8,7 +8,7 @@ import { explained, type Finding, ok, type Summary, skipped } from '../../../fin
 import type { FindingSource } from '../../../findings/source.ts'
 import type { Views } from '../../../findings/views.ts'
 import { RECENT_MS } from '../../traefik/pollers.ts'
-import type { KeyRight } from '../key-right.ts'
+import type { PrivateKeyAccess } from '../key-right.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { finding } from './codes.ts'
 import type { CertificateHealth } from './health.ts'
@@ -22,7 +22,7 @@ const expiryFindingsModule = onFirstUse<typeof import('./expiry-findings.ts')>(
 
 interface Parts {
   readonly store: CertificateStore
-  readonly right: Pick<KeyRight, 'problem'>
+  readonly right: Pick<PrivateKeyAccess, 'problem'>
   readonly health: CertificateHealth
 }
 
@@ -74,7 +74,9 @@ function ownFindings(
   const hasFetched = polls.every(({ isLocal, keys }) => !isLocal || keys === 'valid')
   const found = [
     ...secrets,
-    ...(hasFetched ? servedFindings(node, health.watch.place, health.watch.sightings(), clock.wall()) : []),
+    ...(hasFetched
+      ? servedFindings(node, health.watch.place, health.watch.observations(), clock.wall())
+      : []),
   ]
   if (locked.length > 0)
     found.push(
@@ -110,7 +112,7 @@ async function summaries({ store, health }: Parts): Promise<readonly Summary[]> 
   const [first] = (await health.needs()).needed
   const { place } = health.watch
   const { size } = store.certificates
-  const right = health.watch.sightings().filter(({ verdict }) => verdict === 'cluster')
+  const right = health.watch.observations().filter(({ verdict }) => verdict === 'cluster')
   const texts = [
     counted(size, 'certificate'),
     ...(first === undefined ? [] : [`the first ends on ${timeText(first.certificate.notAfter)}`]),

@@ -1,6 +1,6 @@
 import { formatHostPort, type HostPort } from '../../../../discovery/host-port.ts'
 import { timeText } from '../../../../providers/certificates/certificate.ts'
-import type { Sighting } from '../../../../providers/certificates/health/served-watch.ts'
+import type { ServedObservation } from '../../../../providers/certificates/health/served-watch.ts'
 import type { Poll } from '../../../../providers/traefik/polls/polls.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
@@ -34,8 +34,8 @@ const OWN_REMEDY =
   "Remove that certificate from Traefik's `acme.json` or file provider, and restart Traefik. Remove its resolver too, or it orders the certificate again. To serve it on every host, import it first: `sudo constellation certificates import FILE`."
 
 /** The names of routers whose visitors get a warning on this host, although the cluster has a valid certificate. */
-export function warnedNames(sightings: readonly Sighting[], nowMs: number): readonly string[] {
-  return sightings
+export function warnedNames(observations: readonly ServedObservation[], nowMs: number): readonly string[] {
+  return observations
     .filter(({ verdict }) => verdict !== 'cluster' && verdict !== 'own')
     .filter(({ target }) => target.isRouted && target.certificates.some(({ notAfter }) => nowMs <= notAfter))
     .map(({ target }) => target.name)
@@ -74,12 +74,12 @@ export function secretFindings(
 export function servedFindings(
   node: string,
   place: HostPort | null,
-  sightings: readonly Sighting[],
+  observations: readonly ServedObservation[],
   nowMs: number,
 ): readonly Finding[] {
-  const warned = new Set(warnedNames(sightings, nowMs))
+  const warned = new Set(warnedNames(observations, nowMs))
   // Without a router of ours, a certificate may come from an application that Traefik's own files pass the name to.
-  const wrong = sightings.filter(({ target, verdict }) => target.isRouted || verdict === 'default')
+  const wrong = observations.filter(({ target, verdict }) => target.isRouted || verdict === 'default')
   return (['default', 'none', 'invalid', 'own'] as const).flatMap((kind) => {
     const all = wrong.filter(({ verdict }) => verdict === kind)
     const [first] = all

@@ -4,8 +4,8 @@ import { hostOf } from '../../../../discovery/catalog/node-view.ts'
 import { ChallengeListeners } from '../../../../providers/certificates/http-01/listeners.ts'
 import { OpenChallenges } from '../../../../providers/certificates/http-01/open-challenges.ts'
 import {
+  type ChallengeRouterTemplate,
   challengeObjects,
-  type Template,
   templatesFor,
 } from '../../../../providers/certificates/http-01/routers.ts'
 import { Http01Solver } from '../../../../providers/certificates/http-01/solver.ts'
@@ -16,7 +16,7 @@ import { isLoopback } from '../../../config/host-port.ts'
 import type { Host } from '../../../contract/host.ts'
 import { isLocal, isOnHost } from '../../traefik/poller.ts'
 import type { CertificatesOptions } from '../settings.ts'
-import { Sightings } from './sightings.ts'
+import { TokenProber } from './sightings.ts'
 
 const NO_ROUTERS: readonly never[] = []
 
@@ -45,9 +45,9 @@ export function setUpHttp01(host: Host<CertificatesOptions>): Http01 {
     start: () => challenges.start(),
     stop: () => challenges.stop().finally(() => listeners.close()),
   })
-  const sightings = new Sightings(host, { challenges, listeners })
-  const look = (tokens: readonly string[], signal: AbortSignal) => sightings.ask(tokens, signal)
-  const templates = new WeakMap<object, readonly Template[]>()
+  const prober = new TokenProber(host, { challenges, listeners })
+  const look = (tokens: readonly string[], signal: AbortSignal) => prober.ask(tokens, signal)
+  const templates = new WeakMap<object, readonly ChallengeRouterTemplate[]>()
   const addresses = new WeakMap<FastifyRequest, string>()
   return {
     solver: new Http01Solver({ challenges, look, now: clock.now, pause, log }),

@@ -2,15 +2,15 @@ import { isLike } from '../../../../consensus/records/json.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { MeshError } from '../../../../discovery/mesh/errors.ts'
 import type { ChallengeListeners } from '../../../../providers/certificates/http-01/listeners.ts'
-import { lookAt, type Outcome } from '../../../../providers/certificates/http-01/look.ts'
+import { probeTraefik, type TokenProbeOutcome } from '../../../../providers/certificates/http-01/look.ts'
 import { OPEN_MAX, type OpenChallenges } from '../../../../providers/certificates/http-01/open-challenges.ts'
-import type { Round, Sighting } from '../../../../providers/certificates/http-01/solver.ts'
+import type { ProbeRound, TraefikObservation } from '../../../../providers/certificates/http-01/solver.ts'
 import type { Host } from '../../../contract/host.ts'
 import { isTraefik } from '../../traefik/poller.ts'
 import { RECENT_MS } from '../../traefik/pollers.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { HTTP_01_CODES } from './codes.ts'
-import { whereaboutsOf } from './whereabouts.ts'
+import { traefikLocationOf } from './whereabouts.ts'
 
 const REPORT = 'http-01'
 const ASK_MS = 6000
@@ -18,7 +18,7 @@ const POLLERS_MAX = 16
 /** A proxy with a user agent of its own shows by polling again and again. */
 const POLLS_MIN = 3
 
-interface SightingsCollaborators {
+interface ProberCollaborators {
   readonly challenges: Pick<OpenChallenges, 'values'>
   readonly listeners: Pick<ChallengeListeners, 'listeningAt' | 'failure'>
 }
@@ -32,12 +32,12 @@ interface Poller {
 }
 
 /** Has each agent fetch tokens from the Traefiks that poll it. */
-export class Sightings {
+export class TokenProber {
   readonly #host: Host<CertificatesOptions>
-  readonly #with: SightingsCollaborators
+  readonly #with: ProberCollaborators
 
   /** Also answers the other nodes. */
-  constructor(host: Host<CertificatesOptions>, collaborators: SightingsCollaborators) {
+  constructor(host: Host<CertificatesOptions>, collaborators: ProberCollaborators) {
     this.#host = host
     this.#with = collaborators
     host.reports.offer(REPORT, (tokens, _from, signal) =>
@@ -46,21 +46,24 @@ export class Sightings {
   }
 
   /** Asks the living nodes, this one too. Never rejects. */
-  async ask(tokens: readonly string[], signal: AbortSignal): Promise<Round> {
+  async ask(tokens: readonly string[], signal: AbortSignal): Promise<ProbeRound> {
     const { membership, reports } = this.#host
     const { answers, missing } = await reports.askAll(
       membership.members().filter(({ status }) => status === 'alive'),
-      { name: REPORT, question: () => tokens, read: sightingsIn, timeoutMs: ASK_MS, signal },
+      { name: REPORT, question: () => tokens, read: observationsIn, timeoutMs: ASK_MS, signal },
     )
     const isOlder = (error: Error) => error instanceof MeshError && error.code === 'MSH_REMOTE'
     return {
-      sightings: [...answers.values()].flat(),
+      observations: [...answers.values()].flat(),
       missing: [...missing].flatMap(([{ name }, error]) => (isOlder(error) ? [] : name)),
     }
   }
 
   /** The question names only tokens. What is asked for comes from the replicated state. */
-  #lookHere(tokens: readonly string[], signal: AbortSignal): Promise<readonly Omit<Sighting, 'node'>[]> {
+  #lookHere(
+    tokens: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly Omit<TraefikObservation, 'node'>[]> {
     const { challenges, listeners } = this.#with
     const open = tokens.flatMap((token) => challenges.values.get(token) ?? [])
     const isKnown = open.length === tokens.length
@@ -68,8 +71,8 @@ export class Sightings {
       this.#host.clock.now() - Math.max(listeners.listeningAt, ...open.map(({ seenAt }) => seenAt))
     const { failure } = listeners
     const lookAtOne = async ({ address, silentMs, isServed }: Poller) => {
-      const whereabouts = whereaboutsOf(address, this.#host.options().entrance)
-      let outcome: Outcome = isKnown ? await lookAt(whereabouts, open, signal) : 'unseen'
+      const location = traefikLocationOf(address, this.#host.options().entrance)
+      let outcome: TokenProbeOutcome = isKnown ? await probeTraefik(location, open, signal) : 'unseen'
       if (isKnown && outcome !== 'served' && failure !== null)
         outcome = { code: 'challenge-listener-unreachable', seen: `the agent ${failure}` }
       return { poller: address, silentMs, hasRoutes: isKnown && isServed && silentMs < offeredMs, outcome }
@@ -95,20 +98,22 @@ export class Sightings {
   }
 }
 
-function sightingsIn(answer: unknown, { name }: Member): readonly Sighting[] {
+function observationsIn(answer: unknown, { name }: Member): readonly TraefikObservation[] {
   if (!isLike([{ poller: '', silentMs: 0, hasRoutes: false }], answer))
     throw new Error('the answer has another form')
-  return (answer as Sighting[]).slice(0, POLLERS_MAX).map(({ poller, silentMs, hasRoutes, outcome }) => ({
-    node: name,
-    poller,
-    silentMs,
-    hasRoutes,
-    outcome: outcomeIn(outcome),
-  }))
+  return (answer as TraefikObservation[])
+    .slice(0, POLLERS_MAX)
+    .map(({ poller, silentMs, hasRoutes, outcome }) => ({
+      node: name,
+      poller,
+      silentMs,
+      hasRoutes,
+      outcome: outcomeIn(outcome),
+    }))
 }
 
 /** A later release may know more faults. */
-function outcomeIn(outcome: unknown): Outcome {
+function outcomeIn(outcome: unknown): TokenProbeOutcome {
   if (outcome === 'served' || outcome === 'unseen') return outcome
   const { code, seen } = Object(outcome)
   return { code: Object.hasOwn(HTTP_01_CODES, code) ? code : 'challenge-intercepted', seen: String(seen) }

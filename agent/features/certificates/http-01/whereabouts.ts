@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { HostPort } from '../../../../discovery/host-port.ts'
-import type { Whereabouts } from '../../../../providers/certificates/http-01/look.ts'
+import type { TraefikLocation } from '../../../../providers/certificates/http-01/look.ts'
 import { isLoopback } from '../../../config/host-port.ts'
 import { isOnHost } from '../../traefik/poller.ts'
 
@@ -12,11 +12,11 @@ const HOSTS_MAX = 16
  * of a container may be published under other numbers.
  * @param urls `certificates.entrance`; with an empty list there is no place to look
  */
-export function whereaboutsOf(
+export function traefikLocationOf(
   poller: string,
   urls: readonly string[] | null,
   interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),
-): Whereabouts {
+): TraefikLocation {
   const isLocal = isIP(poller) === 0 || isLoopback(poller) || isOnHost(poller, interfaces)
   if (urls !== null) {
     const [http, https] = ['http:', 'https:'].map((scheme) => placeIn(urls, scheme))

@@ -4,7 +4,7 @@ import { Type } from 'typebox'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import type { Issuers } from '../../../../providers/certificates/import/chain.ts'
 import { REQUEST_BYTES_MAX, REQUEST_ITEMS_MAX } from '../../../../providers/certificates/import/limits.ts'
-import { OUTCOMES, type Outcome } from '../../../../providers/certificates/import/outcome.ts'
+import { type ImportOutcome, OUTCOMES } from '../../../../providers/certificates/import/outcome.ts'
 import type { ImportPlan, ImportRequest } from '../../../../providers/certificates/import/plan.ts'
 import { REFUSAL_CODES } from '../../../../providers/certificates/import/refusal.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
@@ -16,7 +16,7 @@ import { leaderCall } from '../../../http/base/leader-call.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { isLocal } from '../../traefik/poller.ts'
-import { commit, type Managed } from './managed.ts'
+import { type CertificateRoutesContext, commit } from './managed.ts'
 
 const planModule = onFirstUse<typeof import('../../../../providers/certificates/import/plan.ts')>(
   import.meta,
@@ -29,7 +29,7 @@ const chainModule = onFirstUse<typeof import('../../../../providers/certificates
 
 /** The answer of `POST /api/v1/certificates/import`. */
 export interface ImportAnswer {
-  readonly outcomes: readonly Outcome[]
+  readonly outcomes: readonly ImportOutcome[]
   /** Access control is off. */
   readonly isOpen: boolean
   /** The ACME directory at which the cluster orders, or would. */
@@ -71,7 +71,7 @@ const AnswerSchema = Type.Object({
 })
 
 /** Takes certificates and accounts. The good ones of a request are stored in one transaction. */
-export function addImportRoute(routes: Routes, managed: Managed): void {
+export function addImportRoute(routes: Routes, managed: CertificateRoutesContext): void {
   const { store, wall } = managed
   let known: Issuers | undefined
   // The command line sends the root that it has found, so the agent need not stall to read those of the system.

@@ -6,14 +6,14 @@ import type { CertificateStore } from '../../../../providers/certificates/store.
 import type { Clock } from '../../../../runtime/clock.ts'
 import { refused } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
-import type { KeyRight } from '../key-right.ts'
+import type { PrivateKeyAccess } from '../key-right.ts'
 import type { CertificatesOptions } from '../settings.ts'
 
 /** What the routes for operators work with. */
-export interface Managed {
+export interface CertificateRoutesContext {
   readonly node: string
   readonly store: CertificateStore
-  readonly right: Pick<KeyRight, 'demand'>
+  readonly right: Pick<PrivateKeyAccess, 'demand'>
   readonly ordering: Pick<Ordering, 'orders' | 'forget'>
   readonly client: Pick<ConsensusClient, 'propose'>
   options(): Pick<CertificatesOptions, 'email' | 'directory'>
@@ -22,7 +22,7 @@ export interface Managed {
 
 /** Carries out the operations, and resolves when this node's store shows them. @throws ConsensusError, HttpError */
 export async function commit(
-  managed: Managed,
+  managed: CertificateRoutesContext,
   operations: readonly KvOperation[],
   reply: FastifyReply,
 ): Promise<void> {
@@ -33,7 +33,7 @@ export async function commit(
 }
 
 /** Brings the store up to date. False if no leader answers. */
-export async function refreshed({ store }: Managed, reply: FastifyReply): Promise<boolean> {
+export async function refreshed({ store }: CertificateRoutesContext, reply: FastifyReply): Promise<boolean> {
   try {
     await store.refresh(leaderCall(reply))
     return true

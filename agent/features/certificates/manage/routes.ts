@@ -10,7 +10,7 @@ import { SECRET_HEADER } from '../secret-file.ts'
 import { addImportRoute } from './import-route.ts'
 import { type CertificateList, ListSchema, listOf } from './list.ts'
 import { coverageOf, idToRemove, noSuchCertificate, servedFor } from './lookup.ts'
-import { commit, type Managed, refreshed } from './managed.ts'
+import { type CertificateRoutesContext, commit, refreshed } from './managed.ts'
 
 /** The answer of `DELETE /api/v1/certificates`. */
 export interface RemoveAnswer {
@@ -47,7 +47,7 @@ const NAMED = { 400: 'The name is missing', 404: 'There is no such certificate' 
 const UNKNOWN = 'No leader has told this node yet which certificates there are'
 
 /** What operators do with certificates, but for ordering them. */
-export function addManageRoutes(routes: Routes, managed: Managed): void {
+export function addManageRoutes(routes: Routes, managed: CertificateRoutesContext): void {
   const { node, store, ordering, wall } = managed
   const demandKnown = (): void => {
     if (!store.isKnown) throw new HttpError('HTTP_UNAVAILABLE', 503, UNKNOWN)

@@ -1,7 +1,7 @@
 import { timeText } from '../../../../providers/certificates/certificate.ts'
 import { statusOf } from '../../../../providers/certificates/ordering/schedule.ts'
-import type { OrderStatus, Problem } from '../../../../providers/certificates/ordering/status.ts'
-import type { Survey } from '../../../../providers/certificates/ordering/survey.ts'
+import type { OrderProblem, OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
+import type { OrderingView } from '../../../../providers/certificates/ordering/survey.ts'
 import { isUrgent } from '../../../../providers/certificates/ordering/timing.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { Kind } from '../../../findings/catalog.ts'
@@ -16,28 +16,31 @@ const FAILURES_OF_A_BLIP = 2
 
 interface Trouble {
   readonly order: OrderStatus
-  readonly problem: Problem
+  readonly problem: OrderProblem
 }
 
 /** Why wanted certificates are not there or not renewed. Pure. @param codes with those of the solvers */
-export function orderingFindings(survey: Survey, codes: Readonly<Record<string, Kind>>): readonly Finding[] {
+export function orderingFindings(
+  view: OrderingView,
+  codes: Readonly<Record<string, Kind>>,
+): readonly Finding[] {
   const kinds = { ...codes, ...ORDERING_CODES }
   const finding = findingsOf<string>(kinds)
-  const orders = survey.plan.map((wanted) => ({ wanted, order: statusOf(wanted, survey) }))
+  const orders = view.plan.map((wanted) => ({ wanted, order: statusOf(wanted, view) }))
   const troubles = orders.flatMap(({ order, wanted: { replaced, dueAt } }): readonly Trouble[] => {
     const { problem } = order
-    const failures = Math.max(order.failures, survey.book.outage.get('ca')?.failures ?? 0)
+    const failures = Math.max(order.failures, view.book.outage.get('ca')?.failures ?? 0)
     if (problem === null) return []
     // No setting mends this one, and its certificate was imported for that reason.
-    if (problem.code === 'name-not-orderable' && dueAt > survey.nowMs) return []
-    const canWait = replaced !== null && !isUrgent(replaced, survey.nowMs)
+    if (problem.code === 'name-not-orderable' && dueAt > view.nowMs) return []
+    const canWait = replaced !== null && !isUrgent(replaced, view.nowMs)
     if (problem.code === 'ca-unreachable' && canWait && failures <= FAILURES_OF_A_BLIP) return []
     return [problem, ...(problem.also ? [problem.also] : [])].map((problem) => ({ order, problem }))
   })
   // A holder of a later release may know further codes.
   const known = (code: string): string => (Object.hasOwn(kinds, code) ? code : 'order-failed')
   const byCode = Map.groupBy(troubles, ({ problem }) => known(problem.code))
-  const doubts = [...survey.book.doubts]
+  const doubts = [...view.book.doubts]
     .filter(([code]) => !byCode.has(known(code)))
     .map(([code, { name, message }]) =>
       finding(known(code), {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { heldLease } from '../../../../consensus/client.ts'
 import { ORDERING_LEASE } from '../../../../providers/certificates/ordering/orderer.ts'
-import type { Wishes } from '../../../../providers/certificates/ordering/plan.ts'
+import type { CertificateWishes } from '../../../../providers/certificates/ordering/plan.ts'
 import type { OrderSettings } from '../../../../providers/certificates/ordering/settings.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import { Loop } from '../../../../runtime/loop.ts'
@@ -11,14 +11,14 @@ import { fitnessMeta, orderingPolicy } from './eligibility.ts'
 import { readOrderSettings } from './own-settings.ts'
 import { wishesOf } from './wishes.ts'
 
-const HOLDER_LOOK_MS = 1000
-const LOOK_MS = 5000
+const HOLDER_POLL_MS = 1000
+const POLL_MS = 5000
 
 /**
  * Watches what ordering depends on and no event tells: the files of this node, and on the holder the wishes. It makes this node a
  * candidate for the lease once `certificates.email` is set, and sleeps until then.
  */
-export class Lookout {
+export class WishWatcher {
   readonly #host: Host<CertificatesOptions>
   readonly #store: CertificateStore
   readonly #onChange: () => void
@@ -26,7 +26,7 @@ export class Lookout {
   /** The settings with their files, and the options from which they were read. */
   #own: { readonly options: CertificatesOptions; readonly settings: OrderSettings | null } | null = null
   /** What the orderer got last. */
-  #given: Wishes | null = null
+  #given: CertificateWishes | null = null
   #isCandidate = false
 
   constructor(host: Host<CertificatesOptions>, store: CertificateStore, onChange: () => void) {
@@ -34,9 +34,9 @@ export class Lookout {
     this.#store = store
     this.#onChange = onChange
     this.#loop = new Loop(
-      { retryMs: LOOK_MS },
+      { retryMs: POLL_MS },
       {
-        step: (signal) => this.#look(signal),
+        step: (signal) => this.#poll(signal),
         watch: (wake) => [host.leases.onChange(() => this.#isCandidate && wake())],
         failed: (err) => host.log.warn({ err }, 'cannot tell which certificates are wanted'),
       },
@@ -63,12 +63,12 @@ export class Lookout {
   }
 
   /** The wishes for the orderer. `onChange` is called once they are out of date. */
-  async wishes(signal: AbortSignal): Promise<Wishes> {
+  async wishes(signal: AbortSignal): Promise<CertificateWishes> {
     this.#given = await this.#wishes(signal)
     return this.#given
   }
 
-  async #look(signal: AbortSignal): Promise<number> {
+  async #poll(signal: AbortSignal): Promise<number> {
     const { node, options } = this.#host
     const before = this.#own
     const read = options()
@@ -76,13 +76,13 @@ export class Lookout {
     this.#own = { options: read, settings }
     if (!isDeepStrictEqual(before, this.#own)) this.#onChange()
     if (settings === null) return Number.POSITIVE_INFINITY
-    this.#stand(settings)
-    if (!this.#isOrdering()) return LOOK_MS
+    this.#announceCandidacy(settings)
+    if (!this.#isOrdering()) return POLL_MS
     if (!isDeepStrictEqual(await this.#wishes(signal), this.#given)) this.#onChange()
-    return HOLDER_LOOK_MS
+    return HOLDER_POLL_MS
   }
 
-  #stand(settings: OrderSettings): void {
+  #announceCandidacy(settings: OrderSettings): void {
     const { meta, leases, views, membership, client } = this.#host
     const hasLocked = this.#store.locked.length > 0
     meta.set(fitnessMeta({ settings, hasLocked, seesRouters: views.traefik !== undefined }))
@@ -91,7 +91,7 @@ export class Lookout {
     this.#isCandidate = true
   }
 
-  async #wishes(signal: AbortSignal): Promise<Wishes> {
+  async #wishes(signal: AbortSignal): Promise<CertificateWishes> {
     const { leases, options } = this.#host
     const wishes = await wishesOf(this.#host, signal)
     if (!leases.mayHold(ORDERING_LEASE)) return { ...wishes, gap: 'it passes the lease on' }

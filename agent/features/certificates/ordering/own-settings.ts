@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { OrderSettings } from '../../../../providers/certificates/ordering/settings.ts'
-import type { Problem } from '../../../../providers/certificates/ordering/status.ts'
+import type { OrderProblem } from '../../../../providers/certificates/ordering/status.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
@@ -16,7 +16,7 @@ export async function readOrderSettings(
 ): Promise<OrderSettings | null> {
   const { email, directory, caFile, eabKeyId, eabKeyFile, profile, keyType, challenge } = options
   if (email === null) return null
-  const problems: Problem[] = []
+  const problems: OrderProblem[] = []
   const unusable = (setting: string, why: string): null => {
     problems.push({
       code: 'order-file-unusable',

@@ -1,6 +1,6 @@
 import { whileHeld } from '../../../../consensus/client.ts'
 import { OrderBook } from '../../../../providers/certificates/ordering/book.ts'
-import { OrderDesk } from '../../../../providers/certificates/ordering/desk.ts'
+import { OrderService } from '../../../../providers/certificates/ordering/desk.ts'
 import { ORDERING_LEASE, Orderer } from '../../../../providers/certificates/ordering/orderer.ts'
 import type { Solver } from '../../../../providers/certificates/ordering/solver.ts'
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
@@ -11,7 +11,7 @@ import { explained, type Finding, findingsOf } from '../../../findings/finding.t
 import { CERTIFICATE_CODES } from '../codes.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { ORDERING_CODES } from './codes.ts'
-import { Lookout } from './lookout.ts'
+import { WishWatcher } from './lookout.ts'
 import { addOrderingRoutes } from './routes.ts'
 import { wishesOf } from './wishes.ts'
 
@@ -27,38 +27,38 @@ export function setUpOrdering(
 ): Ordering {
   const { leases, clock, log, metrics } = host
   const book = new OrderBook(host.keys, host)
-  const lookout = new Lookout(host, store, () => orderer.wake())
-  const shared = { book, store, solvers, clock, settings: () => lookout.settings() }
-  const desk = new OrderDesk({ ...shared, wishes: (signal) => wishesOf(host, signal) })
+  const watcher = new WishWatcher(host, store, () => orderer.wake())
+  const shared = { book, store, solvers, clock, settings: () => watcher.settings() }
+  const service = new OrderService({ ...shared, wishes: (signal) => wishesOf(host, signal) })
   const orderer: Orderer = new Orderer({
     ...shared,
-    wishes: (signal) => lookout.wishes(signal),
+    wishes: (signal) => watcher.wishes(signal),
     log,
     metrics,
   })
-  host.run('the wishes for certificates', lookout)
+  host.run('the wishes for certificates', watcher)
   host.run('ordering', whileHeld(leases, ORDERING_LEASE, orderer.run.bind(orderer), { log }), {
     handsOver: true,
   })
   leases.annotate((lease) =>
-    lease.name === ORDERING_LEASE && lookout.settings() === null ? { ...lease, idle: true } : lease,
+    lease.name === ORDERING_LEASE && watcher.settings() === null ? { ...lease, idle: true } : lease,
   )
-  addOrderingRoutes(host.routes, desk)
+  addOrderingRoutes(host.routes, service)
   host.findings.add({
     isShared: true,
     async find() {
-      const survey = store.isKnown ? await desk.survey() : null
-      return survey?.wishes.gap === null ? findingsModule().orderingFindings(survey, CERTIFICATE_CODES) : []
+      const view = store.isKnown ? await service.view() : null
+      return view?.wishes.gap === null ? findingsModule().orderingFindings(view, CERTIFICATE_CODES) : []
     },
     onChange: (listener) => book.onChange(['attempts', 'doubts'], listener),
   })
-  host.findings.add({ find: () => ownFindings(host.node, lookout) })
-  return desk
+  host.findings.add({ find: () => ownFindings(host.node, watcher) })
+  return service
 }
 
-function ownFindings(node: string, lookout: Lookout): readonly Finding[] {
-  const problem = lookout.settings()?.problem
-  const { gap } = lookout
+function ownFindings(node: string, watcher: WishWatcher): readonly Finding[] {
+  const problem = watcher.settings()?.problem
+  const { gap } = watcher
   const found: Finding[] = []
   if (problem?.code === 'order-file-unusable')
     found.push(finding(problem.code, { node, seen: problem.message, severity: 'warn' }))

@@ -1,4 +1,4 @@
-import type { Wishes } from '../../../../providers/certificates/ordering/plan.ts'
+import type { CertificateWishes } from '../../../../providers/certificates/ordering/plan.ts'
 import { UI_NAME } from '../../../../providers/traefik/targets/own-objects.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
@@ -8,7 +8,10 @@ import { TRAEFIK_SETTINGS } from '../../traefik/settings.ts'
 import type { CertificatesOptions } from '../settings.ts'
 
 /** What the labels and the settings ask for, as this node sees them. */
-export async function wishesOf(host: Host<CertificatesOptions>, signal: AbortSignal): Promise<Wishes> {
+export async function wishesOf(
+  host: Host<CertificatesOptions>,
+  signal: AbortSignal,
+): Promise<CertificateWishes> {
   const { readiness, levels, views } = host
   const { names, domains, nodeHosts } = host.options()
   let gap = readiness.synced() && readiness.complete ? null : 'its catalog is not complete yet'

@@ -9,7 +9,7 @@ import { HttpError } from '../../../http/base/errors.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { AddAnswer, AddRequest, EVERY_MS, RollbackAnswer, RollbackRequest } from './answers.ts'
-import type { Context } from './context.ts'
+import type { SourceRoutesContext } from './context.ts'
 import { answering, changeSource, checkChange, noSource, sourceName } from './requests.ts'
 import { currentOf, previousOf, revisionAt } from './revisions.ts'
 
@@ -18,7 +18,7 @@ const originModule = onFirstUse<typeof import('./origin.ts')>(import.meta, './or
 const ACCESS = { permission: 'files:write', resource: nameIn, permissionsByBody: ['project:write'] } as const
 
 /** The routes that add, change, roll back and remove a source. */
-export function addChangeRoutes(routes: Routes, context: Context): void {
+export function addChangeRoutes(routes: Routes, context: SourceRoutesContext): void {
   const url = '/api/v1/files/:name'
   routes.add({
     method: 'PUT',
@@ -71,7 +71,11 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
   })
 }
 
-async function add(context: Context, request: FastifyRequest, reply: FastifyReply): Promise<AddAnswer> {
+async function add(
+  context: SourceRoutesContext,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<AddAnswer> {
   const name = sourceName(request)
   const { origin: given, everyMs = EVERY_MS.default, replace } = await bodyOf(request, AddRequest)
   const origin = originModule().originOf(given)
@@ -100,7 +104,7 @@ function differenceOf(a: Source, b: Pick<Source, 'origin'>): string {
 }
 
 async function rollBack(
-  context: Context,
+  context: SourceRoutesContext,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<RollbackAnswer> {

@@ -15,7 +15,7 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { FetchAnswer } from './answers.ts'
-import type { Context } from './context.ts'
+import type { SourceRoutesContext } from './context.ts'
 import { answering, judgeFetch, noSource, sourceName } from './requests.ts'
 
 const summaryModule = onFirstUse<typeof import('./summary.ts')>(import.meta, './summary.ts')
@@ -28,7 +28,7 @@ const WAIT_MS = { default: 8000, max: 600_000 }
 const WAITING_MAX = 64
 
 /** The route that has an origin fetched now. */
-export function addFetchRoute(routes: Routes, context: Context): void {
+export function addFetchRoute(routes: Routes, context: SourceRoutesContext): void {
   const waiting = { count: 0 }
   routes.add({
     method: ['POST'],
@@ -83,7 +83,11 @@ function waitOf(request: FastifyRequest): number {
   throw badRequest('wait must be a duration of at most 10m, such as 30s')
 }
 
-async function askForFetch(context: Context, request: FastifyRequest, reply: FastifyReply): Promise<Source> {
+async function askForFetch(
+  context: SourceRoutesContext,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<Source> {
   const { records, node } = context
   const [name, call] = [sourceName(request), operationCall(reply)]
   let first: string | undefined
@@ -121,7 +125,7 @@ async function askForFetch(context: Context, request: FastifyRequest, reply: Fas
 
 /** Waits for a fetch that has begun after the request. That may be one which answers a later request. */
 async function outcomeOf(
-  { records }: Context,
+  { records }: SourceRoutesContext,
   asked: Source,
   waitMs: number,
   signal: AbortSignal,

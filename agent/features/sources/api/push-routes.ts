@@ -12,15 +12,15 @@ import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
-import { Allowance } from '../push/allowance.ts'
+import { UploadQuota } from '../push/allowance.ts'
 import { PushAnswer, PushPlan, PushTerms } from '../push/answers.ts'
 import { checkSize, MANIFEST_BYTES_MAX } from '../push/limits.ts'
-import { type PushCopies, Receiver } from '../push/receiver.ts'
+import { type PushCopies, PushReceiver } from '../push/receiver.ts'
 import type { FilesOptions } from '../settings.ts'
-import { answering, changeSource, checkChange, sourceName, type Writes } from './requests.ts'
+import { answering, changeSource, checkChange, type SourceWriteContext, sourceName } from './requests.ts'
 
 /** What the routes of a push need. */
-export interface PushContext extends Writes {
+export interface PushContext extends SourceWriteContext {
   readonly node: string
   readonly copies: PushCopies
   readonly clock: Clock
@@ -40,8 +40,8 @@ const REFUSALS = {
 export function addPushRoutes(routes: Routes, context: PushContext): void {
   const bytesMax = (): number => context.options().mebibytesMax * 2 ** 20
   // A collection that finds a blob too young comes again one grace later.
-  const allowance = new Allowance({ bytesMax, keptMs: 2 * GRACE_MS, now: () => context.clock.now() })
-  const receiver = new Receiver(context.copies, allowance, bytesMax)
+  const quota = new UploadQuota({ bytesMax, keptMs: 2 * GRACE_MS, now: () => context.clock.now() })
+  const receiver = new PushReceiver(context.copies, quota, bytesMax)
   routes.add({
     ...ACCESS,
     method: 'GET',

@@ -14,7 +14,7 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { type HostState, SourceDetail, SourceDiff, SourceList } from './answers.ts'
-import type { Context } from './context.ts'
+import type { SourceRoutesContext } from './context.ts'
 import { answering, noSource, sourceName } from './requests.ts'
 import { currentOf, revisionAt } from './revisions.ts'
 
@@ -23,7 +23,7 @@ const summaryModule = onFirstUse<typeof import('./summary.ts')>(import.meta, './
 const LIMIT = { default: 1000, max: 10_000 }
 
 /** The routes that show sources. They need no leader. */
-export function addReadRoutes(routes: Routes, context: Context): void {
+export function addReadRoutes(routes: Routes, context: SourceRoutesContext): void {
   routes.add({
     method: 'GET',
     url: '/api/v1/files',
@@ -97,7 +97,7 @@ export function addReadRoutes(routes: Routes, context: Context): void {
 }
 
 /** Waits briefly for the newest records, and else goes on with those that this node has. */
-async function newest({ records, hasLeader }: Context, reply: FastifyReply) {
+async function newest({ records, hasLeader }: SourceRoutesContext, reply: FastifyReply) {
   const hasFailed = (work: Promise<void>): Promise<boolean> =>
     work.then(
       () => false,
@@ -110,7 +110,7 @@ async function newest({ records, hasLeader }: Context, reply: FastifyReply) {
   return { sources: records.sources.values, fetches, mayBeStale }
 }
 
-async function sourceAt(context: Context, request: FastifyRequest, reply: FastifyReply) {
+async function sourceAt(context: SourceRoutesContext, request: FastifyRequest, reply: FastifyReply) {
   const name = sourceName(request)
   const { sources, fetches, mayBeStale } = await newest(context, reply)
   const source = sources.get(name)
@@ -118,11 +118,15 @@ async function sourceAt(context: Context, request: FastifyRequest, reply: Fastif
   return { source, report: fetches.get(name), mayBeStale }
 }
 
-function usersOf({ views }: Context, request: FastifyRequest, name: string): readonly string[] {
+function usersOf({ views }: SourceRoutesContext, request: FastifyRequest, name: string): readonly string[] {
   return callerOf(request).may('project:read') ? (views.projectsUsing?.(name) ?? []) : []
 }
 
-async function diff(context: Context, request: FastifyRequest, reply: FastifyReply): Promise<SourceDiff> {
+async function diff(
+  context: SourceRoutesContext,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<SourceDiff> {
   const [first, second, node, limit = String(LIMIT.default)] = ['from', 'to', 'host', 'limit'].map((name) =>
     firstParam(request.query, name),
   )
@@ -154,7 +158,7 @@ async function diff(context: Context, request: FastifyRequest, reply: FastifyRep
 }
 
 async function hostAt(
-  context: Context,
+  context: SourceRoutesContext,
   source: Source,
   node: string,
   signal: AbortSignal,

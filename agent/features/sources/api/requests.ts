@@ -18,7 +18,7 @@ import type { Handler } from '../../../http/route-table.ts'
 export const SOURCES_MAX = 100
 
 /** What a change of a source needs. */
-export interface Writes {
+export interface SourceWriteContext {
   readonly records: SourceRecords
   readonly views: Pick<FeatureViews, 'projectsGuard' | 'projectsUsing' | 'clusterSecret'>
   readonly levels: Pick<Host['levels'], 'refusal'>
@@ -34,7 +34,10 @@ const STATUS: Readonly<Record<SourceError['code'], number>> = {
   SRC_FAILED: 500,
 }
 
-export function writesOf({ views, levels }: Pick<Host, 'views' | 'levels'>, records: SourceRecords): Writes {
+export function writesOf(
+  { views, levels }: Pick<Host, 'views' | 'levels'>,
+  records: SourceRecords,
+): SourceWriteContext {
   return { records, views, levels }
 }
 
@@ -77,7 +80,7 @@ export function noSource(
  * @throws HttpError 403; SourceError `SRC_REFUSED` or `SRC_BUSY`; ConsensusError as `read` and `propose`; what `change` throws
  */
 export async function changeSource(
-  writes: Writes,
+  writes: SourceWriteContext,
   request: FastifyRequest,
   reply: FastifyReply,
   name: string,
@@ -102,7 +105,7 @@ export async function changeSource(
  * @throws as `changeSource`
  */
 export async function checkChange(
-  writes: Writes,
+  writes: SourceWriteContext,
   request: FastifyRequest,
   reply: FastifyReply,
   name: string,
@@ -118,7 +121,7 @@ export async function checkChange(
  * @throws HttpError 403; ConsensusError as `read`
  */
 export async function judgeFetch(
-  { views }: Writes,
+  { views }: SourceWriteContext,
   request: FastifyRequest,
   reply: FastifyReply,
   { name, everyMs }: Source,
@@ -132,7 +135,7 @@ export async function judgeFetch(
 
 /** Throws unless the change is allowed. Answers what must commit with it for that to hold. */
 async function judge(
-  writes: Writes,
+  writes: SourceWriteContext,
   request: FastifyRequest,
   reply: FastifyReply,
   name: string,
@@ -184,7 +187,7 @@ function inUse(request: FastifyRequest, name: string, users: readonly string[]):
   )
 }
 
-function checkRoom({ records, levels }: Writes): void {
+function checkRoom({ records, levels }: SourceWriteContext): void {
   const older = levels.refusal(LEVEL.features)
   if (older !== null) throw new SourceError('SRC_REFUSED', older)
   if (records.sources.values.size >= SOURCES_MAX)

@@ -7,7 +7,7 @@ import type { CliIo } from '../../../cli/io.ts'
 import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import type { RollbackAnswer, SourceDetail } from '../api/answers.ts'
 import { call, pathOf, refusalOf } from './calls.ts'
-import { fetchedToAllHosts, type Goal, onAllHosts } from './goals.ts'
+import { fetchedToAllHosts, onAllHosts, type SourceWatchGoal } from './goals.ts'
 import { type WatchOptions, watchSource } from './watch.ts'
 import { contentText } from './words.ts'
 
@@ -84,7 +84,7 @@ export async function finish(
   options: WatchOptions,
   told: string | null,
   more: object,
-  goal: Goal,
+  goal: SourceWatchGoal,
 ): Promise<void> {
   if (told !== null && options.json !== true) io.print(told)
   if (options.detach !== true) await watchSource(io, api, name, options, more, goal)

@@ -5,22 +5,22 @@ import { commandLogText, hasCommandFailed } from '../sync/causes.ts'
 import { hostTexts } from './words.ts'
 
 /** How a change has ended. `open`: it is not done, and may still be. */
-export interface Verdict {
+export interface SourceWatchVerdict {
   readonly result: 'done' | 'failed' | 'open'
   readonly text: string
   /** It counts only if it lasts, because a host tries again, and its error may be about the revision before. */
-  readonly isDoubtful?: boolean
+  readonly isTentative?: boolean
   /** It must outlast the pause after which a host tries to copy again. */
   readonly awaitsRetry?: boolean
 }
 
 /** Null while the change is under way. */
-export type Goal = (source: SourceDetail) => Verdict | null
+export type SourceWatchGoal = (source: SourceDetail) => SourceWatchVerdict | null
 
 const NAMED_MAX = 3
 
 /** Every host that runs has the current revision, also in its folders. A host that is down and a sync that was stopped are named, and not waited for. */
-export const onAllHosts: Goal = ({ name, hosts, text }) => {
+export const onAllHosts: SourceWatchGoal = ({ name, hosts, text }) => {
   if (hosts.some(({ state }) => state === 'behind')) return null
   const others = hosts.filter(({ state }) => state !== 'current' && state !== 'off')
   // Failures first, because only a few are named.
@@ -36,19 +36,19 @@ export const onAllHosts: Goal = ({ name, hosts, text }) => {
       : ''
     // Files that were lost and come again make no new revision, so nothing wakes the hosts that have asked in vain.
     const awaitsRetry = hosts.some(({ error }) => error)
-    return { result: 'failed', text: told + log, isDoubtful: true, awaitsRetry }
+    return { result: 'failed', text: told + log, isTentative: true, awaitsRetry }
   }
   if (has('silent'))
     return {
       result: 'open',
       text: `${told}; \`constellation files list ${name}\` shows more`,
-      isDoubtful: true,
+      isTentative: true,
     }
   return { result: 'done', text: told }
 }
 
 /** The current revision would outlast the loss of one host, as far as there is another one. */
-export const onTwoHosts: Goal = (source) => {
+export const onTwoHosts: SourceWatchGoal = (source) => {
   const id = source.revision?.id
   const holders = source.hosts.filter(({ revision }) => revision === id).length
   const awaited = source.hosts.filter(
@@ -59,11 +59,11 @@ export const onTwoHosts: Goal = (source) => {
 }
 
 /** The fetch that was asked for has succeeded, and then as `onAllHosts`. */
-export const fetchedToAllHosts: Goal = (source) => {
+export const fetchedToAllHosts: SourceWatchGoal = (source) => {
   const { fetch, revision, hosts, isRolledBack } = source
   if (fetch?.isPending === true) {
     if (hosts.some(({ state }) => !['off', 'older', 'down'].includes(state))) return null
-    return { result: 'open', text: 'no host that runs can fetch; set files.copies on one', isDoubtful: true }
+    return { result: 'open', text: 'no host that runs can fetch; set files.copies on one', isTentative: true }
   }
   if (!fetch?.error) {
     const verdict = onAllHosts(source)

@@ -2,7 +2,7 @@
 const COUNTING = 5
 
 /** Picks the lines of progress that are worth printing, so that a quick change prints none. */
-export class News {
+export class ProgressFilter {
   readonly #lastingMs: number
   readonly #seen = new Map<
     string,

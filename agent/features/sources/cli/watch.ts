@@ -8,35 +8,41 @@ import type { CliIo } from '../../../cli/io.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { HostState, SourceDetail } from '../api/answers.ts'
 import { pathOf, refusalOf } from './calls.ts'
-import { type Goal, onAllHosts, type Verdict } from './goals.ts'
-import { News } from './news.ts'
+import { onAllHosts, type SourceWatchGoal, type SourceWatchVerdict } from './goals.ts'
+import { ProgressFilter } from './news.ts'
 
 export interface WatchOptions extends ClientOptions {
   readonly detach?: boolean
 }
 
 /** The end of watching. */
-export interface Watched extends Pick<Verdict, 'result' | 'text'> {
+export interface SourceWatchResult extends Pick<SourceWatchVerdict, 'result' | 'text'> {
   /** As it was seen last. */
   readonly source: SourceDetail | null
 }
 
 /** In milliseconds. */
-export interface Patience {
+export interface SourceWatchTimings {
   /** The longest pause between two looks. The first ones are shorter, because a small change takes no time. */
   readonly pollMs: number
   /** How long a doubtful verdict must last. */
-  readonly doubtMs: number
+  readonly tentativeMs: number
   /** How long one must last that waits for a host's next try to copy. That comes within 10 s. */
   readonly retryMs: number
   /** How long nothing may change. */
   readonly stallMs: number
   /** How long a state must last to be told. */
-  readonly newsMs: number
+  readonly progressMs: number
 }
 
-const PATIENCE: Patience = { pollMs: 500, doubtMs: 5000, retryMs: 15_000, stallMs: 600_000, newsMs: 1000 }
-const EXIT_CODES: Readonly<Record<Verdict['result'], number>> = { done: 0, failed: 1, open: 75 }
+const TIMINGS: SourceWatchTimings = {
+  pollMs: 500,
+  tentativeMs: 5000,
+  retryMs: 15_000,
+  stallMs: 600_000,
+  progressMs: 1000,
+}
+const EXIT_CODES: Readonly<Record<SourceWatchVerdict['result'], number>> = { done: 0, failed: 1, open: 75 }
 
 /**
  * Waits until the source has reached the goal, prints how that has ended, and sets the exit code.
@@ -48,7 +54,7 @@ export async function watchSource(
   name: string,
   options: ClientOptions,
   more: object = {},
-  goal: Goal = onAllHosts,
+  goal: SourceWatchGoal = onAllHosts,
 ): Promise<void> {
   const tell = (line: string): void => (options.json === true ? io.note(line) : io.print(line))
   await untilSignal(async ({ signal }) => {
@@ -68,17 +74,17 @@ export async function watchSource(
 export async function watch(
   api: ApiClient,
   name: string,
-  goal: Goal,
+  goal: SourceWatchGoal,
   tell: (line: string) => void,
   signal: AbortSignal,
-  { pollMs, doubtMs, retryMs, stallMs, newsMs }: Patience = PATIENCE,
-): Promise<Watched> {
+  { pollMs, tentativeMs, retryMs, stallMs, progressMs }: SourceWatchTimings = TIMINGS,
+): Promise<SourceWatchResult> {
   const beganMs = performance.now()
-  const news = new News(newsMs)
+  const progressFilter = new ProgressFilter(progressMs)
   let source: SourceDetail | null = null
   let last = { state: '', sinceMs: beganMs }
   let undecidedMs = beganMs
-  const open = (why: string): Watched => ({
+  const open = (why: string): SourceWatchResult => ({
     result: 'open',
     text: `${why}; \`constellation files list ${name}\` shows how far it is`,
     source,
@@ -90,10 +96,13 @@ export async function watch(
     if (typeof answer !== 'string') source = answer
     const verdict = typeof answer === 'string' ? null : goal(answer)
     if (verdict === null) undecidedMs = nowMs
-    else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= (verdict.awaitsRetry ? retryMs : doubtMs))
+    else if (
+      verdict.isTentative !== true ||
+      nowMs - undecidedMs >= (verdict.awaitsRetry ? retryMs : tentativeMs)
+    )
       return { result: verdict.result, text: verdict.text, source }
     const lines = linesOf(answer)
-    for (const line of news.among(lines, nowMs)) tell(line)
+    for (const line of progressFilter.among(lines, nowMs)) tell(line)
     const state = JSON.stringify([...lines])
     if (state !== last.state) last = { state, sinceMs: nowMs }
     if (nowMs - last.sinceMs >= stallMs) return open(`nothing has changed for ${lasting(stallMs)}`)

@@ -5,7 +5,7 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { counted } from '../../../../runtime/words.ts'
 import type { Host } from '../../../contract/host.ts'
 import { type Finding, ok } from '../../../findings/finding.ts'
-import type { Context } from '../api/context.ts'
+import type { SourceRoutesContext } from '../api/context.ts'
 
 const summaryModule = onFirstUse<typeof import('../api/summary.ts')>(import.meta, '../api/summary.ts')
 
@@ -27,7 +27,7 @@ export function setUpFindings(
   host: FindingsHost,
   records: SourceRecords,
   own: OwnReports | null,
-  askHosts: Context['askHosts'],
+  askHosts: SourceRoutesContext['askHosts'],
 ): void {
   const { sources, fetches } = records
   host.findings.add({
@@ -52,7 +52,7 @@ function addOwnFindings(
   host: FindingsHost,
   records: SourceRecords,
   own: OwnReports,
-  askHosts: Context['askHosts'],
+  askHosts: SourceRoutesContext['askHosts'],
 ): void {
   const { node, clock, log } = host
   let states = new Map<string, { readonly state: string; readonly sinceMs: number }>()

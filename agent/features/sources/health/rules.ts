@@ -13,7 +13,7 @@ import { finding, SOURCE_CODES } from '../codes.ts'
 import { commandLogText, hasCommandFailed } from '../sync/causes.ts'
 
 /** What this host knows about its copy of one source. */
-export interface CopyFacts {
+export interface SourceCopyFacts {
   readonly node: string
   readonly report: HostReport
   /** Whether the other hosts have said that they lack the current revision too. */
@@ -41,13 +41,13 @@ export function fetchFindings(
 }
 
 /** What is wrong with the copy and the folders of this host. It asks `lastedMs` about all that is amiss, however briefly. */
-export function copyFindings(source: Source, facts: CopyFacts, mayName: boolean): readonly Finding[] {
+export function copyFindings(source: Source, facts: SourceCopyFacts, mayName: boolean): readonly Finding[] {
   return [...lagging(source, facts, mayName), ...folders(source, facts, mayName)]
 }
 
 function lagging(
   source: Source,
-  { node, report, isLost, lastedMs }: CopyFacts,
+  { node, report, isLost, lastedMs }: SourceCopyFacts,
   mayName: boolean,
 ): readonly Finding[] {
   const { revision, progress, error } = report
@@ -78,7 +78,7 @@ function lagging(
 
 function folders(
   source: Source,
-  { node, report, lastedMs }: CopyFacts,
+  { node, report, lastedMs }: SourceCopyFacts,
   mayName: boolean,
 ): readonly Finding[] {
   const [failing, drifted]: [string[], string[]] = [[], []]

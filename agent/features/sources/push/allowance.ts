@@ -1,4 +1,4 @@
-import type { Stored } from '../../../../providers/sources/blobs.ts'
+import type { StoredBlob } from '../../../../providers/sources/blobs.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { ENTRIES_MAX } from '../../../../providers/sources/manifest.ts'
 import { sizeText } from '../../../../runtime/text.ts'
@@ -8,7 +8,7 @@ import { lasting } from '../../../../runtime/words.ts'
 const REVISIONS = 3
 const BLOBS_MAX = REVISIONS * ENTRIES_MAX
 
-interface AllowanceOptions {
+interface QuotaOptions {
   /** Of one revision. */
   bytesMax(): number
   /** How long the store keeps a blob that no revision names. */
@@ -18,13 +18,13 @@ interface AllowanceOptions {
 }
 
 /** Bounds what uploads that were never committed occupy on this host. */
-export class Allowance {
-  readonly #options: AllowanceOptions
+export class UploadQuota {
+  readonly #options: QuotaOptions
   /** By source and hash, the oldest first. */
   readonly #blobs = new Map<string, { readonly bytes: number; readonly untilMs: number }>()
   #bytes = 0
 
-  constructor(options: AllowanceOptions) {
+  constructor(options: QuotaOptions) {
     this.#options = options
   }
 
@@ -44,7 +44,7 @@ export class Allowance {
   }
 
   /** Counts a blob while `write` runs, and afterwards if it succeeds. @throws as `check`; what `write` throws */
-  async spend(name: string, { hash, bytes }: Stored, write: () => Promise<unknown>): Promise<void> {
+  async spend(name: string, { hash, bytes }: StoredBlob, write: () => Promise<unknown>): Promise<void> {
     this.check(1, bytes)
     this.#bytes += bytes
     try {

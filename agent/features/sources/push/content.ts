@@ -1,5 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
-import { changed, type FoundFile, type Stamp, unreadable } from './walk.ts'
+import { changed, type FileStamp, type FoundFile, unreadable } from './walk.ts'
 
 /** A link or a pipe may have taken the place of the file since the walk. */
 const FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
@@ -40,6 +40,6 @@ export function reusing(): () => Buffer {
   return () => buffer
 }
 
-function isSameStamp(a: Stamp, b: Stamp): boolean {
+function isSameStamp(a: FileStamp, b: FileStamp): boolean {
   return a.size === b.size && a.mtimeMs === b.mtimeMs && a.ctimeMs === b.ctimeMs && a.ino === b.ino
 }

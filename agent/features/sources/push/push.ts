@@ -14,7 +14,7 @@ import { cacheFileOf, HashCache } from './hash-cache.ts'
 import { checkSize } from './limits.ts'
 import { entriesIn, scan } from './scan.ts'
 import { refuseSyncFolder } from './sync-folder.ts'
-import { askTerms, type Uploaded, upload } from './upload.ts'
+import { askTerms, type UploadResult, upload } from './upload.ts'
 import { topOf, walk } from './walk.ts'
 
 export interface PushOptions extends ClientOptions {
@@ -46,7 +46,7 @@ export async function runPush(io: CliIo, name: string, given: string, options: P
   const reading = counting(io, 'Read')
   const folder = scan(top, found, cache, (bytes) => reading(bytes, found.bytes))
   let manifest: Manifest
-  let pushed: Uploaded
+  let pushed: UploadResult
   try {
     manifest = await buildManifest(entriesIn(folder))
     const onProgress = counting(io, 'Sent')
@@ -83,7 +83,12 @@ function counting(io: CliIo, verb: string): (bytes: number, bytesInAll: number) 
   }
 }
 
-function linesOf(name: string, manifest: Manifest, pushed: Uploaded, shownMax: number): readonly string[] {
+function linesOf(
+  name: string,
+  manifest: Manifest,
+  pushed: UploadResult,
+  shownMax: number,
+): readonly string[] {
   const { added, changed, removed, source } = pushed
   const revision = `${short(manifest.id)} (${counted(manifest.files, 'file')}, ${sizeText(manifest.bytes)})`
   const sent = sizeText(pushed.upload.bytes)

@@ -4,8 +4,8 @@ import { type Entry, type FileEntry, quoted, refuse } from '../../../../provider
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { FolderCount } from '../../../../providers/sources/folder-count.ts'
 import {
-  type Change,
   changesBetween,
+  type EntryChange,
   entriesOf,
   MANIFEST_BLOB_BYTES_MAX,
   type Manifest,
@@ -14,7 +14,7 @@ import {
 } from '../../../../providers/sources/manifest.ts'
 import { type Source, short } from '../../../../providers/sources/source.ts'
 import { decodeBlobs } from '../../../../providers/sources/transfer/frames.ts'
-import type { Allowance } from './allowance.ts'
+import type { UploadQuota } from './allowance.ts'
 import type { PushPlan } from './answers.ts'
 import { checkSize } from './limits.ts'
 
@@ -38,14 +38,14 @@ interface Offer {
 }
 
 /** The agent's side of a push. All that lasts from one request to the next is in the store, so a restart loses nothing. */
-export class Receiver {
+export class PushReceiver {
   readonly #copies: PushCopies
-  readonly #allowance: Allowance
+  readonly #quota: UploadQuota
   readonly #bytesMax: () => number
 
-  constructor(copies: PushCopies, allowance: Allowance, bytesMax: () => number) {
+  constructor(copies: PushCopies, quota: UploadQuota, bytesMax: () => number) {
     this.#copies = copies
-    this.#allowance = allowance
+    this.#quota = quota
     this.#bytesMax = bytesMax
   }
 
@@ -74,9 +74,9 @@ export class Receiver {
       name,
       hasCurrent ? changes.map(({ after }) => after) : entriesOf(manifest),
     )
-    this.#allowance.renewAll(name, hashesOf(manifest))
+    this.#quota.renewAll(name, hashesOf(manifest))
     if (!isDryRun) {
-      this.#allowance.check(
+      this.#quota.check(
         missing.length,
         missing.reduce((sum, { bytes }) => sum + bytes, 0),
       )
@@ -106,7 +106,7 @@ export class Receiver {
 
   /** Says that a revision names the blobs of this manifest now. */
   committed(name: string, manifest: Manifest): void {
-    this.#allowance.releaseAll(name, hashesOf(manifest))
+    this.#quota.releaseAll(name, hashesOf(manifest))
   }
 
   /** The first entry of each content that this host lacks, in their order. */
@@ -126,7 +126,7 @@ export class Receiver {
   }
 
   #add(name: string, writer: BlobWriter, blob: Blob): Promise<void> {
-    return this.#allowance.spend(name, blob, () => writer.add(blob.content, blob.hash))
+    return this.#quota.spend(name, blob, () => writer.add(blob.content, blob.hash))
   }
 
   async #writing(name: string, write: (writer: BlobWriter) => Promise<void>): Promise<void> {
@@ -168,7 +168,7 @@ function* hashesOf(manifest: Manifest): Generator<string> {
   for (const entry of entriesOf(manifest)) if (entry.kind === 'file') yield entry.hash
 }
 
-function summaryOf(all: readonly Change[]): Omit<PushPlan, 'missing'> {
+function summaryOf(all: readonly EntryChange[]): Omit<PushPlan, 'missing'> {
   const counts = { added: 0, changed: 0, removed: 0 }
   const changes: PushPlan['changes'] = []
   for (const { path, before, after } of all) {

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto'
 import type { Entry } from '../../../../providers/sources/entry.ts'
 import { contentOf, reusing } from './content.ts'
 import type { HashCache } from './hash-cache.ts'
-import type { Found, FoundFile } from './walk.ts'
+import type { FolderListing, FoundFile } from './walk.ts'
 
 /** A folder with the hashes of its files. */
-export interface Scanned extends Found {
+export interface ScannedFolder extends FolderListing {
   readonly top: string
   /** In the order of `files`. */
   readonly hashes: readonly string[]
@@ -19,10 +19,10 @@ export interface Scanned extends Found {
  */
 export function scan(
   top: string,
-  found: Found,
+  found: FolderListing,
   cache: HashCache,
   onProgress: (bytes: number) => void,
-): Scanned {
+): ScannedFolder {
   const allocate = reusing()
   let [bytes, filesRead] = [0, 0]
   const read = (file: FoundFile): string => {
@@ -44,7 +44,7 @@ export function scan(
 }
 
 /** What the manifest of the folder lists. */
-export function entriesIn({ files, hashes, others }: Scanned): readonly Entry[] {
+export function entriesIn({ files, hashes, others }: ScannedFolder): readonly Entry[] {
   const entries = files.map(
     ({ path, size, isExecutable }, i): Entry => ({
       kind: 'file',

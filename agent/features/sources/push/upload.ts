@@ -10,7 +10,7 @@ import { pathOf, refusalOf } from '../cli/calls.ts'
 import type { PushAnswer, PushPlan, PushTerms } from './answers.ts'
 import { contentOf } from './content.ts'
 import { MANIFEST_BYTES_MAX } from './limits.ts'
-import type { Scanned } from './scan.ts'
+import type { ScannedFolder } from './scan.ts'
 import type { FoundFile } from './walk.ts'
 
 /** The agent may have to sync gigabytes, or to ask other hosts, before it answers. */
@@ -23,14 +23,14 @@ const NO_LEADER =
 export interface Upload {
   readonly api: ApiClient
   readonly name: string
-  readonly folder: Scanned
+  readonly folder: ScannedFolder
   readonly manifest: Manifest
   readonly isDryRun: boolean
   onProgress(bytes: number, bytesInAll: number): void
 }
 
 /** How a push has ended. */
-export interface Uploaded extends Omit<PushPlan, 'missing'> {
+export interface UploadResult extends Omit<PushPlan, 'missing'> {
   /** Null after a dry run. */
   readonly source: PushAnswer['result'] | null
   /** What the agent lacked. */
@@ -50,7 +50,7 @@ export function askTerms(api: ApiClient, name: string): Promise<PushTerms> {
  * @param knownPages those that `askTerms` has answered
  * @throws CliError; SourceError for a file that cannot be read, or has changed
  */
-export async function upload(job: Upload, knownPages: readonly string[]): Promise<Uploaded> {
+export async function upload(job: Upload, knownPages: readonly string[]): Promise<UploadResult> {
   try {
     return await attempt(job, new Set(knownPages), false)
   } catch (error) {
@@ -59,7 +59,11 @@ export async function upload(job: Upload, knownPages: readonly string[]): Promis
   }
 }
 
-async function attempt(job: Upload, knownPages: ReadonlySet<string>, recheck: boolean): Promise<Uploaded> {
+async function attempt(
+  job: Upload,
+  knownPages: ReadonlySet<string>,
+  recheck: boolean,
+): Promise<UploadResult> {
   const { api, folder, manifest, isDryRun } = job
   const path = pathOf(job.name, `push/${manifest.id}`)
   const { missing, ...plan } = await ask<PushPlan>(api, `${path}/manifest`, {
@@ -92,7 +96,10 @@ async function manifestBody(manifest: Manifest, knownPages: ReadonlySet<string>)
 }
 
 /** A file with each of these hashes, in their order. */
-function filesOf({ files, hashes }: Scanned, wanted: readonly string[]): ReadonlyMap<string, FoundFile> {
+function filesOf(
+  { files, hashes }: ScannedFolder,
+  wanted: readonly string[],
+): ReadonlyMap<string, FoundFile> {
   const found = new Map<string, FoundFile | undefined>(wanted.map((hash) => [hash, undefined]))
   if (found.size > 0) for (const [i, hash] of hashes.entries()) if (found.has(hash)) found.set(hash, files[i])
   if (found.values().every(Boolean)) return found as Map<string, FoundFile>

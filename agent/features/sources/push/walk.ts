@@ -7,16 +7,16 @@ import { checkCount } from '../../../../providers/sources/manifest.ts'
 import type { Excludes } from './exclude.ts'
 
 /** What a file system tells about a file without reading it. A write changes at least `ctimeMs`. */
-export type Stamp = Pick<Stats, 'size' | 'mtimeMs' | 'ctimeMs' | 'ino'>
+export type FileStamp = Pick<Stats, 'size' | 'mtimeMs' | 'ctimeMs' | 'ino'>
 
 /** A regular file below the pushed folder. */
-export interface FoundFile extends Readonly<Stamp> {
+export interface FoundFile extends Readonly<FileStamp> {
   readonly path: string
   readonly isExecutable: boolean
 }
 
 /** What a folder holds. */
-export interface Found {
+export interface FolderListing {
   readonly files: readonly FoundFile[]
   /** Links and empty folders. */
   readonly others: readonly Entry[]
@@ -42,7 +42,7 @@ export function topOf(folder: string): string {
  * would take several times as long.
  * @throws SourceError `SRC_REFUSED` that names what cannot be pushed, or if there are too many files
  */
-export function walk(top: string, excludes: Excludes, onProgress: (files: number) => void): Found {
+export function walk(top: string, excludes: Excludes, onProgress: (files: number) => void): FolderListing {
   const files: FoundFile[] = []
   const others: Entry[] = []
   let bytes = 0

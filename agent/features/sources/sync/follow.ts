@@ -7,8 +7,8 @@ import { pause } from '../../../../runtime/wait.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CopyState } from '../api/sync-answers.ts'
 import type { AgentLink } from './agent-link.ts'
-import { Follower } from './follower.ts'
-import type { Target } from './target.ts'
+import { SyncFollower } from './follower.ts'
+import type { SyncTarget } from './target.ts'
 
 interface FollowOptions {
   readonly repairs: boolean
@@ -30,7 +30,7 @@ const STAY = 'the files stay as they are'
  * @throws SourceError as `Releases`, but only at its start
  */
 export async function follow(
-  target: Target,
+  target: SyncTarget,
   agent: AgentLink,
   { repairs, renewToken }: FollowOptions,
   signal: AbortSignal,
@@ -51,7 +51,7 @@ export async function follow(
       if (unreported++ > 0) tellUnreported(`warning: this folder could not be reported: ${messageOf(error)}`)
     },
   })
-  const follower = new Follower(target, repairs, { timers: systemClock, onReport: reports.wake })
+  const follower = new SyncFollower(target, repairs, { timers: systemClock, onReport: reports.wake })
   await follower.start()
   reports.start()
   const tell = once(target.note)
@@ -84,7 +84,7 @@ export async function follow(
   })
 }
 
-function situationOf({ source, folder }: Target, { exists, revision, mayBeStale }: CopyState): string {
+function situationOf({ source, folder }: SyncTarget, { exists, revision, mayBeStale }: CopyState): string {
   if (mayBeStale) return `warning: the cluster has no leader; ${STAY}`
   if (!exists) return `warning: there is no source "${source}"; ${STAY} until there is one`
   return revision === null

@@ -4,7 +4,7 @@ import { backoffMs } from '../../../../runtime/backoff.ts'
 import type { Timers } from '../../../../runtime/clock.ts'
 import { asError, messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
-import { advance, CommandFailed, driftText, type Target, type Wanted } from './target.ts'
+import { advance, CommandFailed, driftText, type SyncTarget, type WantedRevision } from './target.ts'
 
 interface FollowerCollaborators {
   readonly timers: Timers
@@ -31,20 +31,20 @@ const INSPECT_MS = 10_000
 const CALM_MS = 250
 
 /** Keeps a target on the revision that it is told, and uses the time between changes to be ready for the next. */
-export class Follower {
-  readonly #target: Target
+export class SyncFollower {
+  readonly #target: SyncTarget
   readonly #repairs: boolean
   readonly #with: FollowerCollaborators
   readonly #loop: Loop
   #report: TargetReport | null = null
-  #wanted: Wanted | null = null
+  #wanted: WantedRevision | null = null
   #failure: Failure | null = null
   #inspectAtMs = 0
   #idle = new AbortController()
   #tidyError: string | null = null
 
   /** @param repairs whether drift leads to a fresh release */
-  constructor(target: Target, repairs: boolean, collaborators: FollowerCollaborators) {
+  constructor(target: SyncTarget, repairs: boolean, collaborators: FollowerCollaborators) {
     this.#target = target
     this.#repairs = repairs
     this.#with = collaborators
@@ -75,7 +75,7 @@ export class Follower {
   }
 
   /** With null the files stay as they are. A release that is being written is finished first, or constant changes would let none end. */
-  want(revision: Wanted | null): void {
+  want(revision: WantedRevision | null): void {
     const isNews = revision?.id !== this.#wanted?.id
     this.#wanted = revision
     if (!isNews) return
@@ -111,7 +111,7 @@ export class Follower {
   }
 
   /** Answers whether it has switched. */
-  async #advance(wanted: Wanted | null, signal: AbortSignal): Promise<boolean> {
+  async #advance(wanted: WantedRevision | null, signal: AbortSignal): Promise<boolean> {
     const { releases, note } = this.#target
     const currentId = async () => (await releases.current())?.manifest.id ?? null
     try {

@@ -5,10 +5,10 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CopyState } from '../api/sync-answers.ts'
 import type { AgentLink } from './agent-link.ts'
-import { advance, driftText, type Target, type Wanted } from './target.ts'
+import { advance, driftText, type SyncTarget, type WantedRevision } from './target.ts'
 
 /** What `files sync --once` has done. */
-export interface Outcome {
+export interface SyncOutcome {
   readonly folder: string
   readonly revision: string
   readonly isChanged: boolean
@@ -27,11 +27,11 @@ const POLL_MS = 30_000
  * @throws CliError `CLI_BUSY` if the time is over; what `advance` throws
  */
 export async function syncOnce(
-  target: Target,
+  target: SyncTarget,
   agent: Pick<AgentLink, 'state'>,
   { waitMs, repairs }: { readonly waitMs: number; readonly repairs: boolean },
   signal: AbortSignal,
-): Promise<Outcome> {
+): Promise<SyncOutcome> {
   const { releases, folder, note } = target
   const { revision, mayBeStale } = await awaitRevision(target, agent, waitMs, signal).catch(async (error) => {
     // A command that a crash has left undone needs no agent.
@@ -51,7 +51,7 @@ export async function syncOnce(
   }
 }
 
-export function outcomeText({ folder, revision, isChanged, drift, mayBeStale }: Outcome): string {
+export function outcomeText({ folder, revision, isChanged, drift, mayBeStale }: SyncOutcome): string {
   return [
     `${quoted(folder)} ${isChanged ? 'is now' : 'was already'} on ${short(revision)}`,
     ...(drift === null ? [] : ['--repair undoes the changes by hand']),
@@ -62,11 +62,11 @@ export function outcomeText({ folder, revision, isChanged, drift, mayBeStale }: 
 }
 
 async function awaitRevision(
-  { source, note }: Target,
+  { source, note }: SyncTarget,
   agent: Pick<AgentLink, 'state'>,
   waitMs: number,
   signal: AbortSignal,
-): Promise<{ readonly revision: Wanted; readonly mayBeStale: boolean }> {
+): Promise<{ readonly revision: WantedRevision; readonly mayBeStale: boolean }> {
   const deadline = performance.now() + waitMs
   let state: CopyState = await agent.state({ consistent: true }, signal)
   const { mayBeStale } = state

@@ -11,7 +11,7 @@ import { untilSignal } from '../../../process/signals.ts'
 import { AgentLink } from './agent-link.ts'
 import { follow } from './follow.ts'
 import { outcomeText, syncOnce } from './once.ts'
-import { CommandFailed, type Target } from './target.ts'
+import { CommandFailed, type SyncTarget } from './target.ts'
 
 export interface SyncOptions extends ClientOptions {
   readonly once?: boolean
@@ -55,7 +55,7 @@ export async function runSync(
           timeoutMs: options.timeout,
         }
   const releases = new Releases({ folder, source, keep: options.keep, mayBlock: true })
-  const target: Target = { source, folder, releases, agent, command, note: (line) => io.note(line) }
+  const target: SyncTarget = { source, folder, releases, agent, command, note: (line) => io.note(line) }
   const repairs = options.repair === true
   const renewToken = async (): Promise<void> => {
     api.secret = await findSecret(options.tokenFile, io).catch(() => api.secret)

@@ -10,7 +10,7 @@ import type { AgentLink } from './agent-link.ts'
 import { commandFailureText } from './causes.ts'
 
 /** A folder that follows a source. */
-export interface Target {
+export interface SyncTarget {
   readonly source: string
   /** Absolute. */
   readonly folder: string
@@ -22,7 +22,7 @@ export interface Target {
   note(line: string): void
 }
 
-export type Wanted = NonNullable<CopyState['revision']>
+export type WantedRevision = NonNullable<CopyState['revision']>
 
 /** The command has failed for a revision. The message says where `current` points now. */
 export class CommandFailed extends CodedError<'SYNC_COMMAND_FAILED'> {
@@ -46,8 +46,8 @@ const STOP_GRACE_MS = 10_000
  * @throws CommandFailed; SourceError as `Releases`; CliError as `AgentLink`; the reason of the signal
  */
 export async function advance(
-  target: Target,
-  wanted: Wanted | null,
+  target: SyncTarget,
+  wanted: WantedRevision | null,
   isFresh: boolean,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -63,7 +63,7 @@ export async function advance(
   return (await settle(target, signal)) || isSwitching
 }
 
-async function settle(target: Target, signal: AbortSignal): Promise<boolean> {
+async function settle(target: SyncTarget, signal: AbortSignal): Promise<boolean> {
   const { releases } = target
   const trial = await releases.trial()
   const name = trial && (await releases.current())?.name
@@ -87,7 +87,7 @@ async function settle(target: Target, signal: AbortSignal): Promise<boolean> {
 
 /** It runs in the folder, not in the release, where `make` or `./run` would be whatever the cluster has sent. */
 async function run(
-  { command, source, folder, releases }: Target,
+  { command, source, folder, releases }: SyncTarget,
   name: string,
   previous: string | null,
   signal: AbortSignal,

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { checkPath, quoted, refuse } from '../../entry.ts'
 import { ENTRIES_MAX } from '../../manifest.ts'
-import type { Tree } from '../fetcher.ts'
+import type { TreeBuilder } from '../fetcher.ts'
 
 /** One archive to unpack. */
 export interface UnpackJob {
@@ -9,7 +9,7 @@ export interface UnpackJob {
   readonly name: string
   /** The folder that becomes the top of the tree; null for all. A first name `*` stands for the only folder of the archive. */
   readonly path: string | null
-  readonly tree: Tree
+  readonly tree: TreeBuilder
   /** Where a zip lies while it is read. */
   readonly folder: string
   /** For all entries together, also those outside `path`. */

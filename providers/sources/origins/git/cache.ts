@@ -16,7 +16,7 @@ const MEASURE_EVERY_MS = 250
  * A shallow bare repository that makes the next fetch small. It has a random name while it is in use. So after a kill there is no
  * cache, rather than one with stale locks, and a git that has outlived the agent cannot write into the next one.
  */
-export class Cache {
+export class GitCache {
   readonly repository: string
   readonly #folder: string
   #isThere = false
@@ -27,8 +27,8 @@ export class Cache {
   }
 
   /** Takes the cache in this folder, if there is one, and removes all else. */
-  static async open(folder: string): Promise<Cache> {
-    const cache = new Cache(resolve(folder))
+  static async open(folder: string): Promise<GitCache> {
+    const cache = new GitCache(resolve(folder))
     for (const name of await readdir(folder)) {
       if (name !== AT_REST) await remove(join(folder, name))
       else {

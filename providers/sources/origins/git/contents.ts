@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { refuse } from '../../entry.ts'
-import type { OriginFile, Tree } from '../fetcher.ts'
-import type { Listed } from './listing.ts'
+import type { OriginFile, TreeBuilder } from '../fetcher.ts'
+import type { GitTreeEntry } from './listing.ts'
 import { type Git, GitFailure } from './program.ts'
 
 /** No pointer of Git LFS and no target of a link is larger. */
@@ -18,10 +18,10 @@ const FILES_PER_TURN = 2000
 export async function readContents(
   git: Git,
   repository: string,
-  listed: readonly Listed[],
-  tree: Tree,
+  listed: readonly GitTreeEntry[],
+  tree: TreeBuilder,
 ): Promise<void> {
-  const needed: Listed[] = []
+  const needed: GitTreeEntry[] = []
   for (const [i, entry] of listed.entries()) {
     if (entry.kind === 'link' || !tree.reuse(fileOf(entry))) needed.push(entry)
     if ((i + 1) % FILES_PER_TURN === 0) await nextTurn()
@@ -42,7 +42,7 @@ export async function readContents(
   }
 }
 
-async function addSmall(tree: Tree, entry: Listed, content: Buffer): Promise<void> {
+async function addSmall(tree: TreeBuilder, entry: GitTreeEntry, content: Buffer): Promise<void> {
   if (entry.kind === 'link') {
     if (!isUtf8(content)) refuse(entry.path, 'is a link whose target is not UTF-8')
     return tree.link(entry.path, content.toString())
@@ -55,7 +55,7 @@ async function addSmall(tree: Tree, entry: Listed, content: Buffer): Promise<voi
   await tree.file(fileOf(entry), [content])
 }
 
-function fileOf({ path, id, kind }: Listed): OriginFile {
+function fileOf({ path, id, kind }: GitTreeEntry): OriginFile {
   return { path, isExecutable: kind === 'executable', version: id }
 }
 

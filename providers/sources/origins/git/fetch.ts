@@ -1,14 +1,14 @@
 import { SourceError } from '../../errors.ts'
 import type { GitOrigin } from '../../source.ts'
-import type { Fetched, FetchJob } from '../fetcher.ts'
+import type { FetchJob, FetchResult } from '../fetcher.ts'
 import { checkGitOrigin, topOf } from './address.ts'
-import { Cache } from './cache.ts'
+import { GitCache } from './cache.ts'
 import { blamesServer, complaintOf, reasonOf } from './complaints.ts'
 import { readContents } from './contents.ts'
 import { listFiles } from './listing.ts'
 import { withLogin } from './login.ts'
 import { Git, GitFailure } from './program.ts'
-import { download, resolveRef, type Wanted } from './remote.ts'
+import { download, type ResolvedRef, resolveRef } from './remote.ts'
 
 /** How long a fetch may make no progress, and how long it may take in all. */
 const PATIENCE = { stallMs: 60_000, totalMs: 2 * 3_600_000 }
@@ -17,7 +17,7 @@ const PATIENCE = { stallMs: 60_000, totalMs: 2 * 3_600_000 }
  * The `Fetcher` for git. Its stamp is the commit.
  * @throws SourceError; the reason of `job.signal`
  */
-export async function fetchGit(job: FetchJob<GitOrigin>, patience = PATIENCE): Promise<Fetched | null> {
+export async function fetchGit(job: FetchJob<GitOrigin>, patience = PATIENCE): Promise<FetchResult | null> {
   const address = checkGitOrigin(job.origin)
   const late = new AbortController()
   const tooSlow = new SourceError('SRC_FAILED', `the fetch has not ended within ${patience.totalMs / 1000} s`)
@@ -39,8 +39,8 @@ export async function fetchGit(job: FetchJob<GitOrigin>, patience = PATIENCE): P
   }
 }
 
-async function fetchCommit(git: Git, job: FetchJob<GitOrigin>, wanted: Wanted): Promise<string> {
-  const cache = await Cache.open(job.folder)
+async function fetchCommit(git: Git, job: FetchJob<GitOrigin>, wanted: ResolvedRef): Promise<string> {
+  const cache = await GitCache.open(job.folder)
   const { repository } = cache
   const list = async () => {
     const commit = await cache.bounded(job.bytesMax, (signal) =>

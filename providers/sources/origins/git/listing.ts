@@ -5,7 +5,7 @@ import { checkCount } from '../../manifest.ts'
 import type { Git } from './program.ts'
 
 /** A file or a link in a commit. */
-export interface Listed {
+export interface GitTreeEntry {
   readonly path: string
   /** Of its blob. */
   readonly id: string
@@ -26,7 +26,7 @@ export async function listFiles(
   repository: string,
   commit: string,
   top: string | null,
-): Promise<readonly Listed[]> {
+): Promise<readonly GitTreeEntry[]> {
   const options = { repository, mayStall: true }
   let tree = commit
   if (top !== null) {
@@ -35,7 +35,7 @@ export async function listFiles(
     if (type === 'blob') refuse(top, 'is a file or a link; --path takes a folder')
     tree = id ?? refuse(top, `is not in the commit ${commit.slice(0, 7)}; check --path`)
   }
-  const listed: Listed[] = []
+  const listed: GitTreeEntry[] = []
   let rest: Buffer = Buffer.alloc(0)
   for await (const chunk of git.stream(['ls-tree', '-r', '-z', tree], options)) {
     rest = Buffer.concat([rest, chunk])
@@ -51,7 +51,7 @@ export async function listFiles(
 }
 
 /** `MODE TYPE ID<tab>PATH` */
-function parseLine(line: Buffer): Listed {
+function parseLine(line: Buffer): GitTreeEntry {
   const tab = line.indexOf(9)
   const [mode, type, id = ''] = line.toString('latin1', 0, tab).split(' ')
   const path = line.toString('utf8', tab + 1)

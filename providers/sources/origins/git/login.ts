@@ -12,7 +12,7 @@ import type { GitAddress } from './address.ts'
 import { parseHostKeys } from './host-keys.ts'
 
 /** What git needs to reach one server. */
-export interface Login {
+export interface GitLogin {
   /** Private, and outside data_dir. git runs in it, so ssh needs no path that it would split or expand. */
   readonly folder: string
   readonly env: Readonly<Record<string, string>>
@@ -23,7 +23,7 @@ export interface Login {
 }
 
 type Job = Pick<FetchJob<GitOrigin>, 'origin' | 'secret'>
-type Settings = Omit<Login, 'folder'> & { readonly files: Readonly<Record<string, string>> }
+type Settings = Omit<GitLogin, 'folder'> & { readonly files: Readonly<Record<string, string>> }
 
 const FOLDER = /^constellation-git-(\d+)-/
 /** The shell has its own printf, so the password is no argument of any process. */
@@ -49,7 +49,7 @@ const SSH_OPTIONS = [
 export async function withLogin<T>(
   job: Job,
   address: GitAddress,
-  work: (login: Login) => Promise<T>,
+  work: (login: GitLogin) => Promise<T>,
 ): Promise<T> {
   const { files, ...settings } = address.protocol === 'ssh' ? overSsh(job, address) : overHttp(job, address)
   // systemd gives the unit a folder in memory, and removes it when the agent stops.

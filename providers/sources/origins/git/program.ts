@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { readUpTo } from '../../../../runtime/read.ts'
 import { SourceError } from '../../errors.ts'
-import type { Login } from './login.ts'
+import type { GitLogin } from './login.ts'
 
 /** git has ended with an error. The message is the end of what it said, without secrets. */
 export class GitFailure extends Error {
@@ -45,11 +45,11 @@ const ENV = {
 
 /** The git of this host, without the settings of the system and of any user, and without the environment of the agent. */
 export class Git {
-  readonly #login: Login
+  readonly #login: GitLogin
   readonly #stallMs: number
   readonly #signal: AbortSignal
 
-  constructor(login: Login, stallMs: number, signal: AbortSignal) {
+  constructor(login: GitLogin, stallMs: number, signal: AbortSignal) {
     this.#login = login
     this.#stallMs = stallMs
     this.#signal = signal

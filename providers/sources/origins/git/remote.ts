@@ -4,7 +4,7 @@ import type { GitOrigin } from '../../source.ts'
 import { type Git, GitFailure } from './program.ts'
 
 /** What the `ref` of an origin stands for. */
-export interface Wanted {
+export interface ResolvedRef {
   /** The full name of a ref, or the id of a commit. */
   readonly name: string
   readonly commit: string
@@ -19,7 +19,7 @@ const FETCH = ['fetch', '--progress', '--no-tags', '--no-recurse-submodules']
  * Asks the server where the ref points, unless it is the id of a commit.
  * @throws SourceError `SRC_REFUSED` if there is no such ref, or two; as `Git.stream`
  */
-export async function resolveRef(git: Git, { url, ref }: GitOrigin): Promise<Wanted> {
+export async function resolveRef(git: Git, { url, ref }: GitOrigin): Promise<ResolvedRef> {
   if (ref !== null && OBJECT_ID.test(ref)) return { name: ref.toLowerCase(), commit: ref.toLowerCase() }
   const isShort = ref !== null && ref !== 'HEAD' && !ref.startsWith('refs/')
   const names = isShort ? [`refs/heads/${ref}`, `refs/tags/${ref}`] : [ref ?? 'HEAD']
@@ -50,7 +50,7 @@ export async function resolveRef(git: Git, { url, ref }: GitOrigin): Promise<Wan
 export async function download(
   git: Git,
   url: string,
-  { name }: Wanted,
+  { name }: ResolvedRef,
   where: { readonly repository: string; readonly signal: AbortSignal },
 ): Promise<string> {
   const options = { ...where, mayStall: true }

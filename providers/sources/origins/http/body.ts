@@ -2,7 +2,7 @@ import { createHash, type Hash } from 'node:crypto'
 import { quoted, refuse } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import { decompress, isCompression } from '../archive/decompress.ts'
-import type { Download } from './download.ts'
+import type { HttpDownload } from './download.ts'
 
 interface BodyOptions {
   readonly name: string
@@ -16,7 +16,7 @@ interface BodyOptions {
  * the checksums that the server has sent.
  */
 export async function* bodyOf(
-  download: Download,
+  download: HttpDownload,
   { name, isKept, sha256 }: BodyOptions,
 ): AsyncGenerator<Buffer> {
   expectChecksums(download)
@@ -50,7 +50,7 @@ async function* through(hash: Hash, content: AsyncIterable<Buffer>): AsyncGenera
 }
 
 /** RFC 9530, and the two headers that it has replaced. All are about the bytes as they are sent. */
-function expectChecksums(download: Download): void {
+function expectChecksums(download: HttpDownload): void {
   const hex = (base64: string) => Buffer.from(base64, 'base64').toString('hex')
   const md5 = String(download.headers['content-md5'])
   if (/^[\w+/]{22}==$/.test(md5)) download.expect('md5', hex(md5), 'the Content-MD5 of the server')

@@ -8,7 +8,7 @@ import { Garbage } from '../../../../runtime/garbage.ts'
 import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { SourceError } from '../../errors.ts'
 import { checkAddress, checkedLookup, isLoopback } from './addresses.ts'
-import { Download } from './download.ts'
+import { HttpDownload } from './download.ts'
 
 /** How servers are found, and how long they may take. */
 export interface Network {
@@ -33,7 +33,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 }
 
 /** The connections of one fetch. Its errors hold nothing of a URL but the host and the port. */
-export class Client implements Disposable {
+export class OriginHttpClient implements Disposable {
   /** Aborts when the fetch is cancelled, takes too long or is over. The reason is a SourceError. */
   readonly signal: AbortSignal
   readonly #end = new AbortController()
@@ -73,7 +73,7 @@ export class Client implements Disposable {
     headers: Readonly<Record<string, string>>,
     name: string,
     method = 'GET',
-  ): Promise<Download> {
+  ): Promise<HttpDownload> {
     const { signal } = this
     const { stallMs } = this.#network
     // A socket looks up only names.
@@ -90,8 +90,8 @@ export class Client implements Disposable {
         ...headers,
       },
     })
-    const { promise, resolve, reject } = Promise.withResolvers<Download>()
-    let download: Download | undefined
+    const { promise, resolve, reject } = Promise.withResolvers<HttpDownload>()
+    let download: HttpDownload | undefined
     const fail = (error: Error) => {
       reject(error)
       download?.fail(error)
@@ -106,7 +106,7 @@ export class Client implements Disposable {
       reject(Object.assign(new Error(), { code: 'ECONNRESET' }))
     })
     request.on('response', (message: IncomingMessage) => {
-      download = new Download(message, { name, stallMs, signal, garbage: this.#garbage })
+      download = new HttpDownload(message, { name, stallMs, signal, garbage: this.#garbage })
       resolve(download)
     })
     request.end()

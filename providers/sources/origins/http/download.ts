@@ -14,7 +14,7 @@ interface DownloadOptions {
 }
 
 /** An answer whose body is still to come. Reading it throws a SourceError before its end if it is cut or damaged, or stalls. */
-export class Download implements AsyncIterable<Buffer> {
+export class HttpDownload implements AsyncIterable<Buffer> {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly #message: IncomingMessage

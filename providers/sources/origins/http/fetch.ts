@@ -2,9 +2,9 @@ import { checkPath, refuse } from '../../entry.ts'
 import type { HttpOrigin } from '../../source.ts'
 import { isWebPage, peek } from '../archive/format.ts'
 import { unpack } from '../archive/unpack.ts'
-import type { Fetched, FetchJob } from '../fetcher.ts'
+import type { FetchJob, FetchResult } from '../fetcher.ts'
 import { bodyOf } from './body.ts'
-import { Client, NETWORK, type Network } from './client.ts'
+import { NETWORK, type Network, OriginHttpClient } from './client.ts'
 import { isCalledArchive, lastNameOf, typeOf } from './naming.ts'
 import { parseUrl, requestFile } from './request.ts'
 import { stampOf } from './stamp.ts'
@@ -13,11 +13,11 @@ import { stampOf } from './stamp.ts'
 export async function fetchHttp(
   job: FetchJob<HttpOrigin>,
   network: Network = NETWORK,
-): Promise<Fetched | null> {
+): Promise<FetchResult | null> {
   const { origin, tree, bytesMax } = job
   const given = parseUrl(origin.url, 'the address of the source')
   const name = lastNameOf(given) || 'index.html'
-  using client = new Client(origin.ca, job.signal, network)
+  using client = new OriginHttpClient(origin.ca, job.signal, network)
   const found = await requestFile(client, job, given, name)
   if (found === null) return null
   const { url, download } = found

@@ -5,8 +5,8 @@ import { SourceError } from '../../errors.ts'
 import type { HttpOrigin } from '../../source.ts'
 import type { FetchJob } from '../fetcher.ts'
 import { isLoopback } from './addresses.ts'
-import type { Client } from './client.ts'
-import type { Download } from './download.ts'
+import type { OriginHttpClient } from './client.ts'
+import type { HttpDownload } from './download.ts'
 import { secretLine } from './secret.ts'
 import { conditionOf } from './stamp.ts'
 
@@ -31,11 +31,11 @@ export function parseUrl(text: string, what: string, base?: URL): URL {
  * @throws SourceError unless the last status is 200
  */
 export async function requestFile(
-  client: Client,
+  client: OriginHttpClient,
   job: FetchJob<HttpOrigin>,
   first: URL,
   name: string,
-): Promise<{ readonly url: URL; readonly download: Download } | null> {
+): Promise<{ readonly url: URL; readonly download: HttpDownload } | null> {
   const login = loginOf(job, first)
   let url = first
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
@@ -73,7 +73,7 @@ export async function requestFile(
 }
 
 async function timeOf(
-  client: Client,
+  client: OriginHttpClient,
   url: URL,
   headers: Readonly<Record<string, string>>,
   name: string,
@@ -116,7 +116,7 @@ function adviceOnUrl({ pathname }: URL): string {
   return mayBeRepository ? 'check the URL, or add --git if it is that of a repository' : 'check the URL'
 }
 
-function refusalOf({ status, headers }: Download, url: URL, name: string, onLogin: string): SourceError {
+function refusalOf({ status, headers }: HttpDownload, url: URL, name: string, onLogin: string): SourceError {
   if (headers[FETCH_HEADER] !== undefined)
     return new SourceError('SRC_REFUSED', `"${url.host}" is the API of an agent, which cannot be a source`)
   const answer = `"${url.host}" answers ${status} ${STATUS_CODES[status] ?? 'Unknown'} for ${quoted(name)}`

@@ -4,10 +4,10 @@ import { pause } from '../../../../runtime/wait.ts'
 import { SourceError } from '../../errors.ts'
 import type { S3Origin } from '../../source.ts'
 import type { FetchJob } from '../fetcher.ts'
-import type { Client } from '../http/client.ts'
-import type { Download } from '../http/download.ts'
+import type { OriginHttpClient } from '../http/client.ts'
+import type { HttpDownload } from '../http/download.ts'
 import { secretLine } from '../http/secret.ts'
-import { type Location, locationOf, urlOf } from './location.ts'
+import { locationOf, type S3Location, urlOf } from './location.ts'
 import { refusalOf } from './refusal.ts'
 import { textOf } from './xml.ts'
 
@@ -16,18 +16,18 @@ const RETRY_PAUSES_MS: readonly number[] = [100, 1000]
 const ERROR_BYTES_MAX = 64 * 1024
 
 /** An object is no longer what the listing said. */
-export class Moved extends Error {}
+export class S3ObjectChanged extends Error {}
 
 /** Sends signed requests to the bucket of an origin, or plain ones if that names no secret. */
 export class Bucket {
-  readonly location: Location
-  readonly #client: Client
+  readonly location: S3Location
+  readonly #client: OriginHttpClient
   readonly #origin: FetchJob<S3Origin>['origin']
   readonly #keys: { readonly accessKeyId: string; readonly secretAccessKey: string } | null
   readonly #signingKeys = new Map<string, ArrayBuffer>()
 
   /** @throws SourceError `SRC_REFUSED` if the origin is not valid */
-  constructor(client: Client, { origin, secret }: FetchJob<S3Origin>) {
+  constructor(client: OriginHttpClient, { origin, secret }: FetchJob<S3Origin>) {
     this.location = locationOf(origin)
     this.#client = client
     this.#origin = origin
@@ -44,13 +44,13 @@ export class Bucket {
 
   /**
    * Asks for an object, or with an empty key for the listing.
-   * @throws Moved if the object is gone or fails the condition; SourceError for another status than 200
+   * @throws S3ObjectChanged if the object is gone or fails the condition; SourceError for another status than 200
    */
   async get(
     key: string,
     query: Readonly<Record<string, string>>,
     headers: Readonly<Record<string, string>> = {},
-  ): Promise<Download> {
+  ): Promise<HttpDownload> {
     const url = urlOf(this.location, key, query)
     for (const pauseMs of RETRY_PAUSES_MS) {
       try {
@@ -63,7 +63,7 @@ export class Bucket {
     return this.#ask(url, key, headers)
   }
 
-  async #ask(url: URL, key: string, headers: Readonly<Record<string, string>>): Promise<Download> {
+  async #ask(url: URL, key: string, headers: Readonly<Record<string, string>>): Promise<HttpDownload> {
     const { bucket } = this.location
     const download = await this.#client.request(
       url,
@@ -73,7 +73,7 @@ export class Bucket {
     if (download.status === 200) return download
     const xml = await readUpTo(download, ERROR_BYTES_MAX, () => new Error()).then(String, () => '')
     const isGone = download.status === 404 && textOf(xml, 'Code') !== 'NoSuchBucket'
-    if (key !== '' && (isGone || download.status === 412)) throw new Moved(key)
+    if (key !== '' && (isGone || download.status === 412)) throw new S3ObjectChanged(key)
     throw refusalOf(download, xml, this.#origin, { host: url.host, bucket, key })
   }
 

@@ -3,10 +3,10 @@ import { pause } from '../../../../runtime/wait.ts'
 import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import type { S3Origin } from '../../source.ts'
-import type { Fetched, FetchJob, Tree } from '../fetcher.ts'
-import { Client, NETWORK, type Network } from '../http/client.ts'
-import type { Download } from '../http/download.ts'
-import { Bucket, Moved } from './bucket.ts'
+import type { FetchJob, FetchResult, TreeBuilder } from '../fetcher.ts'
+import { NETWORK, type Network, OriginHttpClient } from '../http/client.ts'
+import type { HttpDownload } from '../http/download.ts'
+import { Bucket, S3ObjectChanged } from './bucket.ts'
 import { bareEtag, type Listing, list, type S3Object } from './listing.ts'
 
 export const DOWNLOADS_AT_ONCE = 4
@@ -15,9 +15,12 @@ const REUSES_AT_ONCE = 2048
 const SETTLE_PAUSES_MS: readonly number[] = [250, 1000, 2000]
 
 /** The `Fetcher` of the objects below a prefix. */
-export async function fetchS3(job: FetchJob<S3Origin>, network: Network = NETWORK): Promise<Fetched | null> {
+export async function fetchS3(
+  job: FetchJob<S3Origin>,
+  network: Network = NETWORK,
+): Promise<FetchResult | null> {
   const { origin, tree, bytesMax } = job
-  using client = new Client(origin.ca, job.signal, network)
+  using client = new OriginHttpClient(origin.ca, job.signal, network)
   const bucket = new Bucket(client, job)
   for (let round = 0; ; round++) {
     const listing = await list(bucket, bytesMax)
@@ -43,9 +46,9 @@ export async function fetchS3(job: FetchJob<S3Origin>, network: Network = NETWOR
 async function takeAll(
   bucket: Bucket,
   { objects, folders }: Listing,
-  tree: Tree,
+  tree: TreeBuilder,
   isAmazon: boolean,
-): Promise<Moved | null> {
+): Promise<S3ObjectChanged | null> {
   for (const folder of folders) tree.folder(folder)
   const lacking: S3Object[] = []
   for (const [i, object] of objects.entries()) {
@@ -54,7 +57,7 @@ async function takeAll(
   }
   const queue = lacking.values()
   const errors: unknown[] = []
-  const open = new Set<Download>()
+  const open = new Set<HttpDownload>()
   const work = async () => {
     for (const object of queue) {
       if (errors.length > 0) return
@@ -72,23 +75,23 @@ async function takeAll(
   const stop = (error: unknown) => {
     errors.push(error)
     // After a move, the others are still of use to the next round.
-    if (!(error instanceof Moved))
+    if (!(error instanceof S3ObjectChanged))
       for (const download of open) download.fail(new SourceError('SRC_FAILED', 'another download has failed'))
   }
   await Promise.all(Array.from({ length: DOWNLOADS_AT_ONCE }, () => work().catch(stop)))
   if (errors.length === 0) return null
-  const failure = errors.find((error) => !(error instanceof Moved))
+  const failure = errors.find((error) => !(error instanceof S3ObjectChanged))
   if (failure !== undefined) throw failure
-  return errors[0] as Moved
+  return errors[0] as S3ObjectChanged
 }
 
 /**
  * Asks for the bytes that the listing describes. R2 and Google Cloud Storage unpack an object that is stored with gzip unless the
  * request accepts gzip. Other servers would then compress a plain object, so gzip is accepted only in a second request.
  */
-async function asStored(bucket: Bucket, { key, etag, bytes }: S3Object): Promise<Download> {
+async function asStored(bucket: Bucket, { key, etag, bytes }: S3Object): Promise<HttpDownload> {
   const condition = etag === '' ? {} : { 'if-match': `"${etag}"` }
-  const hasListedSize = ({ headers }: Download) => Number(headers['content-length']) === bytes
+  const hasListedSize = ({ headers }: HttpDownload) => Number(headers['content-length']) === bytes
   const plain = await bucket.get(key, {}, condition)
   if (hasListedSize(plain)) return plain
   plain.discard()
@@ -98,12 +101,12 @@ async function asStored(bucket: Bucket, { key, etag, bytes }: S3Object): Promise
   return bucket.get(key, {}, condition)
 }
 
-/** @throws Moved, since some servers ignore If-Match */
-function contentOf(download: Download, object: S3Object, isAmazon: boolean): AsyncIterable<Buffer> {
+/** @throws S3ObjectChanged, since some servers ignore If-Match */
+function contentOf(download: HttpDownload, object: S3Object, isAmazon: boolean): AsyncIterable<Buffer> {
   const { key, etag, bytes } = object
   const { headers } = download
   const isOther = etag !== '' && bareEtag(headers.etag ?? etag) !== etag
-  if (isOther || Number(headers['content-length'] ?? bytes) !== bytes) throw new Moved(key)
+  if (isOther || Number(headers['content-length'] ?? bytes) !== bytes) throw new S3ObjectChanged(key)
   const encryption =
     headers['x-amz-server-side-encryption'] ?? headers['x-amz-server-side-encryption-customer-algorithm']
   // The ETag of an encrypted object only looks like an MD5, except with Amazon's own keys.
@@ -112,7 +115,7 @@ function contentOf(download: Download, object: S3Object, isAmazon: boolean): Asy
   return sized(download, object)
 }
 
-async function* sized(download: Download, { key, bytes }: S3Object): AsyncGenerator<Buffer> {
+async function* sized(download: HttpDownload, { key, bytes }: S3Object): AsyncGenerator<Buffer> {
   let count = 0
   for await (const piece of download) {
     count += piece.length

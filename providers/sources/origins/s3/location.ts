@@ -3,7 +3,7 @@ import type { S3Origin } from '../../source.ts'
 import { parseUrl } from '../http/request.ts'
 
 /** Where the objects of an origin are. */
-export interface Location {
+export interface S3Location {
   readonly bucket: string
   /** Empty, or with a slash at its end: `site` must not take in `site-old/`. */
   readonly prefix: string
@@ -12,7 +12,7 @@ export interface Location {
 }
 
 /** The prefix is taken as it is written, without percent-decoding, as `aws s3` does. @throws SourceError `SRC_REFUSED` */
-export function locationOf({ url, endpoint, region }: S3Origin): Location {
+export function locationOf({ url, endpoint, region }: S3Origin): S3Location {
   const [, bucket, folder = ''] = /^s3:\/\/([a-z0-9][\w.-]{0,254})(?:\/(.*))?$/is.exec(url) ?? []
   if (bucket === undefined || !url.isWellFormed() || /(^|\/)\.\.?(\/|$)/.test(folder))
     throw new SourceError('SRC_REFUSED', 'the address of the source is not s3://BUCKET or s3://BUCKET/FOLDER')
@@ -33,7 +33,7 @@ export function locationOf({ url, endpoint, region }: S3Origin): Location {
 }
 
 /** The URL of an object, or with an empty key that of the bucket. It is encoded as the signature wants it. */
-export function urlOf({ base }: Location, key: string, query: Readonly<Record<string, string>> = {}): URL {
+export function urlOf({ base }: S3Location, key: string, query: Readonly<Record<string, string>> = {}): URL {
   const url = new URL(key === '' ? base : `${base}/${key.split('/').map(encode).join('/')}`)
   url.search = Object.entries(query)
     .map(([name, value]) => `${name}=${encode(value)}`)

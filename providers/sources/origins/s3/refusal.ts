@@ -2,7 +2,7 @@ import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import type { Credentials, S3Origin } from '../../source.ts'
-import type { Download } from '../http/download.ts'
+import type { HttpDownload } from '../http/download.ts'
 import { textOf } from './xml.ts'
 
 /** S3 refuses a signature whose time is further off. */
@@ -11,7 +11,7 @@ const WORD = /^[\w.-]{1,64}$/
 
 /** Says what to do about an error of S3. It repeats only single words of the answer, whose text may quote the request. */
 export function refusalOf(
-  { status, headers }: Pick<Download, 'status' | 'headers'>,
+  { status, headers }: Pick<HttpDownload, 'status' | 'headers'>,
   xml: string,
   origin: S3Origin & Credentials,
   asked: { readonly host: string; readonly bucket: string; readonly key: string },

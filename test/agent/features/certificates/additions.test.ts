@@ -12,7 +12,7 @@ function polled() {
   const { store, secrets, apply } = memoryStore()
   const state = { wall: 15_000, servesAlone: false }
   const right = {
-    standing: ({ headers }) => headers.keys,
+    secretStatus: ({ headers }) => headers.keys,
     refusal: ({ headers }) =>
       headers.keys === 'valid' ? null : Object.assign(new Error(), { statusCode: 403 }),
   }

@@ -1,5 +1,5 @@
 import type { Test } from 'tap'
-import type { Managed } from '../../../../agent/features/certificates/manage/managed.ts'
+import type { CertificateRoutesContext } from '../../../../agent/features/certificates/manage/managed.ts'
 import { describeCertificate } from '../../../../providers/certificates/certificate.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { runInProcess } from '../../cli/run.ts'
@@ -7,7 +7,7 @@ import { harness, listen } from '../../http/harness.ts'
 import { managedInMemory } from './managed.ts'
 
 /** The real routes over a store in memory, and `run`, which gives `constellation certificates` their address. */
-export async function commanded(t: Test, overrides: Partial<Managed> = {}) {
+export async function commanded(t: Test, overrides: Partial<CertificateRoutesContext> = {}) {
   const memory = managedInMemory(overrides)
   const { app } = harness({ certificates: memory.managed })
   t.teardown(() => app.close())

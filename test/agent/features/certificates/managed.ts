@@ -1,4 +1,4 @@
-import type { Managed } from '../../../../agent/features/certificates/manage/managed.ts'
+import type { CertificateRoutesContext } from '../../../../agent/features/certificates/manage/managed.ts'
 import { SECRET_HEADER } from '../../../../agent/features/certificates/secret-file.ts'
 import { LETS_ENCRYPT } from '../../../../agent/features/certificates/settings.ts'
 import { HttpError } from '../../../../agent/http/base/errors.ts'
@@ -8,10 +8,10 @@ import { memoryStore } from '../../../providers/certificates/memory-store.ts'
 export const SECRET = 'the-secret-of-this-test-agent'
 
 /** What stands behind the routes that list, import, remove and export. `proposed` collects its transactions. */
-export function managedInMemory(overrides: Partial<Managed> = {}) {
+export function managedInMemory(overrides: Partial<CertificateRoutesContext> = {}) {
   const memory = memoryStore()
   const proposed: Command[] = []
-  const managed: Managed = {
+  const managed: CertificateRoutesContext = {
     node: 'n1',
     store: memory.store,
     right: {

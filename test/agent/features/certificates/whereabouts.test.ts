@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify'
 import t from 'tap'
 import type { Host } from '../../../../agent/contract/host.ts'
 import { addressFor } from '../../../../agent/features/certificates/http-01/part.ts'
-import { whereaboutsOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
+import { traefikLocationOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
 
 const INTERFACES = {
   lo: [{ address: '127.0.0.1', family: 'IPv4', cidr: '127.0.0.1/8' }],
@@ -13,7 +13,7 @@ const INTERFACES = {
 
 t.test('Traefik is looked for where it polls from, and on this host if it runs here', async (t) => {
   const hostsOf = (poller: string) => {
-    const { kind, entrances } = whereaboutsOf(poller, null, INTERFACES)
+    const { kind, entrances } = traefikLocationOf(poller, null, INTERFACES)
     return [kind, ...entrances.map(({ http }) => http.host)]
   }
   t.same(hostsOf('127.0.0.1'), ['local', '127.0.0.1', '172.17.0.1'])
@@ -23,7 +23,7 @@ t.test('Traefik is looked for where it polls from, and on this host if it runs h
 })
 
 t.test('the setting replaces the guess', async (t) => {
-  t.same(whereaboutsOf('192.0.2.9', ['http://[::1]:8080'], INTERFACES), {
+  t.same(traefikLocationOf('192.0.2.9', ['http://[::1]:8080'], INTERFACES), {
     kind: 'set',
     entrances: [{ http: { host: '::1', port: 8080 }, https: { host: '::1', port: 443 } }],
   })

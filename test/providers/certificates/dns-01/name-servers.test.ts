@@ -1,7 +1,7 @@
 // @long
 import t, { type Test } from 'tap'
 import { SHOW_MS_MAX } from '../../../../providers/certificates/dns-01/propagation.ts'
-import { networkQueries, type Queries } from '../../../../providers/certificates/dns-01/queries.ts'
+import { type DnsQueries, networkQueries } from '../../../../providers/certificates/dns-01/queries.ts'
 import { POLICY, ZONE } from '../../public-dns/keeper/world.ts'
 import { BIND_MISSING, type Bind } from '../../public-dns/servers/bind.ts'
 import {
@@ -33,7 +33,7 @@ async function start(t: Test, options: Parameters<typeof startZone>[0] = {}): Pr
 function network(
   servers: Readonly<Record<string, Bind>>,
   resolved: Readonly<Record<string, readonly string[]>> = {},
-): Queries {
+): DnsQueries {
   return {
     async ask({ host }, name, type, signal) {
       const bind = servers[host]
@@ -49,7 +49,7 @@ async function internet(
   t: Test,
   lines: readonly string[],
   servers: Readonly<Record<string, Bind>>,
-): Promise<Queries> {
+): Promise<DnsQueries> {
   const top = await start(t, { zone: 'test', lines })
   const resolved = {
     'test NS': ['top.test'],
@@ -150,7 +150,7 @@ t.test('split DNS: a copy whose server is down does not stop a challenge', needs
 t.test('nothing is written where a public CA cannot look', needsBind, async (t) => {
   const lan = await start(t)
   const before = await contentsOf(lan)
-  const cases: readonly [Queries, RegExp][] = [
+  const cases: readonly [DnsQueries, RegExp][] = [
     [network({}), /no top-level domain test/],
     [await internet(t, [], {}), /know no domain for it/],
     [

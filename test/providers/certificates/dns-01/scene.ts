@@ -1,6 +1,6 @@
 import type { HeldLease } from '../../../../consensus/client.ts'
 import { dnsDigest } from '../../../../providers/certificates/acme/keys.ts'
-import { networkQueries, type Queries } from '../../../../providers/certificates/dns-01/queries.ts'
+import { type DnsQueries, networkQueries } from '../../../../providers/certificates/dns-01/queries.ts'
 import { type Dns01Options, Dns01Solver } from '../../../../providers/certificates/dns-01/solver.ts'
 import type { Challenge } from '../../../../providers/certificates/ordering/solver.ts'
 import type { ChallengeReport } from '../../../../providers/public-dns/keeper/requests.ts'
@@ -54,7 +54,7 @@ export function answerOf(
 }
 
 /** Real queries to name servers. A question to a resolver is a mistake of the solver. */
-export const WITHOUT_RESOLVER: Queries = {
+export const WITHOUT_RESOLVER: DnsQueries = {
   ask: networkQueries(() => []).ask,
   resolve: (name) => Promise.reject(new Error(`a resolver was asked for ${name}`)),
 }
@@ -63,7 +63,7 @@ export const WITHOUT_RESOLVER: Queries = {
 export type Wildcards = 'by the rules' | 'only for empty names' | 'never hidden'
 
 /** One name server, which answers from the records of a fake. */
-export function servedFrom(zone: TestZone, wildcards: Wildcards): Queries {
+export function servedFrom(zone: TestZone, wildcards: Wildcards): DnsQueries {
   return {
     async ask(_server, name, type) {
       const records = await zone.records()
@@ -96,7 +96,7 @@ export class Scene {
 
   constructor(
     writers: DnsWriter | readonly DnsWriter[],
-    queries: Queries,
+    queries: DnsQueries,
     options: Partial<ZoneOptions> = {},
   ) {
     this.worlds = [writers].flat().map((writer) => new World({ writer, ...options }))

@@ -54,9 +54,9 @@ function site(certificates: readonly Certificate[]) {
       const before = world.handshakes
       await watch.look(world.targets, signal)
       if (world.handshakes - before > HANDSHAKES_MAX + 5) throw new Error('too many handshakes in one look')
-      for (const { verdict } of watch.sightings()) ever.add(verdict)
+      for (const { verdict } of watch.observations()) ever.add(verdict)
     }
-    const byVerdict = Map.groupBy(watch.sightings(), ({ verdict }) => verdict)
+    const byVerdict = Map.groupBy(watch.observations(), ({ verdict }) => verdict)
     return Object.fromEntries([...byVerdict].map(([verdict, all]) => [verdict, all.length]))
   }
   return { world, watch, run, ever }

@@ -2,10 +2,10 @@ import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import t, { type Test } from 'tap'
-import type { Entrance } from '../../../../providers/certificates/http-01/fetch-token.ts'
-import { lookAt, type Whereabouts } from '../../../../providers/certificates/http-01/look.ts'
+import type { TraefikEntrance } from '../../../../providers/certificates/http-01/fetch-token.ts'
+import { probeTraefik, type TraefikLocation } from '../../../../providers/certificates/http-01/look.ts'
 
-async function entrance(t: Test, answer: RequestListener): Promise<Entrance> {
+async function entrance(t: Test, answer: RequestListener): Promise<TraefikEntrance> {
   const server = createServer(answer).listen(0, '127.0.0.1')
   t.teardown(() => void server.close().closeAllConnections())
   await once(server, 'listening')
@@ -13,8 +13,8 @@ async function entrance(t: Test, answer: RequestListener): Promise<Entrance> {
   return { http: place, https: place }
 }
 
-const look = (kind: Whereabouts['kind'], ...entrances: Entrance[]) =>
-  lookAt(
+const look = (kind: TraefikLocation['kind'], ...entrances: TraefikEntrance[]) =>
+  probeTraefik(
     { kind, entrances },
     [{ name: 'a.example.test', token: 't', keyAuthorization: 't.key' }],
     AbortSignal.timeout(20_000),

@@ -1,14 +1,14 @@
 import { pino } from 'pino'
 import t from 'tap'
 import type { HeldLease } from '../../../../consensus/client.ts'
-import type { FaultCode } from '../../../../providers/certificates/http-01/fetch-token.ts'
-import { Http01Solver, type Sighting } from '../../../../providers/certificates/http-01/solver.ts'
+import type { TokenFaultCode } from '../../../../providers/certificates/http-01/fetch-token.ts'
+import { Http01Solver, type TraefikObservation } from '../../../../providers/certificates/http-01/solver.ts'
 import { ChallengeError } from '../../../../providers/certificates/ordering/solver.ts'
 
 const CHALLENGES = [{ name: 'a.example.com', token: 'token', keyAuthorization: 'token.key' }]
 const LEASE = {} as HeldLease
 
-const at = (node: string, more: Partial<Sighting> = {}): Sighting => ({
+const at = (node: string, more: Partial<TraefikObservation> = {}): TraefikObservation => ({
   node,
   poller: '127.0.0.1',
   silentMs: 0,
@@ -16,17 +16,20 @@ const at = (node: string, more: Partial<Sighting> = {}): Sighting => ({
   outcome: 'served',
   ...more,
 })
-const failing = (code: FaultCode, hasRoutes = true) => ({ hasRoutes, outcome: { code, seen: 'it fails' } })
+const failing = (code: TokenFaultCode, hasRoutes = true) => ({
+  hasRoutes,
+  outcome: { code, seen: 'it fails' },
+})
 
 /** Presents in virtual time. Answers the result, and after how many whole seconds it came. */
 async function present(
-  see: (seconds: number) => readonly Sighting[],
+  see: (seconds: number) => readonly TraefikObservation[],
   { missing = [], signal = new AbortController().signal }: { missing?: string[]; signal?: AbortSignal } = {},
 ) {
   let now = 0
   const solver = new Http01Solver({
     challenges: { open: async () => {}, close: async () => {} },
-    look: async () => ({ sightings: see(now / 1000), missing }),
+    look: async () => ({ observations: see(now / 1000), missing }),
     now: () => now,
     pause: async (ms) => {
       now += ms
@@ -80,7 +83,7 @@ t.test('a Traefik that answers visitors and fetches nothing is told as that', as
 
 t.test('what cannot be seen holds an order up only for a while', async (t) => {
   t.same(await present(() => [at('n1')], { missing: ['n2'] }), ['presented', 12], 'a dead host')
-  const unseen = (more: Partial<Sighting>) => at('n2', { outcome: 'unseen', ...more })
+  const unseen = (more: Partial<TraefikObservation>) => at('n2', { outcome: 'unseen', ...more })
   t.same(await present((s) => [unseen({ hasRoutes: s >= 5 })]), ['presented', 9], 'other ports')
   const stopped = (s: number) => [at('n1'), unseen({ hasRoutes: false, silentMs: (s + 30) * 1000 })]
   t.same(await present(stopped), ['presented', 10], 'a Traefik that has stopped')

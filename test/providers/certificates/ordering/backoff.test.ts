@@ -27,8 +27,8 @@ t.test('`renew`, `order` and a new setting each give one attempt at once', async
   world.want(WEB)
   await world.pass(HOUR_MS + 10 * MINUTE_MS)
   const ways = [
-    async () => t.match(await world.desk.renew([WEB], {}), [{ problem: null }]),
-    () => world.desk.order([WEB], {}),
+    async () => t.match(await world.service.renew([WEB], {}), [{ problem: null }]),
+    () => world.service.order([WEB], {}),
     () => world.set({ email: 'new@example.com' }),
   ]
   for (const way of ways) {
@@ -46,7 +46,7 @@ t.test("nothing shortens the CA's pause, and that of the account holds for every
   await world.pass(10_000)
   const asked = world.ca.requests.length
   world.want(WEB, 'other.example.org')
-  t.match(await world.desk.renew([WEB], {}), [{ state: 'failing', problem: { code: 'ca-rate-limit' } }])
+  t.match(await world.service.renew([WEB], {}), [{ state: 'failing', problem: { code: 'ca-rate-limit' } }])
   world.set({ email: 'new@example.com' })
   world.kill()
   await world.pass(3 * HOUR_MS - MINUTE_MS)
@@ -67,7 +67,7 @@ t.test("a domain's limit holds back its new names, and neither renewals nor othe
   t.ok(refused >= 1 && refused <= 4, `${refused} refusals`)
   const issued = world.ca.issued.length
   world.want(WEB, ...names, 'example.org')
-  await world.desk.renew([WEB], {})
+  await world.service.renew([WEB], {})
   await world.pass(MINUTE_MS)
   t.equal(world.ca.issued.length, issued + 2)
 })
@@ -81,7 +81,7 @@ t.test(
     await world.pass(30 * MINUTE_MS)
     t.ok(world.ca.requests.length <= 5 * 4 * 3, `${world.ca.requests.length} requests`)
     t.same(
-      new Set((await world.desk.orders()).map(({ problem }) => problem?.code)),
+      new Set((await world.service.orders()).map(({ problem }) => problem?.code)),
       new Set(['ca-unreachable']),
     )
     world.ca.fault = null

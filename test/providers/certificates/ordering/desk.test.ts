@@ -9,21 +9,21 @@ t.test(
   async (t) => {
     const world = new World()
     world.wish({ domains: ['example.org'] })
-    const orders = await world.desk.order(['Bücher.Example.com.', 'WEB.example.com'], {})
+    const orders = await world.service.order(['Bücher.Example.com.', 'WEB.example.com'], {})
     t.match(orders, [{ id: WEB, wantedBy: ['certificates order'] }, { id: 'xn--bcher-kva.example.com' }])
     t.equal(world.consensus.kvList('kept/').length, 2)
     await world.pass(10_000)
-    t.match(await world.desk.order([WEB], {}), [{ state: 'valid' }])
+    t.match(await world.service.order([WEB], {}), [{ state: 'valid' }])
     await world.pass(10_000)
     t.equal(world.ca.issued.length, 2)
-    t.same(await world.desk.forget([WEB, 'never.example.com'], {}), [WEB])
+    t.same(await world.service.forget([WEB, 'never.example.com'], {}), [WEB])
     t.equal(await world.status(WEB), undefined)
   },
 )
 
 t.test('a request that cannot be met is refused whole', async (t) => {
   const world = new World()
-  const { desk } = world
+  const { service } = world
   for (const name of [
     '',
     'localhost',
@@ -33,27 +33,27 @@ t.test('a request that cannot be met is refused whole', async (t) => {
     '../x.y',
     '*.example.com',
   ])
-    await t.rejects(desk.order([WEB, name], {}), { code: 'ORD_BAD_NAME' }, name)
+    await t.rejects(service.order([WEB, name], {}), { code: 'ORD_BAD_NAME' }, name)
   await t.rejects(
-    desk.order(
+    service.order(
       Array.from({ length: 1001 }, (_, at) => `n${at}.example.com`),
       {},
     ),
     { code: 'ORD_TOO_MANY' },
   )
-  await t.rejects(desk.renew([WEB], {}), { code: 'ORD_NOT_WANTED' })
-  t.same(await desk.orders(), [])
+  await t.rejects(service.renew([WEB], {}), { code: 'ORD_NOT_WANTED' })
+  t.same(await service.orders(), [])
   world.set(null)
-  await t.rejects(desk.order([WEB], {}), { code: 'ORD_OFF' })
+  await t.rejects(service.order([WEB], {}), { code: 'ORD_OFF' })
 })
 
 t.test('`renew` gives one new certificate, also if it is said twice', async (t) => {
   const world = new World({ validationMs: 2000, reusesAuthorizations: false })
   world.want(WEB)
   await world.pass(10_000)
-  await world.desk.renew([WEB], {})
+  await world.service.renew([WEB], {})
   await world.pass(500)
-  t.match(await world.desk.renew([WEB], {}), [{ state: 'ordering' }])
+  t.match(await world.service.renew([WEB], {}), [{ state: 'ordering' }])
   await world.pass(10 * MINUTE_MS)
   t.equal(world.ca.issued.length, 2)
 })
@@ -63,7 +63,7 @@ t.test('a trial asks the staging CA, outlives a holder, and changes nothing', as
   world.other.behaviour.validationMs = 2000
   world.set({ stagingDirectory: world.other.directoryUrl })
   world.http.fails = (name) => name === 'bad.example.com'
-  const results = world.desk.trial([WEB, 'bad.example.com', '*.example.com'], new AbortController().signal)
+  const results = world.service.trial([WEB, 'bad.example.com', '*.example.com'], new AbortController().signal)
   await world.pass(1000)
   world.kill()
   await world.pass(20_000)
@@ -80,7 +80,7 @@ t.test('a trial without a holder ends with its signal', async (t) => {
   const world = new World()
   world.kill(MINUTE_MS)
   const ended = new AbortController()
-  const results = world.desk.trial([WEB], ended.signal)
+  const results = world.service.trial([WEB], ended.signal)
   await world.pass(1000)
   ended.abort()
   t.match(await results, [{ problem: { message: /in time/ } }])
@@ -91,7 +91,7 @@ t.test('a node that lags behind its own write does not show a forgotten name', a
   const world = new World()
   world.kill()
   await world.pass(0)
-  await world.desk.order([WEB], {})
+  await world.service.order([WEB], {})
   const { book } = world
   const read = book.read.bind(book)
   let applied = await read('consistent')
@@ -99,6 +99,6 @@ t.test('a node that lags behind its own write does not show a forgotten name', a
     if (consistency !== 'stale') applied = await read(consistency)
     return applied
   }
-  await world.desk.forget([WEB], {})
-  t.same(await world.desk.orders(), [])
+  await world.service.forget([WEB], {})
+  t.same(await world.service.orders(), [])
 })

@@ -30,7 +30,7 @@ async function orderWith(
   world.want(WEB)
   if (isRenewal) {
     await world.pass(2 * MINUTE_MS)
-    await world.desk.renew([WEB], {})
+    await world.service.renew([WEB], {})
   }
   const index = ca.requests.length + number
   const fault = mishapsOf(world)[mishap]

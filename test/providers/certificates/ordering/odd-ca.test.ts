@@ -288,7 +288,7 @@ t.test('`renew` replaces a stuck order at once', async (t) => {
   world.ca.fault = at('certificate', refusal(404, 'malformed'), '/0')
   await world.pass(HOUR_MS)
   t.same([world.ca.orders.length, world.store.certificates.size], [1, 0])
-  await world.desk.renew([WEB], {})
+  await world.service.renew([WEB], {})
   await world.pass(10_000)
   t.same([world.ca.orders.length, world.store.certificates.size], [2, 1])
 })

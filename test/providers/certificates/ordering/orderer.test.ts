@@ -57,7 +57,7 @@ t.test('a name that the CA rejects holds up no other', async (t) => {
   await world.pass(HOUR_MS)
   world.want('a.example.com', WEB)
   await world.pass(5000)
-  t.match(await world.desk.orders(), [
+  t.match(await world.service.orders(), [
     { problem: { code: 'ca-refuses', message: /rejectedIdentifier/ } },
     { state: 'valid' },
   ])
@@ -256,9 +256,9 @@ t.test(
     refusing.dns.fails = () => true
     refusing.http.fails = (name) => name === 'b.example.com'
     await refusing.pass(10_000)
-    t.match(await refusing.desk.orders(), [{ id: '*.example.com', problem: { code: 'dns-01-broken' } }])
+    t.match(await refusing.service.orders(), [{ id: '*.example.com', problem: { code: 'dns-01-broken' } }])
     await refusing.pass(MINUTE_MS)
-    t.match(await refusing.desk.orders(), [
+    t.match(await refusing.service.orders(), [
       { state: 'valid' },
       { problem: { code: 'dns-01-broken', also: { code: 'http-01-broken' } } },
     ])

@@ -1,13 +1,17 @@
 import t from 'tap'
 import { type Certificate, idOf } from '../../../../providers/certificates/certificate.ts'
-import { type PlanInputs, planOrders, type Wishes } from '../../../../providers/certificates/ordering/plan.ts'
+import {
+  type CertificateWishes,
+  type OrderPlanInputs,
+  planOrders,
+} from '../../../../providers/certificates/ordering/plan.ts'
 import { DAY_MS } from '../../../../providers/certificates/ordering/timing.ts'
 
 const NOW = 1000 * DAY_MS
 const DIRECTORY = 'https://ca.test/directory'
 const ZONE = { zones: ['example.com'], domains: ['example.com'] }
 
-function routers(...names: readonly string[]): Pick<Wishes, 'routers'> {
+function routers(...names: readonly string[]): Pick<CertificateWishes, 'routers'> {
   return {
     routers: names.map((name) => ({
       router: 'r',
@@ -29,7 +33,7 @@ function holding(...all: readonly (readonly [names: string[], ageDays: number, d
 }
 
 /** Each wanted certificate as its id, and `due`, `covered` or the code of its refusal. */
-function plan(wishes: Partial<Wishes>, inputs: Partial<PlanInputs> = {}): readonly string[] {
+function plan(wishes: Partial<CertificateWishes>, inputs: Partial<OrderPlanInputs> = {}): readonly string[] {
   return planOrders({
     wishes: { routers: [], names: [], domains: [], nodeHosts: false, zones: [], gap: null, ...wishes },
     settings: { directory: DIRECTORY, challenge: 'auto' },

@@ -71,7 +71,7 @@ t.test('a CA that refuses `replaces` is asked once without it', async (t) => {
   for (const fault of [refusal(409, 'alreadyReplaced'), refusal(500, 'serverInternal')]) {
     const world = await withCertificate()
     world.ca.failNext('newOrder', fault)
-    await world.desk.renew([WEB], {})
+    await world.service.renew([WEB], {})
     await world.pass(10_000)
     t.same(
       world.ca.asked('newOrder').map(({ payload }) => 'replaces' in payload),
@@ -178,7 +178,7 @@ t.test('a new wildcard takes the place of the certificates below it at once', as
   await world.pass(10 * DAY_MS)
   world.dns.isServing = true
   world.wish({ zones: ['example.com'] })
-  await world.desk.renew([WEB], {})
+  await world.service.renew([WEB], {})
   await world.pass(10_000)
   t.same([...world.store.certificates.keys()], ['*.example.com'])
 })

@@ -3,9 +3,9 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import type { Command, CommandResult, HeldLease } from '../../../../consensus/client.ts'
 import { OrderBook } from '../../../../providers/certificates/ordering/book.ts'
-import { OrderDesk } from '../../../../providers/certificates/ordering/desk.ts'
+import { OrderService } from '../../../../providers/certificates/ordering/desk.ts'
 import { Orderer } from '../../../../providers/certificates/ordering/orderer.ts'
-import type { Wishes } from '../../../../providers/certificates/ordering/plan.ts'
+import type { CertificateWishes } from '../../../../providers/certificates/ordering/plan.ts'
 import type { OrderSettings } from '../../../../providers/certificates/ordering/settings.ts'
 import {
   type Challenge,
@@ -72,14 +72,14 @@ export class World {
   readonly consensus = new FakeConsensus()
   readonly metrics = new Registry()
   readonly logged: string[] = []
-  readonly desk: OrderDesk
+  readonly service: OrderService
   readonly book: OrderBook
   readonly #memory = memoryStore()
   readonly store = this.#memory.store
   /** Hears of each write after it is applied. It may throw, as if the answer were lost. */
   afterWrite: (command: Command) => void = () => {}
   settings: OrderSettings | null
-  wishes: Wishes = { routers: [], names: [], domains: [], nodeHosts: false, zones: [], gap: null }
+  wishes: CertificateWishes = { routers: [], names: [], domains: [], nodeHosts: false, zones: [], gap: null }
   readonly #orderer: Orderer
   #holder: {
     readonly ended: AbortController
@@ -110,7 +110,7 @@ export class World {
       settings: () => this.settings,
       wishes: async () => this.wishes,
     }
-    this.desk = new OrderDesk(collaborators)
+    this.service = new OrderService(collaborators)
     const log = pino({ level: 'info' }, { write: (line) => void this.logged.push(line) })
     const send: FakeCa['send'] = (url, request) => this.#send(url, request)
     this.#orderer = new Orderer({ ...collaborators, log, metrics, send })
@@ -124,7 +124,7 @@ export class World {
     })
   }
 
-  wish(change: Partial<Wishes>): void {
+  wish(change: Partial<CertificateWishes>): void {
     this.wishes = { ...this.wishes, ...change }
     this.#orderer.wake()
   }
@@ -170,7 +170,7 @@ export class World {
   }
 
   async status(id: string) {
-    return (await this.desk.orders()).find((order) => order.id === id)
+    return (await this.service.orders()).find((order) => order.id === id)
   }
 
   async #propose(command: Command): Promise<CommandResult> {

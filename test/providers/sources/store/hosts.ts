@@ -27,7 +27,7 @@ import {
 import { SourceRecords } from '../../../../providers/sources/records.ts'
 import { type Source, withRevision } from '../../../../providers/sources/source.ts'
 import { HostCopies } from '../../../../providers/sources/store/host-copies.ts'
-import { Traffic } from '../../../../providers/sources/transfer/protocol.ts'
+import { TransferTraffic } from '../../../../providers/sources/transfer/protocol.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { FakeConsensus } from '../../../agent/http/fake-consensus.ts'
 import { silent } from '../../../consensus/cluster.ts'
@@ -152,7 +152,7 @@ export class TestHost {
   readonly name: string
   readonly dataDir: string
   copies!: HostCopies
-  traffic!: Traffic
+  traffic!: TransferTraffic
   status: MemberStatus = 'alive'
   /** False as for an older release. */
   acceptsSockets = true
@@ -194,7 +194,7 @@ export class TestHost {
       keys: KEYS,
       log: silent,
     })
-    this.traffic = new Traffic(undefined, this.#hosts.stallMs)
+    this.traffic = new TransferTraffic(undefined, this.#hosts.stallMs)
     const peers = {
       node: this.name,
       membership: {

@@ -4,9 +4,9 @@ import { createServer as createTlsServer } from 'node:https'
 import { type AddressInfo, connect, createServer as createTcpServer, type Server } from 'node:net'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
-import { whereaboutsOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
+import { traefikLocationOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
 import { ChallengeListeners } from '../../../../providers/certificates/http-01/listeners.ts'
-import { lookAt } from '../../../../providers/certificates/http-01/look.ts'
+import { probeTraefik } from '../../../../providers/certificates/http-01/look.ts'
 import { challengeObjects, templatesFor } from '../../../../providers/certificates/http-01/routers.ts'
 import type { JsonObject } from '../../../../providers/traefik/syntax/json.ts'
 import { bodyWith } from '../../../../providers/traefik/view/additions.ts'
@@ -102,8 +102,8 @@ async function site(t: Test, spec: Site) {
     })
   }
   const look = (token: string, urls: readonly string[] | null = null) =>
-    lookAt(
-      whereaboutsOf('127.0.0.1', urls),
+    probeTraefik(
+      traefikLocationOf('127.0.0.1', urls),
       [{ name: NAME, token, keyAuthorization: `${token}.key` }],
       AbortSignal.timeout(20_000),
     )
@@ -228,7 +228,10 @@ await t.test(
 
 await t.test('a Traefik with neither port 80 nor 443 is passed over', async (t) => {
   const challenges = [{ name: NAME, token: 'token', keyAuthorization: '' }]
-  t.equal(await lookAt(whereaboutsOf('127.0.0.1', null), challenges, AbortSignal.timeout(20_000)), 'unseen')
+  t.equal(
+    await probeTraefik(traefikLocationOf('127.0.0.1', null), challenges, AbortSignal.timeout(20_000)),
+    'unseen',
+  )
 })
 
 await t.test('a setting names other ports', async (t) => {

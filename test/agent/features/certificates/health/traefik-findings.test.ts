@@ -4,12 +4,15 @@ import {
   servedFindings,
   warnedNames,
 } from '../../../../../agent/features/certificates/health/traefik-findings.ts'
-import type { Sighting } from '../../../../../providers/certificates/health/served-watch.ts'
+import type { ServedObservation } from '../../../../../providers/certificates/health/served-watch.ts'
 import { certificateFor } from '../../../../providers/certificates/health/made-up.ts'
 
 const NOW = 1000
 
-function sighting(verdict: Sighting['verdict'], { isRouted = true, notAfter = 2 * NOW } = {}): Sighting {
+function observation(
+  verdict: ServedObservation['verdict'],
+  { isRouted = true, notAfter = 2 * NOW } = {},
+): ServedObservation {
   const target = { name: 'a.test', isRouted, certificates: [certificateFor(['a.test'], { notAfter })] }
   return { target, verdict, handshake: { kind: 'unknown-name' } }
 }
@@ -32,15 +35,15 @@ t.test('what a poller has shown', async (t) => {
 })
 
 t.test('a host is blamed only for warnings that another host would not give', async (t) => {
-  const judged = (each: Sighting) => [
+  const judged = (each: ServedObservation) => [
     warnedNames([each], NOW).length,
     ...servedFindings('n1', null, [each], NOW).map(({ severity }) => severity),
   ]
-  t.strictSame(judged(sighting('cluster')), [0])
+  t.strictSame(judged(observation('cluster')), [0])
   for (const verdict of ['default', 'none', 'invalid'] as const)
-    t.strictSame(judged(sighting(verdict)), [1, 'fail'])
-  t.strictSame(judged(sighting('own')), [0, 'warn'])
-  t.strictSame(judged(sighting('default', { isRouted: false })), [0, 'warn'])
-  t.strictSame(judged(sighting('own', { isRouted: false })), [0])
-  t.strictSame(judged(sighting('default', { notAfter: 0 })), [0, 'warn'], "the cluster's has expired")
+    t.strictSame(judged(observation(verdict)), [1, 'fail'])
+  t.strictSame(judged(observation('own')), [0, 'warn'])
+  t.strictSame(judged(observation('default', { isRouted: false })), [0, 'warn'])
+  t.strictSame(judged(observation('own', { isRouted: false })), [0])
+  t.strictSame(judged(observation('default', { notAfter: 0 })), [0, 'warn'], "the cluster's has expired")
 })

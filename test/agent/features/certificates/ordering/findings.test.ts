@@ -11,8 +11,8 @@ const WEB = 'web.example.com'
 const SOLVER_CODES = { 'http-01-broken': { ...ORDERING_CODES['order-failed'], remedy: 'Mend Traefik.' } }
 
 async function found(world: World) {
-  const survey = await world.desk.survey()
-  return survey === null ? [] : orderingFindings(survey, SOLVER_CODES)
+  const view = await world.service.view()
+  return view === null ? [] : orderingFindings(view, SOLVER_CODES)
 }
 
 function names(count: number): string[] {
@@ -132,7 +132,7 @@ t.test('a renewal that will be refused is told long before it is due', async (t)
   const names = ['*.example.com', 'a_b.example.org']
   for (const name of names) await world.book.write([world.store.storing(ca.issue([name], dates))], {})
   world.want(...names)
-  t.match(await world.desk.orders(), [{ state: 'refused' }, { state: 'refused' }])
+  t.match(await world.service.orders(), [{ state: 'refused' }, { state: 'refused' }])
   t.match(
     await found(world),
     [{ code: 'name-needs-dns', severity: 'warn' }],

@@ -1,4 +1,4 @@
-import type { Context } from '../../../../../agent/features/sources/api/context.ts'
+import type { SourceRoutesContext } from '../../../../../agent/features/sources/api/context.ts'
 import type { HostAnswer } from '../../../../../agent/features/sources/api/hosts.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import { SourceError } from '../../../../../providers/sources/errors.ts'
@@ -51,7 +51,7 @@ export function sourcesOver(client: ConsensusClient) {
     views: {
       projectsUsing: (name) => world.users[name] ?? [],
       clusterSecret: (name) => (world.secrets.has(name) ? Buffer.from('value') : null),
-    } as Context['views'],
+    } as SourceRoutesContext['views'],
     askHosts: async (names) =>
       Object.entries(names.length === 0 ? {} : world.hosts).map(([node, own]) => ({
         node,
@@ -60,7 +60,7 @@ export function sourcesOver(client: ConsensusClient) {
     levels: { refusal: () => world.older },
     hasLeader: () => world.hasLeader,
     wall: Date.now,
-  } satisfies Context
+  } satisfies SourceRoutesContext
 
   /** Records these files as a push does, or a fetch if the source has an origin; or an error of the fetch. Answers the id. */
   async function record(

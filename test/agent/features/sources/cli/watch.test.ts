@@ -4,12 +4,12 @@ import { CliError } from '../../../../../agent/cli/errors.ts'
 import type { HostState } from '../../../../../agent/features/sources/api/answers.ts'
 import {
   fetchedToAllHosts,
-  type Goal,
   onAllHosts,
   onTwoHosts,
+  type SourceWatchGoal,
 } from '../../../../../agent/features/sources/cli/goals.ts'
-import { News } from '../../../../../agent/features/sources/cli/news.ts'
-import { type Patience, watch } from '../../../../../agent/features/sources/cli/watch.ts'
+import { ProgressFilter } from '../../../../../agent/features/sources/cli/news.ts'
+import { type SourceWatchTimings, watch } from '../../../../../agent/features/sources/cli/watch.ts'
 
 const HOUR_MS = 3_600_000
 const seen = (states: readonly HostState['state'][], more: object = {}) => ({
@@ -27,7 +27,11 @@ const seen = (states: readonly HostState['state'][], more: object = {}) => ({
 })
 
 /** Watches an agent that gives these answers, the last one for ever; null stands for none. */
-async function watched(goal: Goal, answers: readonly (object | null)[], patience: Partial<Patience> = {}) {
+async function watched(
+  goal: SourceWatchGoal,
+  answers: readonly (object | null)[],
+  patience: Partial<SourceWatchTimings> = {},
+) {
   let asked = 0
   const send = async () => {
     const answer = answers[Math.min(asked++, answers.length - 1)]
@@ -37,10 +41,10 @@ async function watched(goal: Goal, answers: readonly (object | null)[], patience
   const api = { send, parse: (body: unknown) => body } as unknown as ApiClient
   const all = {
     pollMs: 1,
-    doubtMs: HOUR_MS,
+    tentativeMs: HOUR_MS,
     retryMs: HOUR_MS,
     stallMs: HOUR_MS,
-    newsMs: HOUR_MS,
+    progressMs: HOUR_MS,
     ...patience,
   }
   const { result, text } = await watch(api, 'site', goal, () => {}, new AbortController().signal, all)
@@ -62,7 +66,7 @@ t.test('it sits out a restart, stale answers and a failure that passes', async (
 
 t.test('a failure that lasts ends it, once the other hosts are done', async (t) => {
   const answers = [seen(['behind', 'failed']), seen(['current', 'failed'])]
-  t.match(await watched(onAllHosts, answers, { doubtMs: 0 }), {
+  t.match(await watched(onAllHosts, answers, { tentativeMs: 0 }), {
     result: 'failed',
     text: /n2: failed/,
     asked: 2,
@@ -75,18 +79,18 @@ t.test('a host that has asked before another had the files gets time for its nex
     host.state === 'failed' ? { ...host, error: 'no host that answers has it' } : host,
   )
   const answers = [{ ...source, hosts: early }, seen(['current', 'current'])]
-  t.match(await watched(onAllHosts, answers, { doubtMs: 0 }), { result: 'done' })
+  t.match(await watched(onAllHosts, answers, { tentativeMs: 0 }), { result: 'done' })
   t.match(await watched(onAllHosts, answers.slice(0, 1), { retryMs: 0 }), { result: 'failed' })
 })
 
 t.test('a silent host, a stall and the lack of a fetcher leave it open', async (t) => {
-  t.match(await watched(onAllHosts, [seen(['current', 'silent'])], { doubtMs: 0 }), { result: 'open' })
+  t.match(await watched(onAllHosts, [seen(['current', 'silent'])], { tentativeMs: 0 }), { result: 'open' })
   t.match(await watched(onAllHosts, [seen(['behind'])], { stallMs: 0 }), {
     result: 'open',
     text: /nothing has changed/,
   })
   const nobody = seen(['off', 'down'], { fetch: { isPending: true } })
-  t.match(await watched(fetchedToAllHosts, [nobody], { doubtMs: 0 }), {
+  t.match(await watched(fetchedToAllHosts, [nobody], { tentativeMs: 0 }), {
     result: 'open',
     text: /files.copies/,
   })
@@ -102,8 +106,8 @@ t.test('two hosts are enough for a detached push, or the only one', async (t) =>
 })
 
 t.test('only what lasts is told, and a count seldom', async (t) => {
-  const news = new News(1000)
-  const at = (nowMs: number, text: string) => news.among(new Map([['n1', text]]), nowMs)
+  const progressFilter = new ProgressFilter(1000)
+  const at = (nowMs: number, text: string) => progressFilter.among(new Map([['n1', text]]), nowMs)
   t.same([at(0, 'has no files'), at(900, 'has copied 1 kB'), at(1800, 'has copied 2 MB')], [[], [], []])
   t.same(
     [at(1900, 'has copied 3 MB'), at(6000, 'has copied 4 MB'), at(6900, 'has copied 5 MB')],

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { SyncContext } from '../../../../../agent/features/sources/api/sync-routes.ts'
-import type { Target } from '../../../../../agent/features/sources/sync/target.ts'
+import type { SyncTarget } from '../../../../../agent/features/sources/sync/target.ts'
 import { Targets } from '../../../../../agent/features/sources/sync/targets.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import type { Blobs } from '../../../../../providers/sources/blobs.ts'
@@ -82,7 +82,7 @@ export function targetOver(t: Test, folder: string, trees: Trees, options: Parti
   const releases = new Releases({ folder, source: 'site', ...options })
   t.teardown(() => releases.close())
   const notes: string[] = []
-  const target: Target = {
+  const target: SyncTarget = {
     source: 'site',
     folder,
     releases,

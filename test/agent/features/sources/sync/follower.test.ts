@@ -1,7 +1,7 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { Follower } from '../../../../../agent/features/sources/sync/follower.ts'
+import { SyncFollower } from '../../../../../agent/features/sources/sync/follower.ts'
 import type { Timers } from '../../../../../runtime/clock.ts'
 import { scratch } from '../../../../providers/sources/releases/folder.ts'
 import { type Files, filesIn, Trees } from '../../../../providers/sources/releases/trees.ts'
@@ -24,7 +24,7 @@ async function following(t: Test, repairs = false) {
       return { cancel: () => {} }
     },
   }
-  const follower = new Follower(made.target, repairs, { timers, onReport: () => {} })
+  const follower = new SyncFollower(made.target, repairs, { timers, onReport: () => {} })
   /** Resolves when the follower rests again. */
   const step = (cause: () => unknown) =>
     new Promise<void>((resolve) => {

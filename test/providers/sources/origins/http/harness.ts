@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { Content } from '../../../../../providers/sources/blobs.ts'
 import { entriesOf, hashOf } from '../../../../../providers/sources/manifest.ts'
-import type { Fetched, FetchJob } from '../../../../../providers/sources/origins/fetcher.ts'
+import type { FetchJob, FetchResult } from '../../../../../providers/sources/origins/fetcher.ts'
 import { NETWORK, type Network } from '../../../../../providers/sources/origins/http/client.ts'
 import { fetchHttp } from '../../../../../providers/sources/origins/http/fetch.ts'
 import { fetchS3 } from '../../../../../providers/sources/origins/s3/fetch.ts'
@@ -27,7 +27,7 @@ interface Options {
 
 /** By path: the content of a file, with `*` before it if it is executable; `-> TARGET` for a link; `/` for an empty folder. */
 export type Files = Readonly<Record<string, string>>
-type Outcome = (Fetched & { readonly files: Files }) | null
+type Outcome = (FetchResult & { readonly files: Files }) | null
 
 const blobs = new Map<string, Buffer>()
 
@@ -94,7 +94,7 @@ function credentialsOf({ value }: Options): Credentials {
 }
 
 async function run<Kind>(
-  fetcher: (job: FetchJob<Kind>, network: Network) => Promise<Fetched | null>,
+  fetcher: (job: FetchJob<Kind>, network: Network) => Promise<FetchResult | null>,
   origin: Kind & Credentials,
   {
     value,
