@@ -6,7 +6,7 @@ import type { Poll } from '../../../providers/traefik/polls/polls.ts'
 import type { Addition, Additions } from '../../../providers/traefik/view/additions.ts'
 import type { TraefikAdditions } from '../../contract/views.ts'
 import type { HttpError } from '../../http/base/errors.ts'
-import type { PrivateKeyAccess } from './key-right.ts'
+import type { PrivateKeyAccess } from './key-access.ts'
 
 interface AdditionsCollaborators {
   readonly store: CertificateStore

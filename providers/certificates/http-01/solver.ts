@@ -2,8 +2,8 @@ import type { Logger } from 'pino'
 import type { HeldLease } from '../../../consensus/client.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import type { TokenFault } from './fetch-token.ts'
-import { isVague, type TokenProbeOutcome } from './look.ts'
 import type { OpenChallenges } from './open-challenges.ts'
+import { isVague, type TokenProbeOutcome } from './probe.ts'
 
 /** What an agent has seen of one Traefik that polls it. */
 export interface TraefikObservation {

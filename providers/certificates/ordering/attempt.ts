@@ -9,15 +9,15 @@ import type { AttemptsRecord, StoredOrder } from './book.ts'
 import { type CaRequest, isAboutAccount, isRefusal, isUnanswered } from './ca.ts'
 import { failureOf, isStuck, OrderFailure } from './failure.ts'
 import { badCertificate, readIssued } from './issued.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './lease-context.ts'
 import { consequencesOf, renewalAfter } from './outcome.ts'
-import { DomainValidation } from './proof.ts'
 import type { NextAttempt } from './schedule.ts'
 import { digestOf } from './settings.ts'
 import type { Solver } from './solver.ts'
-import type { OrderingView, PlannedOrder } from './survey.ts'
-import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
 import { closeToExpiryAt, DAY_MS, HOUR_MS, MINUTE_MS, retryMs } from './timing.ts'
 import { type CaSessions, validateAtStaging } from './trial.ts'
+import { DomainValidation } from './validation.ts'
+import type { OrderingView, PlannedOrder } from './view.ts'
 
 /** So many attempts in a row may be cut off before the next one waits as after a failure. */
 const INTERRUPTIONS_FREE = 3

@@ -7,8 +7,14 @@ import { newKey } from '../acme/keys.ts'
 import type { AcmeAccount } from '../acme/types.ts'
 import type { Account } from '../store.ts'
 import { failureOf, OrderFailure } from './failure.ts'
+import {
+  commit,
+  interrupt,
+  type LeaseContext,
+  OrderingInterrupted,
+  rethrowIfInterrupted,
+} from './lease-context.ts'
 import type { OrderSettings } from './settings.ts'
-import { commit, interrupt, type LeaseContext, OrderingInterrupted, rethrowIfInterrupted } from './tenure.ts'
 
 /** One request to the CA. */
 export type CaRequest<T> = (client: AcmeClient, signal: AbortSignal) => Promise<T>

@@ -3,7 +3,7 @@ import { AcmeError } from '../acme/errors.ts'
 import { baseOf, isWithin } from './names.ts'
 import { ChallengeError } from './solver.ts'
 import type { OrderProblem } from './status.ts'
-import type { RateLimitScope } from './survey.ts'
+import type { RateLimitScope } from './view.ts'
 
 interface Consequences {
   /** Every name would meet it. */

@@ -8,7 +8,7 @@ import type { AcmeCollaborators } from '../acme/exchange.ts'
 
 const dispatcherModule = onFirstUse<typeof import('./dispatcher.ts')>(import.meta, './dispatcher.ts')
 
-import type { OrderingCollaborators } from './survey.ts'
+import type { OrderingCollaborators } from './view.ts'
 
 /** The lease whose holder orders. */
 export const ORDERING_LEASE = 'certificates'

@@ -2,9 +2,9 @@ import type { KvOperation } from '../../../consensus/client.ts'
 import type { Certificate } from '../certificate.ts'
 import type { AttemptsRecord } from './book.ts'
 import type { OrderFailure } from './failure.ts'
-import { limitName, type OrderingView, type PlannedOrder } from './survey.ts'
-import { interrupt, type LeaseContext } from './tenure.ts'
+import { interrupt, type LeaseContext } from './lease-context.ts'
 import { type RenewalRecord, retryMs } from './timing.ts'
+import { limitName, type OrderingView, type PlannedOrder } from './view.ts'
 
 /** So many failures give the longest pause. */
 const FAILURES_COSTLY = 10

@@ -2,9 +2,9 @@ import type { KvOperation } from '../../../consensus/client.ts'
 import type { Certificate } from '../certificate.ts'
 import { type CaSession, isRefusal } from './ca.ts'
 import { failureOf } from './failure.ts'
-import { limitName, type OrderingView } from './survey.ts'
-import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './lease-context.ts'
 import { HOUR_MS, type RenewalRecord } from './timing.ts'
+import { limitName, type OrderingView } from './view.ts'
 
 const ASK_AGAIN_MS = 12 * HOUR_MS
 const PAUSE_AFTER_FAILURE_MS = HOUR_MS

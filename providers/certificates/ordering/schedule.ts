@@ -1,8 +1,8 @@
 import type { OrderRecords, OrderRecordTypes } from './book.ts'
 import { baseOf } from './names.ts'
 import type { OrderProblem, OrderStatus } from './status.ts'
-import type { OrderingView, PlannedOrder } from './survey.ts'
 import { isUrgent, retryMs } from './timing.ts'
+import type { OrderingView, PlannedOrder } from './view.ts'
 
 /** Let's Encrypt allows an account 300 orders at once, and then one each 36 s. */
 export const PACE_MS = 36_000

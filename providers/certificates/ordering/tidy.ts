@@ -1,8 +1,8 @@
 import type { KvOperation } from '../../../consensus/client.ts'
 import type { CertificateStore } from '../store.ts'
 import type { OrderBook, OrderRecordTypes } from './book.ts'
-import type { OrderingView } from './survey.ts'
 import { DAY_MS, MINUTE_MS } from './timing.ts'
+import type { OrderingView } from './view.ts'
 
 /** A name that goes and comes back within this time finds its backoff and its open order. No CA keeps an order for longer. */
 const ATTEMPTS_KEPT_MS = 7 * DAY_MS

@@ -1,11 +1,11 @@
 import type { CaSession } from './ca.ts'
 import { failureOf, OrderFailure } from './failure.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './lease-context.ts'
 import { whyUnorderable } from './names.ts'
-import { DomainValidation } from './proof.ts'
 import type { Solver } from './solver.ts'
 import type { TrialResult } from './status.ts'
-import { limitName, needsDns, type OrderingView, solversFor } from './survey.ts'
-import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
+import { DomainValidation } from './validation.ts'
+import { limitName, needsDns, type OrderingView, solversFor } from './view.ts'
 
 /** The CAs of the present settings. */
 export interface CaSessions {

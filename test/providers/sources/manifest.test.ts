@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
-import type { UploadQuota } from '../../../agent/features/sources/push/allowance.ts'
+import type { UploadQuota } from '../../../agent/features/sources/push/quota.ts'
 import { type PushCopies, PushReceiver } from '../../../agent/features/sources/push/receiver.ts'
 import type { Entry } from '../../../providers/sources/entry.ts'
 import { FolderCount } from '../../../providers/sources/folder-count.ts'

@@ -1,7 +1,7 @@
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { PrivateKeyAccess } from '../key-right.ts'
+import type { PrivateKeyAccess } from '../key-access.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { ClusterCheck } from './check.ts'
 import { announceChanges } from './events.ts'

@@ -8,7 +8,7 @@ import { explained, type Finding, ok, type Summary, skipped } from '../../../fin
 import type { FindingSource } from '../../../findings/source.ts'
 import type { Views } from '../../../findings/views.ts'
 import { RECENT_MS } from '../../traefik/pollers.ts'
-import type { PrivateKeyAccess } from '../key-right.ts'
+import type { PrivateKeyAccess } from '../key-access.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { finding } from './codes.ts'
 import type { CertificateHealth } from './health.ts'

@@ -16,7 +16,7 @@ import { isLoopback } from '../../../config/host-port.ts'
 import type { Host } from '../../../contract/host.ts'
 import { isLocal, isOnHost } from '../../traefik/poller.ts'
 import type { CertificatesOptions } from '../settings.ts'
-import { TokenProber } from './sightings.ts'
+import { TokenProber } from './token-prober.ts'
 
 const NO_ROUTERS: readonly never[] = []
 

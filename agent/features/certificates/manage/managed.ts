@@ -6,7 +6,7 @@ import type { CertificateStore } from '../../../../providers/certificates/store.
 import type { Clock } from '../../../../runtime/clock.ts'
 import { refused } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
-import type { PrivateKeyAccess } from '../key-right.ts'
+import type { PrivateKeyAccess } from '../key-access.ts'
 import type { CertificatesOptions } from '../settings.ts'
 
 /** What the routes for operators work with. */

@@ -1,7 +1,7 @@
 import { whileHeld } from '../../../../consensus/client.ts'
 import { OrderBook } from '../../../../providers/certificates/ordering/book.ts'
-import { OrderService } from '../../../../providers/certificates/ordering/desk.ts'
 import { ORDERING_LEASE, Orderer } from '../../../../providers/certificates/ordering/orderer.ts'
+import { OrderService } from '../../../../providers/certificates/ordering/service.ts'
 import type { Solver } from '../../../../providers/certificates/ordering/solver.ts'
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
@@ -11,8 +11,8 @@ import { explained, type Finding, findingsOf } from '../../../findings/finding.t
 import { CERTIFICATE_CODES } from '../codes.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { ORDERING_CODES } from './codes.ts'
-import { WishWatcher } from './lookout.ts'
 import { addOrderingRoutes } from './routes.ts'
+import { WishWatcher } from './wish-watcher.ts'
 import { wishesOf } from './wishes.ts'
 
 const findingsModule = onFirstUse<typeof import('./findings.ts')>(import.meta, './findings.ts')

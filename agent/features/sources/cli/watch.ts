@@ -9,7 +9,7 @@ import { untilSignal } from '../../../process/signals.ts'
 import type { HostState, SourceDetail } from '../api/answers.ts'
 import { pathOf, refusalOf } from './calls.ts'
 import { onAllHosts, type SourceWatchGoal, type SourceWatchVerdict } from './goals.ts'
-import { ProgressFilter } from './news.ts'
+import { ProgressFilter } from './progress-filter.ts'
 
 export interface WatchOptions extends ClientOptions {
   readonly detach?: boolean

@@ -14,9 +14,9 @@ import {
 } from '../../../../providers/sources/manifest.ts'
 import { type Source, short } from '../../../../providers/sources/source.ts'
 import { decodeBlobs } from '../../../../providers/sources/transfer/frames.ts'
-import type { UploadQuota } from './allowance.ts'
 import type { PushPlan } from './answers.ts'
 import { checkSize } from './limits.ts'
+import type { UploadQuota } from './quota.ts'
 
 const CHANGES_LISTED = 1000
 /** A push must not wait long for a manifest that only saves bytes. It may be how somebody replaces files that are lost. */

@@ -3,9 +3,9 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import type { Command, CommandResult, HeldLease } from '../../../../consensus/client.ts'
 import { OrderBook } from '../../../../providers/certificates/ordering/book.ts'
-import { OrderService } from '../../../../providers/certificates/ordering/desk.ts'
 import { Orderer } from '../../../../providers/certificates/ordering/orderer.ts'
 import type { CertificateWishes } from '../../../../providers/certificates/ordering/plan.ts'
+import { OrderService } from '../../../../providers/certificates/ordering/service.ts'
 import type { OrderSettings } from '../../../../providers/certificates/ordering/settings.ts'
 import {
   type Challenge,

@@ -8,7 +8,7 @@ import {
   onTwoHosts,
   type SourceWatchGoal,
 } from '../../../../../agent/features/sources/cli/goals.ts'
-import { ProgressFilter } from '../../../../../agent/features/sources/cli/news.ts'
+import { ProgressFilter } from '../../../../../agent/features/sources/cli/progress-filter.ts'
 import { type SourceWatchTimings, watch } from '../../../../../agent/features/sources/cli/watch.ts'
 
 const HOUR_MS = 3_600_000

@@ -1,11 +1,11 @@
 import type { OrderRecords } from './book.ts'
 import { failureOf } from './failure.ts'
-import { DomainValidation } from './proof.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './lease-context.ts'
 import type { NextAttempt } from './schedule.ts'
 import { ChallengeError, type Solver } from './solver.ts'
-import type { PlannedOrder } from './survey.ts'
-import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
 import { MINUTE_MS } from './timing.ts'
+import { DomainValidation } from './validation.ts'
+import type { PlannedOrder } from './view.ts'
 
 /** How often the holder looks whether a fault that it has passed over is still there. */
 export const RECHECK_MS = 10 * MINUTE_MS

@@ -6,10 +6,10 @@ import { problemText } from '../acme/problem.ts'
 import type { AcmeAccount, Authorization, Order } from '../acme/types.ts'
 import { type CaRequest, type CaSession, isAboutAccount, isRefusal, isUnanswered } from './ca.ts'
 import { failureOf, OrderFailure } from './failure.ts'
+import { commit, type LeaseContext, rethrowIfInterrupted } from './lease-context.ts'
 import { baseOf } from './names.ts'
 import type { Challenge, Solver } from './solver.ts'
 import type { OrderProblem } from './status.ts'
-import { commit, type LeaseContext, rethrowIfInterrupted } from './tenure.ts'
 import { MINUTE_MS } from './timing.ts'
 
 const POLL_MS_FIRST = 250

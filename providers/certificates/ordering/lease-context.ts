@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import type { HeldLease, KvOperation } from '../../../consensus/client.ts'
 import { messageOf } from '../../../runtime/errors.ts'
-import type { OrderingCollaborators } from './survey.ts'
+import type { OrderingCollaborators } from './view.ts'
 
 /** The work stops without a result, because the lease has passed on or a write is in doubt. The records say how to go on. */
 export class OrderingInterrupted extends Error {

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { HostPort } from '../../../../discovery/host-port.ts'
-import type { TraefikLocation } from '../../../../providers/certificates/http-01/look.ts'
+import type { TraefikLocation } from '../../../../providers/certificates/http-01/probe.ts'
 import { isLoopback } from '../../../config/host-port.ts'
 import { isOnHost } from '../../traefik/poller.ts'
 

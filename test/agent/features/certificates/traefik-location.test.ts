@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify'
 import t from 'tap'
 import type { Host } from '../../../../agent/contract/host.ts'
 import { addressFor } from '../../../../agent/features/certificates/http-01/part.ts'
-import { traefikLocationOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
+import { traefikLocationOf } from '../../../../agent/features/certificates/http-01/traefik-location.ts'
 
 const INTERFACES = {
   lo: [{ address: '127.0.0.1', family: 'IPv4', cidr: '127.0.0.1/8' }],

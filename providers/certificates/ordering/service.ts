@@ -9,9 +9,9 @@ import { whyUnorderable } from './names.ts'
 import { statusOf } from './schedule.ts'
 import type { OrderSettings } from './settings.ts'
 import type { Ordering, OrderProblem, OrderStatus, TrialResult } from './status.ts'
-import type { OrderingCollaborators, OrderingView, PlannedOrder } from './survey.ts'
+import type { OrderingCollaborators, OrderingView, PlannedOrder } from './view.ts'
 
-const viewModule = onFirstUse<typeof import('./survey.ts')>(import.meta, './survey.ts')
+const viewModule = onFirstUse<typeof import('./view.ts')>(import.meta, './view.ts')
 
 import { TRIAL_MS_MAX } from './tidy.ts'
 

@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import t, { type Test } from 'tap'
 import type { TraefikEntrance } from '../../../../providers/certificates/http-01/fetch-token.ts'
-import { probeTraefik, type TraefikLocation } from '../../../../providers/certificates/http-01/look.ts'
+import { probeTraefik, type TraefikLocation } from '../../../../providers/certificates/http-01/probe.ts'
 
 async function entrance(t: Test, answer: RequestListener): Promise<TraefikEntrance> {
   const server = createServer(answer).listen(0, '127.0.0.1')

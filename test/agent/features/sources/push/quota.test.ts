@@ -1,5 +1,5 @@
 import t from 'tap'
-import { UploadQuota } from '../../../../../agent/features/sources/push/allowance.ts'
+import { UploadQuota } from '../../../../../agent/features/sources/push/quota.ts'
 
 const BUSY = { code: 'SRC_BUSY' }
 const written = async (): Promise<void> => {}
