@@ -109,7 +109,8 @@ export class Dns01Solver implements Solver {
         continue
       }
       if (waitMs !== null) {
-        // Nobody can be asked whether a doubt is founded.
+        // With a fixed wait, no name server is queried, so there is no way to test whether the withheld record would hide a
+        // wildcard.
         if (written.withheld !== null) throw written.error
         return waiting.sleep(waitMs, signal)
       }

@@ -55,7 +55,7 @@ const CODES: readonly (readonly [Verdict['result'], Dns01Code])[] = [
 
 /**
  * Has the values written into every copy of the zone, because the CA may see any of them.
- * @throws ChallengeError if none has them, and there is neither an alias nor a doubt
+ * @throws ChallengeError if none has them, and there is neither an alias nor a withheld record
  */
 export async function addValues(
   { name, values, ...rest }: Addition,

@@ -19,17 +19,17 @@ import { type CaSessions, validateAtStaging } from './trial.ts'
 import { DomainValidation } from './validation.ts'
 import type { OrderingView, PlannedOrder } from './view.ts'
 
-/** So many attempts in a row may be cut off before the next one waits as after a failure. */
+/** How many attempts in a row may be interrupted before the next attempt backs off as it would after a failure. */
 const INTERRUPTIONS_FREE = 3
 const RESUME_MS = 1000
 const FINALIZE_TRIES_MAX = 3
 /** A certificate with less time left would be due again before Traefik has it. */
 const LEFT_MS_MIN = 10_000
 const TIMEOUT_MS_MIN = 10_000
-/** Only another key can mend these. */
+/** The ACME errors that only a new private key can fix. */
 const KEY_REFUSALS: ReadonlySet<string | null> = new Set(['badCSR', 'badPublicKey'])
 
-/** An order at the CA with all that belongs to it. */
+/** An open order at the CA, with the account, the solver and the private key that are needed to complete it. */
 interface Open {
   readonly account: AcmeAccount
   readonly order: Order
@@ -38,8 +38,8 @@ interface Open {
 }
 
 /**
- * One attempt to get one certificate. Before each step that cannot be repeated, the replicated state has what the next holder needs:
- * the time of the attempt before the CA hears of it, and the key and the order's URL before the order is finalized.
+ * One attempt to obtain one certificate. Before each step that cannot be repeated, it stores what the next lease holder needs to
+ * resume: the time of the attempt before contacting the CA, and the private key and the order's URL before finalizing the order.
  */
 export class OrderAttempt {
   readonly #wanted: PlannedOrder
@@ -91,12 +91,15 @@ export class OrderAttempt {
     }
   }
 
-  /** Notes that the attempt begins. @throws OrderingInterrupted */
+  /** Records the start of the attempt, in one transaction with the operations in `beside`. @throws OrderingInterrupted */
   begin(beside: readonly KvOperation[]): Promise<void> {
     return this.#saveRecord({}, beside)
   }
 
-  /** Stores the certificate, or why there is none. Answers `issued` or the code of the problem. @throws OrderingInterrupted */
+  /**
+   * Obtains and stores the certificate, or records the failure. Returns `issued` or the code of the problem.
+   * @throws OrderingInterrupted
+   */
   async run(): Promise<string> {
     const { log, book, store, clock } = this.#context
     const { id: name } = this.#wanted
@@ -128,7 +131,7 @@ export class OrderAttempt {
     const { problem } = this.#view.settings
     if (problem !== null) throw new OrderFailure(problem, { isOutage: true })
     const resumed = await this.#resume()
-    // The cluster may have been down for longer than the certificate has lived.
+    // A resumed order can yield an expired certificate if the cluster was down for longer than its lifetime.
     if (resumed !== null && this.#lasts(resumed.certificate)) return resumed
     const opened = await this.#open()
     const certificate = await this.#complete(opened)
@@ -138,7 +141,10 @@ export class OrderAttempt {
     )
   }
 
-  /** Completes the order of an earlier attempt; null if a new one is needed. The old one stays noted until the CA has opened that. */
+  /**
+   * Completes the order of an earlier attempt, or returns null if a new order is needed. The earlier order stays in the record
+   * until the CA has opened the new one.
+   */
   async #resume(): Promise<KeyedCertificate | null> {
     const { id, solvers } = this.#wanted
     const { store, clock, log } = this.#context
@@ -156,7 +162,8 @@ export class OrderAttempt {
         this.#timeoutMs,
       )
       mayHaveIssued = order.status === 'valid' || order.status === 'processing'
-      // An order that has expired is no failure. One that failed while nobody looked is, and `#complete` finds out why.
+      // An expired order is replaced without counting a failure. An order that became invalid between two attempts does count,
+      // and `#complete` finds out why it failed.
       if (!mayHaveIssued && (order.expiresAt ?? Number.POSITIVE_INFINITY) <= clock.wall()) return null
       log.info({ name: id, status: order.status }, 'resuming an order')
       return { certificate: await this.#complete({ account, order, solver, key }), key }
@@ -170,12 +177,15 @@ export class OrderAttempt {
     }
   }
 
-  /** A new order costs little in place of one that was never finalized, and else perhaps a second certificate. */
+  /**
+   * Whether to abandon a stuck order for a new one. A finalized order is given more time, because the CA may have issued its
+   * certificate already and a new order would issue a second one.
+   */
   #isOverdue({ openedAt }: StoredOrder, mayHaveIssued: boolean, { consequences }: OrderFailure): boolean {
     const { replaced } = this.#wanted
     const now = this.#context.clock.wall()
     if (this.#isManualRetry) return true
-    // What looks like an outage may concern only this order. That is worth a try only close to the end.
+    // An apparent outage of the CA may affect only this order. A new order is worth trying only if the certificate expires soon.
     if (consequences.isOutage && (replaced === null || now < closeToExpiryAt(replaced))) return false
     const leftMs = (replaced?.notAfter ?? Number.POSITIVE_INFINITY) - openedAt
     return now - openedAt >= Math.min(mayHaveIssued ? DAY_MS : HOUR_MS, leftMs / 4)
@@ -199,7 +209,8 @@ export class OrderAttempt {
         code: 'ca-refuses',
         message: `the CA made an order for "${order.names.join(', ')}"`,
       })
-    // The CA may answer the noted order again, and a request to finalize it with the old key may be on its way.
+    // The CA may return the stored order again. Its key is then kept, because a finalize request with that key may still be in
+    // flight.
     const key = (order.url === this.#record.order?.url && store.pendingKey(name)) || unusedKey
     const noted = { url: order.url, account: account.url, challenge: solver.type, openedAt: clock.wall() }
     await this.#saveRecord({ order: noted }, [
@@ -235,7 +246,10 @@ export class OrderAttempt {
     return certificate
   }
 
-  /** A CA issues one certificate for an order however often it is asked, so after any doubt the order says what has happened. */
+  /**
+   * Sends the certificate signing request. After a refusal or a lost response it reads the order to learn what has happened.
+   * Retrying is safe, because a CA issues at most one certificate for an order.
+   */
   async #finalize({ account, order, key }: Open, read: CaRequest<Order>): Promise<Order> {
     const { production: ca } = this.#cas
     for (let tries = 1; ; tries++) {
@@ -256,7 +270,10 @@ export class OrderAttempt {
     }
   }
 
-  /** One that is not valid yet would replace one that is. The order stays open, so a later attempt fetches the same one. */
+  /**
+   * Waits up to a minute for a new certificate to become valid, so that it does not replace a valid certificate too early. If it
+   * starts later, the attempt fails but the order stays open, and a later attempt downloads the same certificate.
+   */
   async #awaitStart({ notBefore }: Certificate): Promise<void> {
     const earlyMs = notBefore - this.#context.clock.wall()
     if (earlyMs > MINUTE_MS) {
@@ -270,7 +287,7 @@ export class OrderAttempt {
     return notAfter - this.#context.clock.wall() >= LEFT_MS_MIN
   }
 
-  /** A write that was in doubt may still arrive, so each one names the record that it follows. */
+  /** Updates the record of this attempt. It uses compare-and-set, because an earlier write that timed out may still be committed. */
   async #saveRecord(change: Partial<AttemptsRecord>, beside: readonly KvOperation[]): Promise<void> {
     const { book } = this.#context
     const { id } = this.#wanted

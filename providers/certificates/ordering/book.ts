@@ -11,26 +11,26 @@ import type { Challenge, Solver } from './solver.ts'
 import type { OrderProblem, TrialResult } from './status.ts'
 import type { RenewalRecord } from './timing.ts'
 
-/** The attempts to get one certificate. It is removed when the certificate is stored. */
+/** The state of the attempts to obtain one certificate. The record is removed when the certificate is stored. */
 export interface AttemptsRecord {
   readonly directory: string
   /** `digestOf` the settings of the last attempt. */
   readonly settings: string
-  /** The index of the request that the last attempt has answered; 0 without one. */
+  /** The ModifyIndex of the operator's request that the last attempt has handled; 0 if there was no request. */
   readonly request: number
   readonly attemptAt: number
   readonly nextAttemptAt: number
   readonly failures: number
-  /** Attempts in a row that have begun and not ended: the present one, and those of dead holders. */
+  /** How many attempts in a row have started without a result: the running attempt, and those that were interrupted. */
   readonly unfinished: number
-  /** The CA has failed to validate, so the next attempt asks the staging CA first. */
+  /** Set after a failed validation. The next attempt then validates the name at the staging CA first. */
   readonly isStaged: boolean
   readonly problem?: OrderProblem | undefined
-  /** The open order. Its key waits in the store. */
+  /** The open order. Its private key is stored as a pending key in the `CertificateStore`. */
   readonly order?: StoredOrder | undefined
 }
 
-/** An order that a CA has opened for the account with this URL. */
+/** An order that a CA has opened. `account` is the URL of the ACME account that owns the order. */
 export interface StoredOrder {
   readonly url: string
   readonly account: string
@@ -38,7 +38,7 @@ export interface StoredOrder {
   readonly openedAt: number
 }
 
-/** Failures in a row that every name would meet, such as a CA that is down. */
+/** Consecutive failures that would affect every name, for example because the CA is down. */
 interface Outage extends Pick<AttemptsRecord, 'directory' | 'settings' | 'failures'> {
   readonly at: number
   readonly problem: OrderProblem
@@ -46,30 +46,33 @@ interface Outage extends Pick<AttemptsRecord, 'directory' | 'settings' | 'failur
 
 /** The records of ordering by kind. Times are milliseconds since the epoch. */
 export interface OrderRecordTypes {
-  /** By name: what `certificates order` has asked for. Only these are backed up. */
+  /** By name: the names requested with `certificates order`. This is the only kind that is backed up. */
   readonly asked: { readonly at: number }
   /** By id of the order. */
   readonly attempts: AttemptsRecord
-  /** By id of the order: an operator wants an attempt now, and with `isRenewal` also if nothing is due. */
+  /** By id of the order: an operator has requested an immediate attempt. `isRenewal` forces it even if no renewal is due. */
   readonly requests: { readonly at: number; readonly isRenewal: boolean }
   /** By id of the certificate. */
   readonly renewals: RenewalRecord
   /** By `limitName`: pauses that a CA has asked for. */
   readonly limits: { readonly until: number; readonly problem: OrderProblem }
-  /** One, named `ca`. */
+  /** A single record, named `ca`. */
   readonly outage: Outage
-  /** One, named `attempts`: when the attempts so far would have ended at the steady pace. */
+  /** A single record, named `attempts`, which limits the rate of new orders. Each paced attempt moves `at` forward by `PACE_MS`. */
   readonly pace: { readonly at: number }
-  /** By token: answers that may be published. `owner` is the id of an order, or else names the job. */
+  /**
+   * By token: the challenges that a solver may have published, and that must therefore be withdrawn. A solver stores the
+   * published responses separately. `owner` is the id of an order, or the name of another job of the dispatcher.
+   */
   readonly challenges: Challenge & { readonly type: string; readonly owner: string; readonly at: number }
-  /** By code: a fault that the solver of this type has met with this name, and in spite of which the CA was asked. */
+  /** By finding code: a fault of a solver in spite of which the CA was asked to validate (see `tolerated-faults.ts`). */
   readonly doubts: {
     readonly name: string
     readonly type: string
     readonly message: string
     readonly at: number
   }
-  /** By a random id. */
+  /** By a random id: a request for a trial, to which the lease holder adds the result. */
   readonly trials: { readonly name: string; readonly at: number; readonly result?: TrialResult }
 }
 
@@ -103,7 +106,10 @@ const EXAMPLES: OrderRecordTypes = {
   trials: { name: '', at: 0 },
 }
 
-/** What ordering keeps in the replicated state, but for secrets. A change is an operation for a `kv.txn`. */
+/**
+ * Reads and writes the records of ordering in the replicated state; private keys are in the `CertificateStore`. `setting`,
+ * `replacing`, `removing` and `expecting` only build operations, which the caller commits together with `write`.
+ */
 export class OrderBook {
   readonly #keys: { readonly backedUp: string; readonly transient: string }
   readonly #client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
@@ -116,7 +122,7 @@ export class OrderBook {
     this.#client = client
   }
 
-  /** A record of another form counts as missing. @throws ConsensusError as `ConsensusClient.read` */
+  /** Reads all records, and skips those that cannot be decoded. @throws ConsensusError as `ConsensusClient.read` */
   async read(consistency: Consistency, call: CallOptions = {}): Promise<OrderRecords> {
     const { view } = await this.#client.read(consistency, call)
     const all = <K extends Kind>(kind: K) => {
@@ -161,23 +167,26 @@ export class OrderBook {
     return { verb: 'set', key: this.#key(kind, name), value, flags: 0n }
   }
 
-  /** Makes the transaction fail unless the record has this index, or with 0 is missing. */
+  /** Builds a write that fails the transaction unless the record has this index. Index 0 means that the record must not exist. */
   replacing<K extends Kind>(kind: K, name: string, record: OrderRecordTypes[K], index: number): KvOperation {
     return { ...this.setting(kind, name, record), verb: 'cas', index }
   }
 
-  /** With `index` it makes the transaction fail if the record has changed. */
+  /** Builds the deletion of a record. With `index`, the transaction fails if the record has changed. */
   removing(kind: Kind, name: string, index?: number): KvOperation {
     const key = this.#key(kind, name)
     return index === undefined ? { verb: 'delete', key } : { verb: 'delete-cas', key, index }
   }
 
-  /** Makes the transaction fail unless the record has this index. */
+  /** Builds a check that fails the transaction unless the record has this index. */
   expecting(kind: Kind, name: string, index: number): KvOperation {
     return { verb: 'check-index', key: this.#key(kind, name), index }
   }
 
-  /** Answers the index that the written records have now; null if a condition has failed. @throws ConsensusError as `propose` */
+  /**
+   * Commits the operations in one transaction. Returns the new index of the written records, or null if a condition has failed.
+   * @throws ConsensusError as `propose`
+   */
   async write(operations: readonly KvOperation[], call: CallOptions): Promise<number | null> {
     const { ok, index } = await this.#client.propose({ type: 'kv.txn', operations }, call)
     return ok ? index : null

@@ -19,16 +19,16 @@ import type { OrderSettings } from './settings.ts'
 /** One request to the CA. */
 export type CaRequest<T> = (client: AcmeClient, signal: AbortSignal) => Promise<T>
 
-/** The pauses before a question that got no answer is asked again. */
+/** The delays before the retries of a request that received no response. */
 const AGAIN_MS = [1000, 3000]
 
-/** A CA as the holder of the lease talks to it, with the cluster's account there. */
+/** Sends the lease holder's requests to one CA, and manages the cluster's ACME account at that CA. */
 export class CaSession {
   readonly directory: string
   readonly #settings: OrderSettings
   readonly #context: LeaseContext
   readonly #client: AcmeClient
-  /** Many orders begin at once, and only one of them may make the account. */
+  /** Serializes access to the account, so that orders that start together do not each create an account. */
   readonly #accounts = new SerialQueue()
 
   constructor(
@@ -42,7 +42,7 @@ export class CaSession {
     this.#client = new AcmeClient({ directoryUrl: directory, roots: settings.roots }, context)
   }
 
-  /** Sends a request once. @param patienceMs how long the answer may take @throws AcmeError, OrderingInterrupted */
+  /** Sends a request once, provided that this node still holds the lease. @throws AcmeError, OrderingInterrupted */
   async send<T>(request: CaRequest<T>, timeoutMs = Number.POSITIVE_INFINITY): Promise<T> {
     const { lease, clock, signal } = this.#context
     if (!lease.holds()) throw new OrderingInterrupted('the lease has passed on')
@@ -53,7 +53,7 @@ export class CaSession {
     return request(this.#client, AbortSignal.any([signal, late.signal])).finally(() => timer.cancel())
   }
 
-  /** As `send`, for a request that changes nothing. It is repeated twice if its answer is lost. */
+  /** Sends a request that is safe to repeat, and retries up to twice if no response arrives. */
   async ask<T>(request: CaRequest<T>, timeoutMs?: number): Promise<T> {
     for (const pauseMs of AGAIN_MS) {
       try {
@@ -66,12 +66,16 @@ export class CaSession {
     return this.send(request, timeoutMs)
   }
 
-  /** Asks the CA now, since `check` may answer from memory. @throws OrderFailure, OrderingInterrupted */
+  /** Tests that the CA is reachable now; `check` may use a cached directory. @throws OrderFailure, OrderingInterrupted */
   async reach(): Promise<void> {
     await this.#ofAllNames(() => this.ask((client, signal) => client.directory(signal, 0)))
   }
 
-  /** Checks that the CA offers what the settings ask for, and makes nothing. @throws OrderFailure, OrderingInterrupted */
+  /**
+   * Checks that the CA offers the configured profile, and that external account binding is set if the CA requires it. It creates
+   * nothing at the CA.
+   * @throws OrderFailure, OrderingInterrupted
+   */
   async check(timeoutMs?: number): Promise<void> {
     const { profile, externalAccount } = this.#settings
     const offer = await this.#ofAllNames(() =>
@@ -87,14 +91,17 @@ export class CaSession {
       throw refuse('ca-account-refused', 'the CA wants external account binding, and none is set')
   }
 
-  /** The stored account, or else a new one. @throws OrderFailure, OrderingInterrupted */
+  /** Returns the stored account, or registers one if there is none. @throws OrderFailure, OrderingInterrupted */
   account(): Promise<AcmeAccount> {
     return this.#withAccount((stored) =>
       stored?.url ? { ...stored, url: stored.url } : this.#register(stored),
     )
   }
 
-  /** Another account if the CA has forgotten or closed this one; null if it is good. @throws OrderFailure, OrderingInterrupted */
+  /**
+   * Returns a replacement for an account that the CA has forgotten or closed, or null if the account is still valid.
+   * @throws OrderFailure, OrderingInterrupted
+   */
   successorOf(account: AcmeAccount): Promise<AcmeAccount | null> {
     return this.#withAccount(async (stored) => {
       if (!stored?.url) return this.#register(stored)
@@ -120,7 +127,10 @@ export class CaSession {
     })
   }
 
-  /** The key is stored first. The CA answers the same account for it however often a holder dies before it hears the answer. */
+  /**
+   * Registers an account. The account key is stored first: the CA returns the same account for the same key, so a crash during
+   * the registration does not create a second account.
+   */
   async #register(stored: Account | null): Promise<AcmeAccount> {
     const { key } = stored ?? (await this.#store({ url: null, key: await newKey() }))
     const { url } = await this.ask((client, signal) => client.createAccount(key, this.#settings, signal))
@@ -133,7 +143,7 @@ export class CaSession {
     return account
   }
 
-  /** What fails here would fail for every name. */
+  /** Runs a step that does not depend on the ordered name, and reports its failure as an outage or as a rate limit of the account. */
   async #ofAllNames<T>(work: () => Promise<T>, codeOfRefusal = 'ca-refuses'): Promise<T> {
     try {
       return await work()
@@ -147,13 +157,13 @@ export class CaSession {
   }
 }
 
-/** Whether a request may have been lost or met a passing fault, and the CA has asked for no pause. */
+/** Whether a request may have been lost or hit a temporary error, and the CA sent no Retry-After. */
 export function isUnanswered(error: unknown): boolean {
   if (!(error instanceof AcmeError) || error.retryAfterMs) return false
   return error.code === 'ACME_UNAVAILABLE' || error.code === 'ACME_OUTCOME_UNKNOWN'
 }
 
-/** Whether the CA has said no, and asked for no pause. */
+/** Whether the CA has refused a request without a Retry-After. */
 export function isRefusal(error: unknown): error is AcmeError {
   return error instanceof AcmeError && error.code === 'ACME_REFUSED' && !error.retryAfterMs
 }

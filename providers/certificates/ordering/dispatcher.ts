@@ -18,15 +18,15 @@ import { type CaSessions, runTrial } from './trial.ts'
 import { withdraw } from './validation.ts'
 import { type OrderingView, orderingViewOf, type PlannedOrder, readFresh } from './view.ts'
 
-/** How many jobs of each kind run at once. Urgent renewals have room of their own. */
+/** How many jobs of each kind run at once. Urgent renewals have their own slots, so that other attempts cannot delay them. */
 const JOBS_MAX = { attempt: 4, urgent: 4, trial: 4, withdrawal: 2, renewalInfo: 1 }
 const BATCH = 32
 const RETRY_MS = 1000
-/** The wall clock may jump, and records grow stale. */
+/** The longest time between two steps. It is bounded because the wall clock may jump, and stale records must be removed. */
 const PAUSE_MS_MAX = HOUR_MS
 const WITHDRAW_AGAIN_MS = MINUTE_MS
 const WITHDRAWING_MS_MAX = HOUR_MS
-/** How long the challenge of an open order stays published between attempts, because the CA may be looking at it. */
+/** How long the challenge of an open order stays published between attempts, because the CA may still be validating it. */
 const CHALLENGE_KEPT_MS = 15 * MINUTE_MS
 
 interface DispatcherCollaborators extends LeaseContext {
@@ -34,18 +34,24 @@ interface DispatcherCollaborators extends LeaseContext {
   readonly watch: (wake: () => void) => readonly (() => void)[]
 }
 
-/** What one step works from. */
+/** The inputs that all jobs started in one step share. */
 interface StepInputs {
   readonly view: OrderingView
   readonly cas: CaSessions
 }
 
-/** Starts the jobs that are due, during one tenure of the lease. Two jobs with the same owner never overlap. */
+/**
+ * Starts the ordering jobs that are due, for as long as this node holds the lease. Each job has an owner, such as the id of an
+ * order or `trial/ID`, and two jobs with the same owner never run at the same time.
+ */
 export class OrderDispatcher {
   readonly #context: DispatcherCollaborators
   readonly #loop: Loop
   readonly #jobs = new Map<string, { readonly kind: keyof typeof JOBS_MAX; readonly done: Promise<void> }>()
-  /** The owners whose jobs ran when this step began. It may have read their records before their last write. */
+  /**
+   * The owners whose jobs were running when this step began. The step skips them, because it may have read their records before
+   * the job's last write.
+   */
   #busy = new Set<string>()
   #withdrawnAt = new Map<string, number>()
   #cas: (CaSessions & { readonly digest: string }) | null = null
@@ -59,7 +65,7 @@ export class OrderDispatcher {
     )
   }
 
-  /** Resolves when the signal of the tenure has aborted and all jobs have stopped. */
+  /** Dispatches jobs until the signal of the lease aborts, and then waits for all jobs to stop. */
   async run(): Promise<void> {
     const { signal } = this.#context
     this.#loop.start()
@@ -68,14 +74,17 @@ export class OrderDispatcher {
     await Promise.all([...this.#jobs.values()].map(({ done }) => done))
   }
 
-  /** Answers when the next step is due. What is due and has found no room waits for a job to end, which wakes the loop. */
+  /**
+   * Reads the current state, starts the jobs that are due, and returns the milliseconds until the next step. A due job without a
+   * free slot needs no timer, because each job that ends wakes the loop.
+   */
   async #step(): Promise<number> {
     const { signal, clock } = this.#context
     this.#busy = new Set(this.#jobs.keys())
     const book = await readFresh(this.#context, { signal })
     const settings = this.#context.settings()
     const view = settings && (await orderingViewOf(book, settings, this.#context, signal))
-    // New wishes must not go to the CA of the old settings.
+    // Start over if the settings changed during the read, so that new names are not ordered from the previous CA.
     if (!isDeepStrictEqual(settings, this.#context.settings())) return 0
     const times = view === null ? [] : await this.#startJobs(view)
     const now = clock.wall()
@@ -85,7 +94,7 @@ export class OrderDispatcher {
     )
   }
 
-  /** Answers when further jobs fall due. */
+  /** Starts all kinds of due jobs except withdrawals, and returns the times at which further jobs are due. */
   async #startJobs(view: OrderingView): Promise<readonly number[]> {
     const { settings, wishes, plan, nowMs } = view
     const cas = this.#casOf(settings)
@@ -105,7 +114,10 @@ export class OrderDispatcher {
     return times.filter((at) => at > nowMs)
   }
 
-  /** Names that keep failing come last, so that they cannot keep the others waiting. */
+  /**
+   * Starts at most one due attempt. Names with the fewest failures go first, so that failing names cannot starve the others. Ties
+   * go to interrupted attempts, and then to the certificate that is missing or expires first.
+   */
   async #startAttempt(
     turns: readonly { wanted: PlannedOrder; turn: NextAttempt }[],
     inputs: StepInputs,
@@ -136,7 +148,7 @@ export class OrderDispatcher {
         count(result)
       }
     })
-    // The next step sees the new pace, and begins the next attempt.
+    // The next step reads the updated `pace` record and starts the next attempt.
     this.#loop.wake()
   }
 
@@ -172,7 +184,7 @@ export class OrderDispatcher {
     return schedule.map(({ at }) => at)
   }
 
-  /** Withdraws the challenges that no job looks after. Answers when to look again. */
+  /** Withdraws the challenges that no running job uses, such as those of a previous lease holder. Returns when to check again. */
   #startWithdrawals({ challenges, attempts }: OrderRecords, isOrdering: boolean): readonly number[] {
     const { solvers, clock, book } = this.#context
     const now = clock.wall()
@@ -216,7 +228,7 @@ export class OrderDispatcher {
     const done = job()
       .catch((error) => {
         this.#failed(error)
-        // Its records may be as they were, so the next step would start it again at once.
+        // The failed job may not have changed its records. Without this delay, the next step would restart it immediately.
         return wait(this.#context, RETRY_MS).catch(() => {})
       })
       .finally(() => {
@@ -229,7 +241,7 @@ export class OrderDispatcher {
   #casOf(settings: OrderSettings): CaSessions & { readonly digest: string } {
     const { directory, stagingDirectory: staging } = settings
     const digest = digestOf(settings)
-    // The store keeps one account for each origin.
+    // The store keeps one account for each URL origin, so a staging CA at the origin of the production CA cannot be used.
     const isApart = staging !== null && new URL(staging).origin !== new URL(directory).origin
     if (this.#cas?.digest !== digest)
       this.#cas = {

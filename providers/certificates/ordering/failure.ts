@@ -6,17 +6,17 @@ import type { OrderProblem } from './status.ts'
 import type { RateLimitScope } from './view.ts'
 
 interface Consequences {
-  /** Every name would meet it. */
+  /** The failure would affect every name, so all orders back off. */
   readonly isOutage?: boolean
-  /** The CA's word on when to come again. */
+  /** How long the CA has asked the cluster to wait, and for which requests. */
   readonly limit?: { readonly scope: RateLimitScope; readonly ms: number }
   /** The CA is still at work on the order. */
   readonly isSlow?: boolean
-  /** Nothing can come of the open order any more. */
+  /** The open order can no longer succeed, so it is discarded together with its key. */
   readonly endsOrder?: boolean
-  /** The type of the CA's problem, if it has looked at a challenge and was not content. */
+  /** The ACME problem type, if the CA has checked a challenge and rejected it. */
   readonly validation?: string
-  /** Each further attempt may cost a certificate, so the pause is the longest at once. */
+  /** Each retry may use up a certificate of the CA's rate limit, so the backoff starts at its maximum. */
   readonly isCostly?: boolean
 }
 
@@ -33,7 +33,7 @@ export class OrderFailure extends Error {
   }
 }
 
-/** What an error means for the order of this name. */
+/** Classifies an error from the order for `name`: its finding code, and its consequences for later attempts. */
 export function failureOf(error: unknown, name: string): OrderFailure {
   if (error instanceof OrderFailure) return error
   const message = messageOf(error)
@@ -53,17 +53,17 @@ export function failureOf(error: unknown, name: string): OrderFailure {
       return failure('ca-untrusted', { isOutage: true })
     case 'ACME_UNAVAILABLE':
     case 'ACME_OUTCOME_UNKNOWN': {
-      // A 500 or a lost answer may be about this one order.
+      // Status 500 or a lost response may concern only this order, so neither counts as an outage.
       const isOutage = status === null ? code === 'ACME_UNAVAILABLE' : status > 501
       return failure('ca-unreachable', { isOutage, ...limit(isOutage ? 'account' : `name/${name}`) })
     }
     default:
-      // A firewall or a replica that lags refuses too, so only the state of an order says that it has ended.
+      // The order stays open, because a refusal can also come from a firewall or a lagging replica of the CA.
       return failure('ca-refuses', limit(`name/${name}`))
   }
 }
 
-/** Whether an open order gets nowhere, and the CA has neither ended it nor asked the cluster to stay away. */
+/** Whether an open order makes no progress, although the CA has neither ended it nor imposed a rate limit. */
 export function isStuck({ problem, consequences }: OrderFailure): boolean {
   const { isSlow = false, endsOrder, limit } = consequences
   return (
@@ -71,7 +71,10 @@ export function isStuck({ problem, consequences }: OrderFailure): boolean {
   )
 }
 
-/** Only the CA's words say which limit it is. One that names nothing is taken for the account's, so that no other name runs into it. */
+/**
+ * Infers the scope of a rate limit from the CA's message, because ACME has no field for it. A message that names no domain is
+ * treated as a limit of the whole account, so that other orders do not hit the same limit.
+ */
 function scopeOf({ problem }: AcmeError, name: string): RateLimitScope {
   const { detail = '', subproblems = [] } = problem ?? {}
   const named = (detail.match(/[\w-]+(?:\.[\w-]+)+/g) ?? []).filter((each) => isWithin(name, [each]))

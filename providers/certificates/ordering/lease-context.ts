@@ -3,19 +3,22 @@ import type { HeldLease, KvOperation } from '../../../consensus/client.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import type { OrderingCollaborators } from './view.ts'
 
-/** The work stops without a result, because the lease has passed on or a write is in doubt. The records say how to go on. */
+/**
+ * A job has stopped without a result, because the lease was lost or a read or write of the replicated state did not succeed. This
+ * is not a failure of the order: the next attempt resumes from the stored records.
+ */
 export class OrderingInterrupted extends Error {
   override name = 'OrderingInterrupted'
 }
 
-/** What the holder works with from when it takes the lease until it loses it. */
+/** The dependencies of the ordering jobs, valid from when this node acquires the lease until it loses the lease. */
 export interface LeaseContext extends OrderingCollaborators {
   readonly lease: HeldLease
   readonly signal: AbortSignal
   readonly log: Logger
 }
 
-/** Writes under the guard of the lease. Answers the index of the written records. @throws OrderingInterrupted */
+/** Commits the operations only if this node still holds the lease. Returns the index of the write. @throws OrderingInterrupted */
 export async function commit(context: LeaseContext, operations: readonly KvOperation[]): Promise<number> {
   const { book, lease, signal } = context
   const index = await book.write([lease.guard, ...operations], { signal }).catch(interrupt)
@@ -23,12 +26,12 @@ export async function commit(context: LeaseContext, operations: readonly KvOpera
   return index
 }
 
-/** @throws OrderingInterrupted with the message of this error */
+/** Rethrows an error of the replicated state as `OrderingInterrupted`. */
 export function interrupt(cause: unknown): never {
   throw new OrderingInterrupted(messageOf(cause), { cause })
 }
 
-/** Throws an error on if it is no result of the work, but its end. */
+/** Rethrows a caught error if the job was interrupted, so that the caller does not record it as a failure of the order. */
 export function rethrowIfInterrupted({ signal }: LeaseContext, error: unknown): void {
   if (error instanceof OrderingInterrupted || signal.aborted) throw error
 }

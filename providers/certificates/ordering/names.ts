@@ -2,21 +2,21 @@ import { isIP } from 'node:net'
 import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../runtime/host-name.ts'
 import { isWithin as isInDomain } from '../../public-dns/writing/records.ts'
 
-/** Reserved for tests and private networks, or common there and in no public root zone. */
+/** Top-level domains that are reserved for tests and private networks, or are commonly used there and are not public. */
 const PRIVATE = /\.(arpa|corp|example|home|internal|invalid|lan|local|localdomain|localhost|test)$/
 const PUBLIC_CA = /(^|\.)(letsencrypt\.org|pki\.goog|zerossl\.com)$/
 
-/** The name without its `*.`. */
+/** Returns the name without a leading `*.`. */
 export function baseOf(name: string): string {
   return name.replace(/^\*\./, '')
 }
 
-/** Whether a name or wildcard is one of these domains, or lies below one. */
+/** Whether a name or wildcard is one of these domains or a subdomain of one. */
 export function isWithin(name: string, domains: readonly string[]): boolean {
   return domains.some((domain) => isInDomain(name, domain))
 }
 
-/** Why it is of no use to ask the CA with this directory for a name in lower case; null if it may be. */
+/** Returns why the CA at `directory` cannot issue a certificate for a lower-case name, or null if the name can be ordered. */
 export function whyUnorderable(name: string, directory: string): string | null {
   const labels = baseOf(name).split('.')
   if (isIP(name) !== 0) return 'it is an IP address'

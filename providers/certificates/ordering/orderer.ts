@@ -10,7 +10,7 @@ const dispatcherModule = onFirstUse<typeof import('./dispatcher.ts')>(import.met
 
 import type { OrderingCollaborators } from './view.ts'
 
-/** The lease whose holder orders. */
+/** The name of the lease whose holder orders the certificates. */
 export const ORDERING_LEASE = 'certificates'
 
 interface OrdererCollaborators extends OrderingCollaborators, Partial<Pick<AcmeCollaborators, 'send'>> {
@@ -18,7 +18,10 @@ interface OrdererCollaborators extends OrderingCollaborators, Partial<Pick<AcmeC
   readonly metrics?: Registry
 }
 
-/** Orders and renews the cluster's certificates while this node holds the lease. It keeps nothing that the next holder would miss. */
+/**
+ * Orders and renews the cluster's certificates while this node holds the lease. All progress is stored in the replicated state,
+ * so that the next holder can continue.
+ */
 export class Orderer {
   readonly #with: OrdererCollaborators
   readonly #wakers = new Listeners<[]>()
@@ -34,7 +37,7 @@ export class Orderer {
     this.#count = (result) => attempts.inc({ result })
   }
 
-  /** Call it when the wishes or the settings have changed. */
+  /** Makes the dispatcher plan again. Call it when the wanted names or the settings have changed. */
   wake(): void {
     this.#wakers.notify()
   }

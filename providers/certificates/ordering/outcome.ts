@@ -6,12 +6,16 @@ import { interrupt, type LeaseContext } from './lease-context.ts'
 import { type RenewalRecord, retryMs } from './timing.ts'
 import { limitName, type OrderingView, type PlannedOrder } from './view.ts'
 
-/** So many failures give the longest pause. */
+/** Adding this many failures raises the backoff to its maximum of six hours. */
 const FAILURES_COSTLY = 10
-/** That pause so many times makes 36 hours. Let's Encrypt allows a name another certificate every 34. */
+/** Stretches the maximum backoff to 36 hours. At its limit, Let's Encrypt allows another certificate for a name every 34 hours. */
 const STRETCH_COSTLY = 6
 
-/** The record of a failed attempt, and what else to write with it. @throws OrderingInterrupted */
+/**
+ * Computes the record of a failed attempt with its backoff, and the operations to commit with it: rate limits, an outage, and the
+ * removal of the pending key.
+ * @throws OrderingInterrupted
+ */
 export async function consequencesOf(
   { problem, consequences }: OrderFailure,
   { id, previous }: PlannedOrder,
@@ -25,7 +29,7 @@ export async function consequencesOf(
   const failures = before.failures + 1
   const operations: KvOperation[] = endsOrder ? [store.storingPendingKey(id, null)] : []
   if (limit !== undefined) {
-    // The limit of a domain spares renewals, but not the one that the CA has just refused.
+    // Renewals ignore the rate limit of a domain, so the refused name needs its own limit as well.
     for (const scope of limit.scope.startsWith('domain/')
       ? [limit.scope, `name/${id}` as const]
       : [limit.scope]) {
@@ -37,7 +41,7 @@ export async function consequencesOf(
   if (isOutage) {
     const last = known.outage.get('ca')
     const isSame = last?.directory === directory && last.settings === settings
-    // Attempts that ran side by side have met the same failure.
+    // Concurrent attempts that hit the same outage count as one failure.
     const count = isSame ? last.failures + Number(last.at < attemptAt) : 1
     operations.push(book.setting('outage', 'ca', { directory, settings, failures: count, at: now, problem }))
   }
@@ -55,7 +59,7 @@ export async function consequencesOf(
   return { record, operations }
 }
 
-/** What to note about a certificate that has just come. */
+/** Creates the renewal record for a newly issued certificate. */
 export function renewalAfter(
   { id, fingerprint }: Certificate,
   view: OrderingView,

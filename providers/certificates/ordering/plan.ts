@@ -6,24 +6,24 @@ import type { OrderSettings } from './settings.ts'
 import type { OrderProblem } from './status.ts'
 import { closeToExpiryAt, HOUR_MS, type RenewalRecord, renewAtOf } from './timing.ts'
 
-/** What the labels and the settings ask for. */
+/** The names for which router labels and settings request certificates, and the rules that restrict them. */
 export interface CertificateWishes {
   readonly routers: readonly Ordered[]
   /** `certificates.names`. */
   readonly names: readonly string[]
-  /** Routers may ask only for names within these; for all if it is empty. */
+  /** Routers may request only names within these domains. An empty list allows all names. */
   readonly domains: readonly string[]
   readonly nodeHosts: boolean
   /** The DNS zones that the cluster writes. */
   readonly zones: readonly string[]
-  /** Why some wishes may be missing; null if none is. */
+  /** Why this node's list of names may be incomplete, or null if it is complete. Nothing is ordered or removed while it is set. */
   readonly gap: string | null
 }
 
-/** All that the plan follows from. */
+/** The inputs of `planOrders`. */
 export interface OrderPlanInputs {
   readonly wishes: CertificateWishes
-  /** The names of `certificates order`. */
+  /** The names requested with `certificates order`. */
   readonly asked: Iterable<string>
   readonly settings: Pick<OrderSettings, 'directory' | 'challenge'>
   readonly certificates: ReadonlyMap<string, Certificate>
@@ -34,38 +34,39 @@ export interface OrderPlanInputs {
   readonly nowMs: number
 }
 
-/** A certificate to have. Each has one name, so that no name depends on another one's fate. */
+/** A certificate that the cluster should have. Each is ordered for one name or wildcard, so a failing name blocks no other order. */
 export interface WantedCertificate {
   /** The name to order. */
   readonly id: string
-  /** The wanted names that it is for, sorted. */
+  /** The wanted names that the certificate covers, sorted. */
   readonly names: readonly string[]
   readonly wantedBy: readonly string[]
-  /** The certificates that cover some of `names` best. */
+  /** The stored certificates that cover `names`: for each name, the certificate whose renewal is due last. */
   readonly covers: readonly Certificate[]
-  /** The cover that is due first; null if a name has none. */
+  /** The certificate in `covers` whose renewal is due first; null if one of the names has no certificate. */
   readonly replaced: Certificate | null
   /** `replaced`, or else the expired certificate with this id. Its lifetime bounds the pause after a failure. */
   readonly previous: Certificate | null
-  /** When the first of `names` needs a new certificate; 0 if one has none. */
+  /** The earliest time at which one of `names` needs a new certificate; 0 if one of them has no certificate. */
   readonly dueAt: number
-  /** Why it must not be ordered. */
+  /** Why the certificate must not be ordered; null if it may be. */
   readonly refusal: OrderProblem | null
 }
 
 interface Wish {
   readonly by: Set<string>
-  /** An operator has named it, and not only a label. */
+  /** The name comes from a setting or a command, and not only from a label. */
   isExplicit: boolean
 }
 
-/** The clock of this node may be behind the CA's, and a certificate that has just come must count. */
+/** How far in the future a certificate may start and still count as valid, because this node's clock may be behind the CA's. */
 const SKEW_MS = HOUR_MS
 
-/** The certificates that the cluster should have, sorted by id. Pure. */
+/** Computes the certificates that the cluster should have, sorted by id. It has no side effects. */
 export function planOrders(inputs: OrderPlanInputs): readonly WantedCertificate[] {
   const wishes = wishesByName(inputs)
-  // An operator has let these names in, and a change-over from Traefik's resolver must not lose them at their first renewal.
+  // Names that already have a certificate are allowed even outside `domains`. Otherwise certificates that an operator has
+  // imported from Traefik's resolver would never be renewed.
   const held = new Set([...inputs.certificates.values()].flatMap(({ names }) => names))
   const refusals = new Map(
     [...wishes].map(([name, { isExplicit }]) => [
@@ -99,8 +100,8 @@ export function planOrders(inputs: OrderPlanInputs): readonly WantedCertificate[
 }
 
 /**
- * The ids of the certificates that the cluster has ordered and should remove: those that have expired and are not ordered again, and
- * those whose place another one has taken. Traefik would prefer such a one to a newer wildcard.
+ * Returns the ids of the ordered certificates to remove: expired certificates that are no longer wanted, and certificates that
+ * another has replaced. A replaced certificate must go because Traefik would prefer its exact name to a newer wildcard.
  */
 export function obsoleteOf(plan: readonly WantedCertificate[], inputs: OrderPlanInputs): readonly string[] {
   const { certificates, nowMs } = inputs
@@ -152,7 +153,7 @@ function isAllowed(name: string, { domains }: CertificateWishes): boolean {
   return domains.length === 0 || isWithin(name, domains)
 }
 
-/** The wildcard, if any, that this wish makes the cluster order in place of single names. */
+/** Returns the wildcard to order for a wanted name, or an empty list if the name calls for no wildcard. */
 function wildcardFor(name: string, { isExplicit }: Wish, inputs: OrderPlanInputs): readonly string[] {
   const { wishes, settings, certificates, nowMs } = inputs
   const wildcard = coveringNames(name).at(-1) ?? name
@@ -160,13 +161,17 @@ function wildcardFor(name: string, { isExplicit }: Wish, inputs: OrderPlanInputs
   const mayImply = !isExplicit && settings.challenge !== 'http' && isAllowed(wildcard, wishes)
   if (isImplied && !(mayImply && isWithin(baseOf(wildcard), wishes.zones))) return []
   if (wishes.zones.length === 0) return []
-  // Trouble with DNS that passes must not turn one certificate into fifty.
+  // A failing wildcard falls back to single names only if its certificate is missing or about to expire. Otherwise a temporary
+  // DNS problem would turn one certificate into many.
   const held = certificates.get(wildcard)
   const canWait = held?.directory === settings.directory && nowMs < closeToExpiryAt(held)
   return inputs.keepsFailing(wildcard) && !canWait ? [] : [wildcard]
 }
 
-/** Answers, for a name, the valid certificate that is due last. The one that ends last may be due while a newer one is not. */
+/**
+ * Returns a function that finds, for a name, the valid certificate whose renewal is due last. Comparing expiry dates would not
+ * do: a long-lived certificate can be due while a newer one that expires earlier is not.
+ */
 function coverFinder(
   inputs: OrderPlanInputs,
 ): (name: string) => { certificate: Certificate | null; dueAt: number } {
@@ -183,7 +188,7 @@ function coverFinder(
       .sort((a, b) => b.dueAt - a.dueAt)[0] ?? { certificate: null, dueAt: 0 }
 }
 
-/** One from another CA than the present one is due from its start. */
+/** Returns when a certificate is due for renewal. A certificate ordered from a CA other than the configured one is due at once. */
 function dueAtOf(certificate: Certificate, { settings, renewals, nowMs }: OrderPlanInputs): number {
   const { id, directory, notBefore } = certificate
   const isForeign = directory !== null && directory !== settings.directory

@@ -9,7 +9,10 @@ import { limitName, type OrderingView } from './view.ts'
 const ASK_AGAIN_MS = 12 * HOUR_MS
 const PAUSE_AFTER_FAILURE_MS = HOUR_MS
 
-/** When to ask the CA about each certificate that covers a wanted name and may be one of its own. Pure. */
+/**
+ * Returns when to fetch ACME renewal information (ARI) for each certificate that covers a wanted name. Imported certificates are
+ * included, because the configured CA may have issued them.
+ */
 export function renewalInfoSchedule(
   view: OrderingView,
 ): readonly { readonly certificate: Certificate; readonly at: number }[] {
@@ -22,7 +25,10 @@ export function renewalInfoSchedule(
     .map((certificate) => ({ certificate, at: Math.max(renewalOf(certificate, view).askAt, ...pauses) }))
 }
 
-/** Asks when to renew these certificates, and notes the answers. After a failure the last advice stays. @throws OrderingInterrupted */
+/**
+ * Fetches and stores the CA's renewal windows for these certificates. After a failure, the stored window stays in effect.
+ * @throws OrderingInterrupted
+ */
 export async function askRenewalInfo(
   certificates: readonly Certificate[],
   { view, ca }: { readonly view: OrderingView; readonly ca: CaSession },
@@ -34,7 +40,7 @@ export async function askRenewalInfo(
     const { id, chain } = certificate
     const before = renewalOf(certificate, view)
     try {
-      // The CA refuses to speak about a certificate of another one.
+      // A refusal is not a failure: a CA has no information about a certificate that another CA has issued.
       const info = await ca
         .send((client, signal) => client.renewalInfo(chain, signal))
         .catch((error) => (isRefusal(error) ? null : Promise.reject(error)))
@@ -52,7 +58,7 @@ export async function askRenewalInfo(
       const { problem, consequences } = failureOf(error, id)
       const until = clock.wall() + Math.max(consequences.limit?.ms ?? 0, PAUSE_AFTER_FAILURE_MS)
       operations.push(book.setting('limits', limitName(ca.directory, 'renewal-info'), { until, problem }))
-      // The others come first next time, in case the CA fails only for this one.
+      // Put this certificate last in the queue, in case the request fails only for this certificate.
       const index = view.book.renewals.get(id)?.index ?? 0
       operations.push(book.replacing('renewals', id, { ...before, askAt: until + 1 }, index))
       log.warn({ name: id, ...problem }, 'cannot get renewal information')

@@ -10,22 +10,23 @@ const PACE_BURST = 200
 
 /** When the next attempt for a certificate may begin. */
 export interface NextAttempt {
-  /** It needs a new certificate now, or an operator has asked for one. */
+  /** A new certificate is needed now, or an operator has requested a renewal. */
   readonly isDue: boolean
-  /** Milliseconds since the epoch; perhaps long past. */
+  /** The earliest start, in milliseconds since the epoch. It may be in the past. */
   readonly at: number
   readonly isUrgent: boolean
-  /** It counts against the pace of new orders. */
+  /** The attempt counts against the cluster's own rate limit for new orders (`PACE_MS`). */
   readonly isPaced: boolean
-  /** What the attempt waits for, or what the last one met; null once an operator has asked for another. */
+  /** The problem that delays the attempt, or that made the last attempt fail. An operator's request clears all but rate limits. */
   readonly problem: OrderProblem | null
-  /** Those at the present CA. */
+  /** The record of earlier attempts, if they went to the configured CA. */
   readonly attempts: ReturnType<OrderRecords['attempts']['get']>
 }
 
 /**
- * Pure. A request of an operator and a change of the settings end the cluster's own backoff, and never a pause that the CA has asked for.
- * @param digest of the settings; null on a node whose files may differ from the holder's
+ * Computes when the next attempt for a certificate may start. An operator's request or a change of the settings cancels the
+ * cluster's own backoff, but never a delay that the CA has asked for.
+ * @param digest the digest of the settings; null on a node whose files may differ from those of the lease holder
  */
 export function nextAttemptOf(wanted: PlannedOrder, view: OrderingView, digest: string | null): NextAttempt {
   const { book, settings, nowMs } = view
@@ -64,7 +65,7 @@ export function nextAttemptOf(wanted: PlannedOrder, view: OrderingView, digest: 
   }
 }
 
-/** What people see of a wanted certificate. Pure. */
+/** Computes the status of a wanted certificate for the API and the findings. */
 export function statusOf(wanted: PlannedOrder, view: OrderingView): OrderStatus {
   const { id, names, wantedBy, covers, replaced, dueAt, refusal, solvers } = wanted
   const { isDue, at, problem, attempts } = nextAttemptOf(wanted, view, null)
@@ -86,7 +87,7 @@ export function statusOf(wanted: PlannedOrder, view: OrderingView): OrderStatus 
   return { ...tried, state: problem ? 'failing' : 'waiting', nextAttemptAt: Math.max(at, view.nowMs) }
 }
 
-/** A limit for a domain counts new certificates, and leaves out renewals. */
+/** Returns the CA's rate limits that apply to an order. The limit of a domain applies only to new certificates, not to renewals. */
 function limitsOf(
   { id }: PlannedOrder,
   { certificates, settings, limits }: OrderingView,

@@ -21,7 +21,10 @@ const STORE_LAG_MS = 10_000
 const REFRESH_MS = 500
 const NO_END = new AbortController().signal
 
-/** Answers and passes on what operators ask, on any node. The holder of the lease finds their requests in the replicated state. */
+/**
+ * Serves the operators' queries and requests about ordering, on any node. It never contacts a CA: it writes the requests to the
+ * replicated state, where the lease holder picks them up.
+ */
 export class OrderService implements Ordering {
   readonly #with: OrderingCollaborators
 
@@ -29,13 +32,14 @@ export class OrderService implements Ordering {
     this.#with = collaborators
   }
 
-  /** The plan as this node sees it; null while ordering is off. */
+  /** Computes the plan from this node's copy of the replicated state. Returns null while ordering is off. */
   async view(): Promise<OrderingView | null> {
     const { book, store, clock } = this.#with
     const settings = this.#with.settings()
     if (settings === null) return null
     const records = await book.read('stale')
-    // The store follows a moment later, and a certificate that has just come would seem neither there nor ordered.
+    // The certificate store lags slightly behind the records. Without a refresh, a certificate that was just issued would appear
+    // as neither stored nor being ordered.
     const isBehind = [...records.renewals].some(
       ([id, { fingerprint, issuedAt }]) =>
         clock.wall() - issuedAt < STORE_LAG_MS && store.certificates.get(id)?.fingerprint !== fingerprint,
@@ -136,7 +140,7 @@ export class OrderService implements Ordering {
     } finally {
       timer.cancel()
       unwatch()
-      // What this leaves behind, the holder removes.
+      // If this write fails, the lease holder removes the records later.
       await book
         .write(
           trials.map(({ id }) => book.removing('trials', id)),
@@ -178,7 +182,7 @@ export class OrderService implements Ordering {
   }
 }
 
-/** The orders that an operator may mean by a name or by the id of a certificate. @throws OrderingError if there is none */
+/** Finds the orders that an operator means by a name or a certificate id. @throws OrderingError if none of them can be ordered */
 function renewable(name: string, plan: readonly PlannedOrder[]): readonly PlannedOrder[] {
   const meant = plan.filter(({ id, names, covers }) =>
     [id, ...names, ...covers.map((each) => each.id)].includes(name),
@@ -193,7 +197,7 @@ function renewable(name: string, plan: readonly PlannedOrder[]): readonly Planne
   )
 }
 
-/** Names as people write them: with capitals, a dot at the end, or in other scripts. */
+/** Normalizes and sorts typed names, which may have capitals, a final dot or non-ASCII letters. */
 function cleaned(names: readonly string[]): readonly string[] {
   return sortedNames(names.map(plainName))
 }

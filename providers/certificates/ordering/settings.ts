@@ -3,12 +3,12 @@ import type { KeyType } from '../acme/keys.ts'
 import type { ExternalAccount } from '../acme/types.ts'
 import type { OrderProblem } from './status.ts'
 
-/** How to order, with the content of the files that the settings name. */
+/** The settings of ordering, with the contents of the files that they name. */
 export interface OrderSettings {
   readonly email: string
   readonly directory: string
   readonly stagingDirectory: string | null
-  /** PEM: what the CA's own server is checked against; null for the public roots. */
+  /** The root certificates, in PEM, that verify the CA's HTTPS server; null for the public roots. */
   readonly roots: string | null
   readonly externalAccount: ExternalAccount | null
   readonly profile: string | null
@@ -18,7 +18,7 @@ export interface OrderSettings {
   readonly problem: OrderProblem | null
 }
 
-/** Differs once a setting or a file has changed. Nothing can be read from it. */
+/** Hashes the settings, so that a record can detect a change of a setting or a file without storing any secret. */
 export function digestOf(settings: OrderSettings): string {
   const { problem, ...rest } = settings
   return hash('sha256', JSON.stringify([rest, problem?.code])).slice(0, 16)

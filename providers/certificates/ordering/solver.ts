@@ -1,18 +1,18 @@
 import type { HeldLease } from '../../../consensus/client.ts'
 
-/** What a CA wants to see before it believes that the cluster controls a name (RFC 8555, section 8). */
+/** A challenge with which the cluster proves to a CA that it controls a name (RFC 8555, section 8). */
 export interface Challenge {
-  /** Without `*.`, also for a wildcard. So a name and its wildcard make two challenges with one name. */
+  /** The name without `*.`. The challenges for a domain and for its wildcard therefore have the same name. */
   readonly name: string
   readonly token: string
   readonly keyAuthorization: string
 }
 
-/** A challenge that the CA would not see. The message says what was seen, and where. */
+/** A solver could not publish, verify or withdraw a challenge response. The message says what was observed, and where. */
 export class ChallengeError extends Error {
   /** The code of its finding. */
   readonly code: string
-  /** The CA may see the answer all the same, for example at another host. The answer stays published until `withdraw`. */
+  /** The CA may still see the response, for example at another host. The response stays published until `withdraw`. */
   readonly mayPass: boolean
 
   constructor(code: string, message: string, mayPass = false) {
@@ -22,13 +22,13 @@ export class ChallengeError extends Error {
   }
 }
 
-/** Answers one type of challenge, for the holder of the lease `certificates`. Each call may be repeated by the next holder. */
+/** Publishes the responses to one type of challenge for the lease holder. Calls must be idempotent: the next holder may repeat them. */
 export interface Solver {
   readonly type: 'http-01' | 'dns-01'
-  /** Whether it is set up for this name, which may be a wildcard. It asks no outside system. */
+  /** Whether the solver is configured for this name or wildcard. It contacts no external system. */
   serves(name: string, signal: AbortSignal): Promise<boolean>
-  /** Publishes the answers, and resolves when they can be seen wherever the CA may look. @throws ChallengeError */
+  /** Publishes the responses, and resolves when they are visible wherever the CA may check. @throws ChallengeError */
   present(challenges: readonly Challenge[], lease: HeldLease, signal: AbortSignal): Promise<void>
-  /** Removes the answers, also after `present` has failed. Others stay. @throws ChallengeError */
+  /** Removes the responses to these challenges only. It is also called after `present` has failed. @throws ChallengeError */
   withdraw(challenges: readonly Challenge[], lease: HeldLease, signal: AbortSignal): Promise<void>
 }

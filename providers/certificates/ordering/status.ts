@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../../consensus/client.ts'
 import type { Solver } from './solver.ts'
 
-/** Why a certificate is not there. `code` is that of its finding. */
+/** Why a certificate could not be obtained. `code` is the code of the finding that reports the problem. */
 export interface OrderProblem {
   readonly code: string
   readonly message: string
@@ -10,18 +10,19 @@ export interface OrderProblem {
 }
 
 /**
- * `valid`: nothing is due. `waiting`: it is due, and its turn has not come. `ordering`: an attempt is under way. `failing`: the last
- * attempt failed, or the CA holds it back. `refused`: the cluster will not ask for it, and `problem` says why.
+ * The states of a wanted certificate. `valid`: no renewal is due. `waiting`: an attempt is due but has not started. `ordering`:
+ * an attempt is running. `failing`: the last attempt failed, or an outage or rate limit delays the next. `refused`: the cluster
+ * will not order the certificate, and `problem` says why.
  */
 export const ORDER_STATES = ['valid', 'waiting', 'ordering', 'failing', 'refused'] as const
 
 /** One certificate that the cluster wants. Times are milliseconds since the epoch. */
 export interface OrderStatus {
-  /** The id that the certificate has once the cluster has ordered it. That is its name: each name gets one of its own. */
+  /** The name or wildcard that is ordered, which also becomes the id of the certificate. */
   readonly id: string
-  /** The wanted names that it is for. A wildcard may stand for many. */
+  /** The wanted names that the certificate covers. A wildcard may cover many. */
   readonly names: readonly string[]
-  /** Such as `router web`, `certificates.names` or `certificates order`. */
+  /** What has requested the names, such as `router web`, `certificates.names` or `certificates order`. */
   readonly wantedBy: readonly string[]
   readonly state: (typeof ORDER_STATES)[number]
   /** The ids of the certificates that cover some of `names` now, imported ones too. */
@@ -29,7 +30,7 @@ export interface OrderStatus {
   readonly challenge: Solver['type'] | null
   /** Null while a name has no certificate. */
   readonly renewAt: number | null
-  /** Null unless it is `waiting` or `failing`. */
+  /** Null unless the state is `waiting` or `failing`. */
   readonly nextAttemptAt: number | null
   /** Failed attempts in a row. */
   readonly failures: number
@@ -40,32 +41,33 @@ export interface OrderStatus {
 export interface TrialResult {
   readonly name: string
   readonly challenge: Solver['type'] | null
-  /** Whether a staging CA has validated the name too. Otherwise only the cluster has looked at its own answer. */
+  /** Whether a staging CA has validated the name too. Otherwise only the cluster's own dry run has checked it. */
   readonly isStaged: boolean
   /** Null if an order would probably succeed. */
   readonly problem: OrderProblem | null
 }
 
-/** What every node can tell and ask about ordering. Calls that write throw ConsensusError. */
+/** The operations on orders that every node offers. Calls that write throw ConsensusError. */
 export interface Ordering {
-  /** Sorted by id. Empty while `certificates.email` is unset. It needs no leader and asks no outside system. */
+  /** Lists the wanted certificates by id; none while `certificates.email` is unset. It needs no leader and no external system. */
   orders(): Promise<readonly OrderStatus[]>
   /**
-   * Wants these names until `forget`, and cuts their backoff short. Answers the orders that stand for them.
+   * Adds names to the wanted names until `forget` is called, and cancels their backoff. Returns the orders that cover them.
    * @throws OrderingError if ordering is off, or a name cannot be ordered; nothing is written then
    */
   order(names: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]>
   /**
-   * Asks for new certificates now, as far as the CA allows. Answers the orders that this concerns.
+   * Requests immediate renewals, subject to the CA's rate limits. Returns the affected orders.
    * @param names wanted names, or ids of orders or of the certificates that cover them
-   * @throws OrderingError if ordering is off, or nothing wants one of them; nothing is written then
+   * @throws OrderingError if ordering is off, or one of the names is not wanted; nothing is written then
    */
   renew(names: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]>
-  /** Takes back `order` for these names. Answers those of them that had been asked for. It also works while ordering is off. */
+  /** Undoes `order` for these names, and returns the names that had been requested. It also works while ordering is off. */
   forget(names: readonly string[], call: CallOptions): Promise<readonly string[]>
   /**
-   * Has the holder of the lease answer a made-up challenge for each name, and then one of the staging CA if there is one. No
-   * certificate is issued, and no backoff changes. It may take minutes. A name that is not done when the signal aborts gets a problem.
+   * Tests whether these names could be ordered. The lease holder does a dry run for each name, and then a validation at the
+   * staging CA if there is one. No certificate is issued, and no backoff changes. It may take minutes; a name that is not
+   * finished when the signal aborts is reported with a problem.
    * @throws OrderingError if ordering is off
    */
   trial(names: readonly string[], signal: AbortSignal): Promise<readonly TrialResult[]>

@@ -4,14 +4,17 @@ import type { OrderBook, OrderRecordTypes } from './book.ts'
 import { DAY_MS, MINUTE_MS } from './timing.ts'
 import type { OrderingView } from './view.ts'
 
-/** A name that goes and comes back within this time finds its backoff and its open order. No CA keeps an order for longer. */
+/**
+ * How long the attempts record of a name that is no longer due is kept. A name that is removed and added again within this time
+ * keeps its backoff and its open order.
+ */
 const ATTEMPTS_KEPT_MS = 7 * DAY_MS
-/** A renewal by hand that keeps failing is given up after this time, and the certificate is renewed when it is due. */
+/** A manual renewal that keeps failing is abandoned after this time. The certificate is then renewed when it is due. */
 const REQUESTS_KEPT_MS = DAY_MS
-/** Nobody waits longer for a trial. */
+/** How long a caller waits for a trial. Older trial records are removed. */
 export const TRIAL_MS_MAX = 10 * MINUTE_MS
 
-/** The operations that remove the records that nothing needs any more. Pure. */
+/** Builds the operations that remove the records that are no longer needed. */
 export function staleRecordsOf(
   { book: records, plan, certificates, nowMs }: OrderingView,
   { book, store }: { readonly book: OrderBook; readonly store: CertificateStore },

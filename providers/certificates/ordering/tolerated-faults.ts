@@ -7,15 +7,16 @@ import { MINUTE_MS } from './timing.ts'
 import { DomainValidation } from './validation.ts'
 import type { PlannedOrder } from './view.ts'
 
-/** How often the holder looks whether a fault that it has passed over is still there. */
+/** How often the lease holder checks whether a tolerated fault still exists. */
 export const RECHECK_MS = 10 * MINUTE_MS
 const FAILURES_BEFORE_LENIENCY = 3
 
 type ToleratedFault = NonNullable<ReturnType<OrderRecords['doubts']['get']>>
 
 /**
- * The certificate with the solvers for this turn. A standby host that swallows challenges must not let a certificate expire if the CA
- * never goes there. So once time is short or attempts keep failing, they pass over a fault that the CA may not meet, and note it.
+ * Returns the order with the solvers to use for its next attempt. If the renewal is urgent or keeps failing, these solvers
+ * tolerate a fault that the CA may never see, and record it under `doubts`. Otherwise a standby host that fails to serve
+ * challenges would let a certificate expire, although the CA never contacts that host.
  */
 export function withSolversFor(
   wanted: PlannedOrder,
@@ -45,7 +46,7 @@ export function withSolversFor(
   return { ...wanted, solvers: wanted.solvers.map(lenient) }
 }
 
-/** Repeats the dry run that has met a fault, and forgets the fault if it is gone. @throws OrderingInterrupted */
+/** Repeats the dry run for a tolerated fault, and updates or removes the record of the fault. @throws OrderingInterrupted */
 export async function recheck(
   code: string,
   fault: ToleratedFault,

@@ -7,7 +7,7 @@ import type { TrialResult } from './status.ts'
 import { DomainValidation } from './validation.ts'
 import { limitName, needsDns, type OrderingView, solversFor } from './view.ts'
 
-/** The CAs of the present settings. */
+/** The sessions with the configured production and staging CAs. */
 export interface CaSessions {
   readonly production: CaSession
   readonly staging: CaSession | null
@@ -21,8 +21,8 @@ interface StagingRun {
 }
 
 /**
- * Has the staging CA validate a name. The order is never finalized, so no certificate of that CA exists that could be served. Answers
- * false if that CA has given no verdict, because its own trouble must not hold up an order.
+ * Validates a name at the staging CA. The order is never finalized, so no staging certificate exists that could be served.
+ * Returns false if there is no staging CA or it gave no result, because a problem of the staging CA must not block a real order.
  * @throws OrderFailure if the validation has failed, OrderingInterrupted
  */
 export async function validateAtStaging(
@@ -42,7 +42,7 @@ export async function validateAtStaging(
     rethrowIfInterrupted(context, error)
     const { problem, consequences } = failureOf(error, name)
     const { validation } = consequences
-    // A CAA record that names the production account shuts out the one at the staging CA.
+    // A CAA error is ignored, because a CAA record that allows only the production account rejects the staging account.
     if (validation !== undefined && validation !== 'caa')
       throw new OrderFailure({ ...problem, message: `at the staging CA, ${problem.message}` }, { validation })
     context.log.warn({ name, ...problem }, 'the staging CA gives no verdict')
@@ -54,7 +54,7 @@ export async function validateAtStaging(
   }
 }
 
-/** Tries all that an order needs and that costs nothing at the production CA. @throws OrderingInterrupted */
+/** Tests everything that an order needs, without opening an order at the production CA. @throws OrderingInterrupted */
 export async function runTrial(
   { name, owner }: { readonly name: string; readonly owner: string },
   { view, cas }: { readonly view: OrderingView; readonly cas: CaSessions },

@@ -15,21 +15,24 @@ import { MINUTE_MS } from './timing.ts'
 const POLL_MS_FIRST = 250
 const POLL_MS_MAX = 5000
 const POLLING_MS_MAX = 3 * MINUTE_MS
-/** ZeroSSL at times says to ask again in a day, and is done within minutes. */
+/** Caps Retry-After while polling. ZeroSSL sometimes asks for a day, although it finishes within minutes. */
 const RETRY_AFTER_MS_MAX = MINUTE_MS
 const VALIDATE_TRIES_MAX = 3
 
 interface ValidationOptions {
   /** The name or wildcard to prove. */
   readonly name: string
-  /** What the records of its challenges belong to. */
+  /** The dispatcher's job that owns the challenge records. */
   readonly owner: string
   readonly profile: string | null
   /** How long each answer of the CA may take. */
   readonly timeoutMs?: number
 }
 
-/** Shows that the cluster controls one name: to itself, or to a CA. Each call throws what `failureOf` reads, or OrderingInterrupted. */
+/**
+ * Proves that the cluster controls one name, either in a dry run or to a CA. Each method throws OrderingInterrupted, or an error
+ * that `failureOf` classifies.
+ */
 export class DomainValidation {
   readonly #options: ValidationOptions
   readonly #context: LeaseContext
@@ -39,7 +42,7 @@ export class DomainValidation {
     this.#context = context
   }
 
-  /** Answers the first of the solvers that can publish a made-up challenge. No CA is asked. */
+  /** Publishes a random challenge with each solver in turn, and returns the first solver that succeeds. It contacts no CA. */
   async dryRun(solvers: readonly Solver[]): Promise<Solver> {
     const { name } = this.#options
     const problems: OrderProblem[] = []
@@ -74,14 +77,14 @@ export class DomainValidation {
       return await open(account, replaces)
     } catch (error) {
       const successor = isAboutAccount(error) ? await ca.successorOf(account) : null
-      // Some CAs answer a certificate that they do not know with a server error.
+      // Some CAs respond with a server error if they do not know the certificate in `replaces`, so retry without it.
       const isFault = isUnanswered(error) && error instanceof AcmeError && error.type === 'serverInternal'
       if (successor === null && !(replaces !== null && (isRefusal(error) || isFault))) throw error
       return open(successor ?? account, null)
     }
   }
 
-  /** Has the CA validate what the order still lacks. It goes on wherever an earlier holder has stopped. */
+  /** Completes the pending authorizations of an order. It reads their status first, so it can resume an interrupted attempt. */
   async authorize(ca: CaSession, account: AcmeAccount, order: Order, solver: Solver): Promise<void> {
     const { name, timeoutMs } = this.#options
     for (const url of order.authorizationUrls) {
@@ -109,7 +112,7 @@ export class DomainValidation {
     }
   }
 
-  /** Asks until the answer is final, as often as the CA wants but at least once a minute, and for three minutes at most. */
+  /** Polls the CA until `isFinal` accepts the response, for at most three minutes. It obeys a Retry-After of up to one minute. */
   async poll<T extends { readonly status: string; readonly retryAfterMs: number | null }>(
     ca: CaSession,
     read: CaRequest<T>,
@@ -136,7 +139,10 @@ export class DomainValidation {
     }
   }
 
-  /** The CA may have been told already, by a dead holder or by a request whose answer was lost. Its authorization knows. */
+  /**
+   * Asks the CA to validate a challenge. After an error it reads the authorization before retrying, because the validation may
+   * have been started by a previous lease holder, or by a request whose response was lost.
+   */
   async #requestValidation(
     ca: CaSession,
     account: AcmeAccount,
@@ -158,7 +164,10 @@ export class DomainValidation {
     }
   }
 
-  /** The record comes first and goes last, so that the next holder withdraws what this one could not. */
+  /**
+   * Publishes a challenge response while `work` runs. The challenge is recorded before it is published and until it is withdrawn,
+   * so that the next lease holder can clean up after a crash.
+   */
   async #presenting<T>(solver: Solver, answer: Omit<Challenge, 'name'>, work: () => Promise<T>): Promise<T> {
     const { book, lease, signal, clock } = this.#context
     const { name, owner } = this.#options
@@ -170,14 +179,18 @@ export class DomainValidation {
       await withdraw(this.#context, solver, challenge)
       throw error
     })
-    // If this fails, the CA may still be looking. The next attempt takes the challenge over, or the dispatcher withdraws it.
+    // If `work` throws, the challenge stays published, because the CA may still be validating it. The next attempt reuses the
+    // challenge, or the dispatcher withdraws it.
     const result = await work()
     await withdraw(this.#context, solver, challenge)
     return result
   }
 }
 
-/** Removes an answer and its record. If the solver fails, the record stays for a later try. @throws OrderingInterrupted */
+/**
+ * Withdraws a challenge response and removes its record. If the solver fails, the record stays so that the dispatcher retries.
+ * @throws OrderingInterrupted
+ */
 export async function withdraw(context: LeaseContext, solver: Solver, challenge: Challenge): Promise<void> {
   const { name, token, keyAuthorization } = challenge
   try {

@@ -8,7 +8,7 @@ import type { OrderSettings } from './settings.ts'
 import type { Solver } from './solver.ts'
 import type { OrderProblem } from './status.ts'
 
-/** What ordering reads, on every node. */
+/** The dependencies that ordering has on every node, whether or not the node holds the lease. */
 export interface OrderingCollaborators {
   readonly book: OrderBook
   readonly store: CertificateStore
@@ -19,25 +19,28 @@ export interface OrderingCollaborators {
   readonly clock: Clock & Timers
 }
 
-/** A wanted certificate with the solvers that may prove its name, the best first. Without any it has a refusal. */
+/** A wanted certificate with the solvers that can validate its name, in order of preference. If there is none, `refusal` is set. */
 export interface PlannedOrder extends WantedCertificate {
   readonly solvers: readonly Solver[]
 }
 
-/** The plan at one moment, and what it follows from. */
+/** The plan at one moment, together with the settings and records from which it was computed. */
 export interface OrderingView extends OrderPlanInputs {
   readonly settings: OrderSettings
   readonly book: OrderRecords
   readonly plan: readonly PlannedOrder[]
-  /** Those of the present CA, by scope. */
+  /** The rate limits of the configured CA, by scope. */
   readonly limits: ReadonlyMap<string, OrderRecordTypes['limits']>
 }
 
 const FAILURES_BEFORE_SINGLE_NAMES = 2
-/** Single names would meet these too. */
+/** Codes of problems that orders for single names would hit too, so that giving up the wildcard would not help. */
 const NOT_ABOUT_WILDCARDS = /^(ca-(unreachable|untrusted|rate-limit|account)|order-)/
 
-/** Reads the records, and then the certificates. With the other order, one that is stored in between would seem neither there nor ordered. */
+/**
+ * Reads the newest records, and then refreshes the certificate store. In the opposite order, a certificate that is stored between
+ * the two reads would appear as neither stored nor being ordered.
+ */
 export async function readFresh(
   { book, store }: OrderingCollaborators,
   call: CallOptions,
@@ -47,7 +50,7 @@ export async function readFresh(
   return records
 }
 
-/** Makes the plan from these records, the store and the present wishes. */
+/** Computes the plan from these records, the stored certificates and the currently wanted names. */
 export async function orderingViewOf(
   book: OrderRecords,
   settings: OrderSettings,
@@ -85,7 +88,10 @@ export async function orderingViewOf(
   }
 }
 
-/** The solvers that may prove a name, DNS-01 first. One that cannot tell yet counts, and then says why in the attempt. */
+/**
+ * Returns the solvers that can validate a name, DNS-01 first. A solver whose `serves` throws is included, so that the attempt
+ * reports its error.
+ */
 export async function solversFor(
   name: string,
   { challenge }: OrderSettings,
@@ -100,7 +106,7 @@ export async function solversFor(
   return candidates.filter((_, at) => serves[at])
 }
 
-/** The problem of a name that no solver serves. */
+/** Creates the problem for a name that no solver can validate. */
 export function needsDns(name: string): OrderProblem {
   const why = name.startsWith('*.') ? 'a wildcard needs' : 'the settings ask for'
   return {
@@ -109,15 +115,15 @@ export function needsDns(name: string): OrderProblem {
   }
 }
 
-/** Whom a pause of the CA concerns. */
+/** The requests to which a rate limit of the CA applies. */
 export type RateLimitScope = 'account' | 'renewal-info' | `domain/${string}` | `name/${string}`
 
-/** The name of a record in `limits`. */
+/** Returns the name under which a rate limit of this CA is stored in `limits`. */
 export function limitName(directory: string, scope: RateLimitScope): string {
   return limitPrefix(directory) + scope
 }
 
-/** The URL of a directory may hold a secret, so it is hashed. */
+/** Returns the prefix of one CA's records in `limits`. The directory URL is hashed, because it may contain a secret. */
 function limitPrefix(directory: string): string {
   return `${hash('sha256', directory).slice(0, 12)}/`
 }

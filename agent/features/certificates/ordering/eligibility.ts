@@ -5,20 +5,23 @@ import type { EligibilityCollaborators } from '../../../cluster/lease-eligibilit
 /** What decides how fit a node is to order. */
 interface Fitness {
   readonly settings: Pick<OrderSettings, 'problem'>
-  /** It would order anew what it cannot decrypt. */
+  /** The node cannot decrypt some certificates, and would order them again. */
   readonly hasLocked: boolean
-  /** Without the Traefik provider it sees no routers. */
+  /** The node runs the Traefik provider, without which it cannot see the names of routers. */
   readonly seesRouters: boolean
 }
 
-/** What a node tells the others. A node of an earlier release tells nothing. */
+/** Encodes this node's fitness as a score for its gossip metadata; higher is better. Releases without ordering publish no score. */
 export function fitnessMeta({ settings, hasLocked, seesRouters }: Fitness): { readonly acme: string } {
   return {
     acme: String(4 * Number(settings.problem === null) + 2 * Number(!hasLocked) + Number(seesRouters)),
   }
 }
 
-/** The lease belongs among the fittest of the living nodes. If none can order, one of them holds it and says why. */
+/**
+ * Returns the policy that keeps the lease among the live nodes with the highest score. If no node can order, one of them still
+ * holds the lease and reports why.
+ */
 export function orderingPolicy({ membership, status }: EligibilityCollaborators): LeasePolicy {
   const ids = (): ReadonlySet<string> => {
     const { cluster } = membership.local().meta

@@ -8,7 +8,7 @@ import type { Kind } from '../../../findings/catalog.ts'
 import { explained, type Finding, findingsOf } from '../../../findings/finding.ts'
 import { ORDERING_CODES } from './codes.ts'
 
-/** One fault is the cause for all names that have these, so they share a finding. */
+/** Codes of problems that have one cause for all affected names, so that these names share one finding. */
 const OF_ALL_NAMES = /^(ca-(unreachable|untrusted|account-refused|rate-limit)|order-(needs|file)-.*)$/
 const SEPARATE_MAX = 5
 const NAMES_SHOWN = 3
@@ -19,7 +19,10 @@ interface Trouble {
   readonly problem: OrderProblem
 }
 
-/** Why wanted certificates are not there or not renewed. Pure. @param codes with those of the solvers */
+/**
+ * Computes the findings that explain why wanted certificates are missing or not renewed.
+ * @param codes the finding codes of the feature, including those of the solvers
+ */
 export function orderingFindings(
   view: OrderingView,
   codes: Readonly<Record<string, Kind>>,
@@ -31,13 +34,13 @@ export function orderingFindings(
     const { problem } = order
     const failures = Math.max(order.failures, view.book.outage.get('ca')?.failures ?? 0)
     if (problem === null) return []
-    // No setting mends this one, and its certificate was imported for that reason.
+    // A name that cannot be ordered needs no finding while an imported certificate covers it and is not yet due.
     if (problem.code === 'name-not-orderable' && dueAt > view.nowMs) return []
     const canWait = replaced !== null && !isUrgent(replaced, view.nowMs)
     if (problem.code === 'ca-unreachable' && canWait && failures <= FAILURES_OF_A_BLIP) return []
     return [problem, ...(problem.also ? [problem.also] : [])].map((problem) => ({ order, problem }))
   })
-  // A holder of a later release may know further codes.
+  // A lease holder that runs a later release may have stored codes that this release does not know.
   const known = (code: string): string => (Object.hasOwn(kinds, code) ? code : 'order-failed')
   const byCode = Map.groupBy(troubles, ({ problem }) => known(problem.code))
   const doubts = [...view.book.doubts]

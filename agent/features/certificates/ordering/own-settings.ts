@@ -9,7 +9,10 @@ import { type CertificatesOptions, LETS_ENCRYPT } from '../settings.ts'
 
 const LETS_ENCRYPT_STAGING = 'https://acme-staging-v02.api.letsencrypt.org/directory'
 
-/** How this node would order, with its files as they are now; null while ordering is off. Never rejects. */
+/**
+ * Reads this node's ordering settings and the files that they name. Returns null while ordering is off. It never rejects: an
+ * unusable file is reported in `problem`.
+ */
 export async function readOrderSettings(
   options: CertificatesOptions,
   { node, store }: { readonly node: string; readonly store: Pick<CertificateStore, 'canStore'> },

@@ -19,7 +19,10 @@ const findingsModule = onFirstUse<typeof import('./findings.ts')>(import.meta, '
 
 const finding = findingsOf(ORDERING_CODES)
 
-/** Orders while this node holds the lease `certificates`. That lease exists only once `certificates.email` has been set. */
+/**
+ * Sets up ordering with its routes and findings. The node orders certificates while it holds the lease `certificates`, which
+ * exists only once `certificates.email` has been set.
+ */
 export function setUpOrdering(
   host: Host<CertificatesOptions>,
   store: CertificateStore,

@@ -31,19 +31,19 @@ export const OrderSchema = Type.Object({
 export type OrderJson = Omit<OrderStatus, 'renewAt' | 'nextAttemptAt'> &
   Pick<Static<typeof OrderSchema>, 'renewAt' | 'nextAttemptAt'>
 
-/** Writes the times of an order as texts. */
+/** Converts an order for the API, with its times in ISO 8601. */
 export function orderJson(order: OrderStatus): OrderJson {
   const iso = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString())
   return { ...order, renewAt: iso(order.renewAt), nextAttemptAt: iso(order.nextAttemptAt) }
 }
 
-/** Throws what a client gets for an `OrderingError`, and anything else as it is. */
+/** Rethrows an `OrderingError` as an `HttpError` with the matching status, and any other error unchanged. */
 export function refuseOrdering(error: unknown): never {
   if (!(error instanceof OrderingError)) throw error
   throw new HttpError<OrderingError['code']>(error.code, STATUS[error.code], error.message)
 }
 
-/** Asks for certificates. Both routes answer at once, and the holder of the lease does the work. */
+/** Adds the routes that order and renew certificates. Both respond immediately, and the lease holder does the work. */
 export function addOrderingRoutes(routes: Routes, ordering: Pick<Ordering, 'order' | 'renew'>): void {
   const answering =
     (verb: 'order' | 'renew'): Handler =>
@@ -81,7 +81,7 @@ export function addOrderingRoutes(routes: Routes, ordering: Pick<Ordering, 'orde
   })
 }
 
-/** A repeated parameter is a list, which a schema for a string would refuse. */
+/** Builds the schema of a repeatable `name` parameter. It is untyped, because a string schema would reject a list of values. */
 export function namesQuery(description: string): TObject {
   return Type.Object({ name: Type.Optional(Type.Unknown({ description })) })
 }

@@ -15,8 +15,8 @@ const HOLDER_POLL_MS = 1000
 const POLL_MS = 5000
 
 /**
- * Watches what ordering depends on and no event tells: the files of this node, and on the holder the wishes. It makes this node a
- * candidate for the lease once `certificates.email` is set, and sleeps until then.
+ * Polls the inputs of ordering that have no change events: the files named in this node's settings and, on the lease holder, the
+ * wanted names. It is idle until `certificates.email` is set, and then makes this node a candidate for the lease.
  */
 export class WishWatcher {
   readonly #host: Host<CertificatesOptions>
@@ -25,7 +25,7 @@ export class WishWatcher {
   readonly #loop: Loop
   /** The settings with their files, and the options from which they were read. */
   #own: { readonly options: CertificatesOptions; readonly settings: OrderSettings | null } | null = null
-  /** What the orderer got last. */
+  /** The wishes that the orderer received last. */
   #given: CertificateWishes | null = null
   #isCandidate = false
 
@@ -52,7 +52,7 @@ export class WishWatcher {
     return this.#loop.stop()
   }
 
-  /** Null while ordering is off. */
+  /** Returns the settings as they were last read, or null while ordering is off. */
   settings(): OrderSettings | null {
     return this.#host.options().email === null ? null : (this.#own?.settings ?? null)
   }
@@ -62,7 +62,7 @@ export class WishWatcher {
     return this.#isOrdering() ? (this.#given?.gap ?? null) : null
   }
 
-  /** The wishes for the orderer. `onChange` is called once they are out of date. */
+  /** Returns the current wishes to the orderer, and remembers them so that `onChange` is called when they change. */
   async wishes(signal: AbortSignal): Promise<CertificateWishes> {
     this.#given = await this.#wishes(signal)
     return this.#given
@@ -95,7 +95,7 @@ export class WishWatcher {
     const { leases, options } = this.#host
     const wishes = await wishesOf(this.#host, signal)
     if (!leases.mayHold(ORDERING_LEASE)) return { ...wishes, gap: 'it passes the lease on' }
-    // New names must not go to the CA of the old settings.
+    // Hold back orders until changed settings have been read, so that new names are not ordered from the previous CA.
     return isDeepStrictEqual(this.#own?.options, options())
       ? wishes
       : { ...wishes, gap: 'it reads its new settings' }

@@ -7,7 +7,7 @@ import type { Host } from '../../../contract/host.ts'
 import { TRAEFIK_SETTINGS } from '../../traefik/settings.ts'
 import type { CertificatesOptions } from '../settings.ts'
 
-/** What the labels and the settings ask for, as this node sees them. */
+/** Collects the names for which router labels and settings request certificates, as this node sees them. */
 export async function wishesOf(
   host: Host<CertificatesOptions>,
   signal: AbortSignal,
@@ -15,7 +15,8 @@ export async function wishesOf(
   const { readiness, levels, views } = host
   const { names, domains, nodeHosts } = host.options()
   let gap = readiness.synced() && readiness.complete ? null : 'its catalog is not complete yet'
-  // The CA would issue what the cluster then refuses to store. A cluster that holds certificates already goes on renewing them.
+  // While older agents keep the cluster from storing certificates, an issued certificate would be lost, so none is ordered. A
+  // cluster that already holds certificates continues to renew them.
   if (levels.needed < LEVEL.features) gap ??= levels.refusal(LEVEL.features)
   const { domain: own, uiHost } = optionsOf(host.config(), TRAEFIK_SETTINGS) ?? {}
   const ui = uiHost ? [{ router: UI_NAME, service: '', names: [uiHost], isNodeHost: false }] : []
