@@ -1,3 +1,45 @@
+/*
+ * Certificates: the cluster orders TLS certificates from an ACME CA or imports them, stores them in the replicated state, and
+ * hands them to the Traefik of every host.
+ *
+ * Model
+ * - The certificate store (this file) holds the certificates, the ACME accounts and the keys of open orders. Private keys are
+ *   encrypted with the cluster key. Every node has a copy, so serving certificates needs no leader.
+ * - The wanted names ("wishes") come from router labels, from `certificates.names` and from `certificates order`.
+ * - The plan lists the certificates that should exist and when each is due. It is not stored: any node computes it from the
+ *   wanted names, the store and the order book. Each certificate is ordered for one name or one wildcard.
+ * - The order book holds the rest of the state: operators' requests, attempts with their backoff, rate limits, open challenges.
+ *
+ * Invariants
+ * - Only the holder of the lease `certificates` sends requests to the CA. Its writes carry the guard of the lease, so a former
+ *   holder cannot change the store or the order book.
+ * - The private key and the order's URL are stored before the order is finalized. After a crash, the next holder resumes that
+ *   order instead of ordering a second certificate.
+ * - A challenge is recorded before it is published, so the next holder can withdraw it.
+ * - An operator's request or new settings cancel the cluster's own backoff, but never a delay that the CA has asked for.
+ * - The holder orders and removes no certificate while its list of wanted names may be incomplete.
+ * - The API returns private keys only to a caller that presents the secret of `certificates.secret_file`, locally or over HTTPS.
+ *
+ * The steps of an order (files in `ordering/`)
+ * 1. `orderer.ts` runs `dispatcher.ts` on the lease holder. The dispatcher computes the plan (`view.ts`, `plan.ts`) and starts
+ *    the attempts that are due (`schedule.ts`, `timing.ts`).
+ * 2. `attempt.ts` records its start in the order book (`book.ts`). If an earlier attempt left an open order, it resumes at step 5.
+ * 3. A dry run publishes a random challenge to find a solver that works (`validation.ts`). If the CA has rejected a challenge
+ *    for this name before, the staging CA, if there is one, validates the name first (`trial.ts`).
+ * 4. The attempt opens an order at the CA (`ca.ts`), and stores its URL together with a new private key.
+ * 5. The solver publishes the challenge response, the CA validates it, and the solver withdraws it.
+ * 6. The attempt finalizes the order and checks the certificate (`issued.ts`). One transaction stores the certificate and
+ *    removes the record of the attempt. A failure is recorded with its backoff instead (`failure.ts`, `outcome.ts`).
+ * 7. Each Traefik receives the certificate the next time that it polls its agent.
+ *
+ * Other files
+ * - `ordering/service.ts` takes operators' requests on any node. `ordering/renewal-info.ts` asks the CA when to renew.
+ * - `acme/` is the ACME client. `http-01/` and `dns-01/` are the solvers, which work through Traefik and the DNS writer.
+ * - `import/` reads and checks existing certificates. `served.ts` selects the stored certificates that Traefik receives.
+ * - `health/` checks expiry dates, and uses TLS handshakes to verify what Traefik really serves.
+ * - `agent/features/certificates` has the settings, routes, commands and findings. Its `part.ts` connects all of the above.
+ */
+
 import { hash } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../consensus/client.ts'
 import { parseLike } from '../../consensus/records/json.ts'

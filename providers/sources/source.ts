@@ -1,3 +1,46 @@
+/*
+ * Sources: named trees of files that the cluster copies to its hosts. Users know the feature as `constellation files`.
+ *
+ * Model
+ * - A source is either fetched from an origin (git, HTTP or S3) or pushed from a folder. Its record (this file) lists up to ten
+ *   revisions, of which the last is the current one. A rollback moves an earlier revision to the end of that list.
+ * - A revision is identified by the hash of its manifest, the sorted list of its files. The same files give the same id.
+ * - File contents and the pieces of manifests are blobs, addressed by their SHA-256. Blobs are stored on the hosts' disks and
+ *   travel directly between hosts. They never enter the replicated state (ADR 30).
+ * - A copy is one host's blobs of a source, together with the revision that the host has completely.
+ * - A target is a folder in which programs read the files. It holds releases, which are revisions written out as ordinary
+ *   files, and a symbolic link `current` to one release.
+ *
+ * Invariants
+ * - A revision is recorded only after the host that records it has all of its blobs on disk. Until another host has copied
+ *   them, that host has the only copy.
+ * - Only the holder of the lease `files` fetches origins, and its writes carry the guard of the lease.
+ * - A host switches its copy to a revision only when the revision is complete. Until then, and while there is no leader, it keeps
+ *   serving the revision that it has.
+ * - Received blobs are checked against their hashes. A manifest is refused if a path or a link leads out of the tree.
+ * - `current` is replaced atomically, and points to a complete release even after a crash.
+ * - A rollback stays in effect until the files at the origin change, or somebody pushes.
+ * - Garbage collection runs only after a leader has confirmed which revisions are recorded.
+ *
+ * The steps of a change
+ * 1. On the lease holder, `origins/watcher.ts` decides that a fetch is due, and `origins/fetch-origin.ts` stores the files and
+ *    their manifest as blobs. For a push, the agent that receives the upload stores them.
+ * 2. That host adds the revision to the record by compare-and-set (`records.ts`).
+ * 3. On every host that keeps copies, `store/source-copy.ts` sees the new record. `store/obtain.ts` determines which blobs are
+ *    missing, and `transfer/download.ts` downloads them. The hosts form a tree to spread the load (`transfer/hosts.ts`).
+ * 4. The host saves the revision as its current one (`store/saved.ts`).
+ * 5. `constellation files sync`, or the agent for a project that mounts the source, writes a release and switches `current`
+ *    (`releases/releases.ts`). If the command given to `files sync` then fails, the link returns to the last good release.
+ * 6. Later, `store/collector.ts` removes the blobs that no recorded revision needs.
+ *
+ * Other files
+ * - `manifest.ts` and `entry.ts` define and check manifests. `blobs.ts` and `copies.ts` are the interfaces of `store/`.
+ * - `origins/git`, `origins/http` and `origins/s3` each fetch one kind of origin. `origins/archive` unpacks tar and zip files.
+ * - `transfer/sender.ts` serves blobs to other hosts.
+ * - `agent/features/sources` has the settings, routes, commands and findings, both sides of a push (`push/`), and `files sync`
+ *   (`sync/`). Its `part.ts` connects all of the above.
+ */
+
 /** A git repository. */
 export interface GitOrigin {
   readonly kind: 'git'

@@ -9,7 +9,10 @@ import { addManageRoutes } from './manage/routes.ts'
 import { setUpOrdering } from './ordering/part.ts'
 import type { CertificatesOptions } from './settings.ts'
 
-/** Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`. */
+/**
+ * Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`.
+ * `providers/certificates/store.ts` has an overview.
+ */
 export function setUp(host: Host<CertificatesOptions>): void {
   const store = new CertificateStore(host.secrets)
   const right = new PrivateKeyAccess(host)

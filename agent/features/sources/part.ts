@@ -6,7 +6,7 @@ import { setUpFetching } from './fetching.ts'
 import type { FilesOptions } from './settings.ts'
 import { Targets } from './sync/targets.ts'
 
-/** Every node keeps a copy of each source and takes commands. One fetches. */
+/** Sets up this node's copies of the sources, the fetching of origins and the API. `providers/sources/source.ts` has an overview. */
 export function setUp(host: Host<FilesOptions>): void {
   const records = new SourceRecords(host)
   host.run('the records of sources', records)
