@@ -2,7 +2,8 @@ import { Writable } from 'node:stream'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { generateClusterKey, parseClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
-import { Libp2pMesh, type Libp2pMeshOptions } from '../../../discovery/mesh/libp2p-mesh.ts'
+import { Libp2pMesh } from '../../../discovery/mesh/libp2p-mesh.ts'
+import type { Libp2pMeshOptions } from '../../../discovery/mesh/options.ts'
 import type { PeerEvent } from '../../../discovery/mesh/types.ts'
 
 /** The part of a tap test these helpers use. */
