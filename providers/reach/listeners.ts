@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Logger } from 'pino'
 import type { Timer, Timers } from '../../runtime/clock.ts'
-import { resetEnd } from './bytes/splice.ts'
+import { resetStream } from '../../runtime/reset.ts'
 import { KEEP_ALIVE } from './connector.ts'
 import { ReachError } from './errors.ts'
 import type { HostBridges } from './host-bridges.ts'
@@ -141,7 +141,7 @@ export class LocalListeners {
       traffic.admit(client)
     } catch (error) {
       metrics.failed('caller', error)
-      resetEnd(client)
+      resetStream(client)
       return
     }
     listener.receive(client)

@@ -1,8 +1,9 @@
 import type { Duplex } from 'node:stream'
 import type { Timers } from '../../runtime/clock.ts'
+import { resetStream } from '../../runtime/reset.ts'
 import { firstSign } from './bytes/first-sign.ts'
 import { Pace } from './bytes/pace.ts'
-import { resetEnd, Splice, type Throttle } from './bytes/splice.ts'
+import { Splice, type Throttle } from './bytes/splice.ts'
 import { BUFFERED_BYTES_MAX } from './bytes/stream.ts'
 import { ReachError } from './errors.ts'
 import type { ReachMetrics } from './metrics.ts'
@@ -72,7 +73,7 @@ export class Traffic {
   line(service: Duplex, throttle?: Throttle): Line {
     return {
       heard: () => firstSign(service),
-      abort: () => resetEnd(service),
+      abort: () => resetStream(service),
       join: (client) => {
         const splice = new Splice(client, service, this.#with, throttle)
         this.#splices.add(splice)

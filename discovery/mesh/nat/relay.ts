@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { messageOf } from '../../../runtime/errors.ts'
+import { resetUnlessEnded } from '../../../runtime/reset.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import { toMultiaddr } from '../address.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { PeerSockets } from '../sockets/peer-sockets.ts'
-import { deadline, type Rendezvous } from '../sockets/rendezvous.ts'
-import { reset } from '../transport/socket-connection.ts'
+import { connectTimeout, type Rendezvous } from '../sockets/rendezvous.ts'
 import type { PeerId } from '../types.ts'
 import type { NatDirectory } from './directory.ts'
 import { splice } from './splice.ts'
@@ -55,7 +55,7 @@ export class Relay {
     const { rendezvous, accept, metrics } = collaborators
     rendezvous.serve('relay', async (from, { to }, signal) => {
       const far = await this.#extend(from, peerIn(to), signal)
-      const giveUp = (): void => reset(far)
+      const giveUp = (): void => resetUnlessEnded(far)
       signal.addEventListener('abort', giveUp)
       return (near) => {
         signal.removeEventListener('abort', giveUp)
@@ -75,7 +75,7 @@ export class Relay {
     const { rendezvous, connections } = this.#with
     let problem = 'no member is connected that could relay'
     for (const via of this.#candidates(peer)) {
-      const until = AbortSignal.any([signal, deadline(RELAY_MS)])
+      const until = AbortSignal.any([signal, connectTimeout(RELAY_MS)])
       try {
         if (connections().direct(via).length === 0) await abortable(connections().dialDirect(via), until)
         return {

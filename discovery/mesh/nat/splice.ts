@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { reset } from '../transport/socket-connection.ts'
+import { resetUnlessEnded } from '../../../runtime/reset.ts'
 
 /** After a chunk of this size a socket waits for the next turn of the event loop. Node would read 2 MB of it in one. */
 const BULK_BYTES = 16 * 1024
@@ -10,8 +10,8 @@ const BULK_BYTES = 16 * 1024
  */
 export function splice(a: Socket, b: Socket, count: (bytes: number) => void): void {
   if (a.destroyed || b.destroyed || a.readableEnded || b.readableEnded) {
-    reset(a)
-    reset(b)
+    resetUnlessEnded(a)
+    resetUnlessEnded(b)
     return
   }
   pump(a, b, count)
@@ -31,7 +31,7 @@ function pump(from: Socket, to: Socket, count: (bytes: number) => void): void {
   })
   from.once('end', () => to.end())
   from.once('close', () => {
-    if (!from.readableEnded || !from.writableFinished) reset(to)
+    if (!from.readableEnded || !from.writableFinished) resetUnlessEnded(to)
   })
   resume()
 }

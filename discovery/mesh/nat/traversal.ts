@@ -4,7 +4,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { abortable, pause } from '../../../runtime/wait.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError, NobodyListensError } from '../errors.ts'
-import { deadline } from '../sockets/rendezvous.ts'
+import { connectTimeout } from '../sockets/rendezvous.ts'
 import type { TcpTransport } from '../transport/tcp-transport.ts'
 import type { PeerId } from '../types.ts'
 import type { NatDirectory } from './directory.ts'
@@ -99,7 +99,7 @@ export class Traversal {
   async #throughRelay(peer: PeerId): Promise<Connection> {
     const { relay, transport } = this.#with
     const relayed = await relay.open(peer, this.#stopped.signal)
-    const signal = AbortSignal.any([this.#stopped.signal, deadline(this.#options.handshakeTimeoutMs)])
+    const signal = AbortSignal.any([this.#stopped.signal, connectTimeout(this.#options.handshakeTimeoutMs)])
     try {
       const address = circuitAddress(relayed, peer)
       return await abortable(

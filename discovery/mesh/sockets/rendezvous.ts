@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
 import { messageOf } from '../../../runtime/errors.ts'
+import { deadline } from '../../../runtime/wait.ts'
 import { multiaddrToAddress, parseAddress } from '../address.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError } from '../errors.ts'
@@ -104,7 +105,7 @@ export class Rendezvous {
     const { use, ticket, youDial } = decode(payload)
     const agree = this.#kinds.get(use.kind)
     if (agree === undefined) throw new MeshError('MSH_PROTOCOL', 'this node knows no such kind of socket')
-    const signal = deadline(SETUP_MS)
+    const signal = connectTimeout(SETUP_MS)
     const take = await agree(from, use, signal)
     // If this node cannot dial, the answer says so at once.
     const arrival = youDial
@@ -117,11 +118,9 @@ export class Rendezvous {
   }
 }
 
-/** Aborts after `ms`. The signal of `AbortSignal.timeout` may be collected before that if only another signal refers to it. */
-export function deadline(ms: number): AbortSignal {
-  const over = new AbortController()
-  setTimeout(() => over.abort(new MeshError('MSH_TIMEOUT', `no connection within ${ms} ms`)), ms).unref()
-  return over.signal
+/** Creates the signal that limits the set-up of a connection. It aborts with `MSH_TIMEOUT` after `ms`. */
+export function connectTimeout(ms: number): AbortSignal {
+  return deadline(ms, () => new MeshError('MSH_TIMEOUT', `no connection within ${ms} ms`)).signal
 }
 
 function decode(payload: Uint8Array): {

@@ -10,7 +10,7 @@ import { encodeTicket } from '../transport/ticket.ts'
 import type { MeshSocket, MeshSockets, PeerId } from '../types.ts'
 import type { PeerSockets } from './peer-sockets.ts'
 import { drawKey, isKey, secure } from './psk.ts'
-import { deadline, type Rendezvous, SETUP_MS, type Use } from './rendezvous.ts'
+import { connectTimeout, type Rendezvous, SETUP_MS, type Use } from './rendezvous.ts'
 
 type Handler = Parameters<MeshSockets['accept']>[1]
 
@@ -45,7 +45,7 @@ export class Sockets implements MeshSockets {
     const { rendezvous, connections, relay } = this.#with
     signal.throwIfAborted()
     this.#demandRoom(peer)
-    const until = AbortSignal.any([signal, deadline(SETUP_MS)])
+    const until = AbortSignal.any([signal, connectTimeout(SETUP_MS)])
     const key = drawKey()
     try {
       await abortable(connections().connect(peer), until)

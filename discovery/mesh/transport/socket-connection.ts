@@ -6,6 +6,7 @@ import {
   type AbstractMultiaddrConnectionInit,
   type SendResult,
 } from '@libp2p/utils'
+import { resetUnlessEnded } from '../../../runtime/reset.ts'
 import { decodeTicket, PRESENTED_BYTES, TICKET_MARK } from './ticket.ts'
 
 /** Who takes the connection with this ticket, which is then void. Undefined if nobody expects it. */
@@ -65,7 +66,7 @@ export class SocketConnection extends AbstractMultiaddrConnection {
   }
 
   sendReset(): void {
-    if (!this.#isHandedOver) reset(this.socket)
+    if (!this.#isHandedOver) resetUnlessEnded(this.socket)
   }
 
   sendPause(): void {
@@ -97,11 +98,4 @@ export class SocketConnection extends AbstractMultiaddrConnection {
     this.abort(new Error('it was handed over'))
     return socket
   }
-}
-
-/** Ends a TCP connection so that the other end sees an error, unless it was closed in good order before. */
-export function reset(socket: Socket): void {
-  // libuv cannot reset a connection whose shutdown has begun.
-  if (socket.destroyed || socket.connecting || socket.writableEnded) socket.destroy()
-  else socket.resetAndDestroy()
 }

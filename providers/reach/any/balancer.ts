@@ -5,7 +5,7 @@ import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { Buckets } from '../../../runtime/buckets.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
-import { resetEnd } from '../bytes/splice.ts'
+import { resetStream } from '../../../runtime/reset.ts'
 import type { Dialer } from '../dialer.ts'
 import type { Habits } from './attempt.ts'
 import { isExclusive } from './claims.ts'
@@ -98,7 +98,7 @@ export class Balancer {
     const { metrics, log } = this.#with
     if (this.#waiting >= WAITING_MAX && !this.#candidates(tag).some(({ load }) => load.breaker.admits)) {
       metrics.connections.inc({ result: 'busy' })
-      resetEnd(client)
+      resetStream(client)
       return
     }
     const connection = new Connection(client, {

@@ -2,7 +2,8 @@ import type { Duplex } from 'node:stream'
 import type { Buckets } from '../../../runtime/buckets.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import type { Listeners } from '../../../runtime/listeners.ts'
-import { resetEnd, type Splice } from '../bytes/splice.ts'
+import { resetStream } from '../../../runtime/reset.ts'
+import type { Splice } from '../bytes/splice.ts'
 import { type AttemptCollaborators, attempt, Caller } from './attempt.ts'
 import { type Candidate, pick } from './picker.ts'
 import { copyKey } from './services.ts'
@@ -70,7 +71,7 @@ export class Connection {
     this.copy = null
     this.#over.abort()
     if (this.#splice !== null) this.#splice.reset()
-    else resetEnd(this.#caller.socket)
+    else resetStream(this.#caller.socket)
   }
 
   async #find(): Promise<Outcome> {

@@ -1,6 +1,6 @@
-import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
+import { resetStream } from '../../../runtime/reset.ts'
 import type { ReachMetrics } from '../metrics.ts'
 import type { Pace } from './pace.ts'
 
@@ -52,7 +52,7 @@ export class Splice {
 
   /** Resets both sides, unless the splice has ended. */
   reset(): void {
-    if (this.#finish('reset')) for (const end of this.#ends) resetEnd(end)
+    if (this.#finish('reset')) for (const end of this.#ends) resetStream(end)
   }
 
   #pump(from: Duplex, to: Duplex, isRequest: boolean): void {
@@ -116,13 +116,4 @@ export class Splice {
     this.#resolve(how)
     return true
   }
-}
-
-/** Ends a socket with an RST, and a stream with its own reset. */
-export function resetEnd(end: Duplex): void {
-  if (end.destroyed) return
-  // libuv refuses to reset a socket while it sends the FIN, and Node then never closes it. All data has left by then.
-  const isShuttingDown = end.writableEnded && end.writableLength === 0 && !end.writableFinished
-  if (end instanceof Socket && !end.connecting && !isShuttingDown) end.resetAndDestroy()
-  else end.destroy()
 }

@@ -3,7 +3,7 @@ import type { Mesh, PeerId } from '../../../discovery/mesh/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
-import { abortable } from '../../../runtime/wait.ts'
+import { abortable, deadline } from '../../../runtime/wait.ts'
 import type { Carrier, Opener } from '../bytes/carrier.ts'
 import type { CarriedStream } from '../bytes/stream.ts'
 import { ReachError } from '../errors.ts'
@@ -101,16 +101,13 @@ export class Carriers {
 
   async #dial(owner: PeerId): Promise<Outbound> {
     const { mesh, clock } = this.#with
-    const late = new AbortController()
-    const timer = clock.after(CONNECT_MS, () =>
-      late.abort(new Error(`no connection within ${CONNECT_MS} ms`)),
-    )
+    const late = deadline(CONNECT_MS, () => new Error(`no connection within ${CONNECT_MS} ms`), clock)
     const { socket, via } = await mesh.sockets
       .open(owner, PURPOSE, AbortSignal.any([late.signal, this.#stopped.signal]))
       .catch((cause: unknown) => {
         throw new ReachError('RCH_UNREACHABLE', `its agent cannot be reached: ${messageOf(cause)}`, { cause })
       })
-      .finally(() => timer.cancel())
+      .finally(() => late.cancel())
     const outbound = { carrier: new (carrierModule().Carrier)(socket, this.#with), via }
     const all = this.#outbound.getOrInsertComputed(owner, () => new Set()).add(outbound)
     void outbound.carrier.closed.then(() => {

@@ -5,8 +5,8 @@ import type { Catalog } from '../../../discovery/catalog/types.ts'
 import { wishesOf } from '../../../discovery/catalog/wishes.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
+import { resetStream } from '../../../runtime/reset.ts'
 import { isIn, LOOPBACK_RANGE, parseRange } from '../addresses.ts'
-import { resetEnd } from '../bytes/splice.ts'
 import type { Copy, Dialer } from '../dialer.ts'
 import type { LocalListeners, Receiver } from '../listeners.ts'
 import type { ReachMetrics } from '../metrics.ts'
@@ -100,7 +100,7 @@ export class Entrances {
 
   #standIn(client: Socket, claim: Claim): void {
     const [first, ...more] = this.#spares(claim)
-    if (first === undefined) resetEnd(client)
+    if (first === undefined) resetStream(client)
     else this.#connect(client, claim, first, more)
   }
 
@@ -113,7 +113,7 @@ export class Entrances {
     const dial = (copy: Copy, signal: AbortSignal): Promise<Line> => dialer.dial(copy, signal, port)
     const times = { patienceMs: PATIENCE_MS + rttMs, limitMs: CONNECT_MS }
     void firstLine(first, spares, { dial, clock, ...times }).then((won) => {
-      if (won === null) return resetEnd(client)
+      if (won === null) return resetStream(client)
       if (won.copy === claim) return void won.line.join(client)
       metrics.retries.inc()
       return joinStandIn(client, won.line)
