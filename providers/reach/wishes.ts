@@ -1,7 +1,7 @@
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { type Wisher, wishesOf } from '../../discovery/catalog/wishes.ts'
 import { messageOf } from '../../runtime/errors.ts'
-import { parseBool } from '../traefik/syntax/scalars.ts'
+import { parseBool } from '../../runtime/text.ts'
 
 /** What the labels or tags of an instance say about tunnels and its one address. */
 export interface ReachWishes {

@@ -8,7 +8,7 @@ import {
   type Situation,
 } from '../../../providers/notify/incidents/situation.ts'
 import type { Told } from '../../../providers/notify/outbox/records.ts'
-import { parseBool } from '../../../providers/traefik/syntax/scalars.ts'
+import { parseBool } from '../../../runtime/text.ts'
 import { visible } from '../../../runtime/visible-text.ts'
 import { counted, listed } from '../../../runtime/words.ts'
 import { idOfAll } from '../../findings/copies.ts'

@@ -1,7 +1,8 @@
 import { domainToASCII } from 'node:url'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { parseBool } from '../../../runtime/text.ts'
 import { labelsOf } from '../../traefik/instance/placement.ts'
-import { parseBool, parseDuration } from '../../traefik/syntax/scalars.ts'
+import { parseDuration } from '../../traefik/syntax/scalars.ts'
 
 /** What the labels of one instance ask of public DNS. */
 export interface DnsLabels {

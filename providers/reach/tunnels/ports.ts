@@ -1,5 +1,5 @@
 import { type Wisher, wishesOf } from '../../../discovery/catalog/wishes.ts'
-import { parseBool } from '../../traefik/syntax/scalars.ts'
+import { parseBool } from '../../../runtime/text.ts'
 import { reachWishes } from '../wishes.ts'
 
 /** A TCP port that gets a tunnel if others cannot reach it. */

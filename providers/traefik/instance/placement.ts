@@ -1,8 +1,8 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
-import { byKey } from '../../../runtime/text.ts'
+import { byKey, parseBool } from '../../../runtime/text.ts'
 import { LabelError } from '../errors.ts'
 import type { Labels } from '../syntax/labels.ts'
-import { parseBool, parseInteger } from '../syntax/scalars.ts'
+import { parseInteger } from '../syntax/scalars.ts'
 
 /** The share of traffic that a healthy copy of a service gets, from its labels `constellation.*`. */
 export interface Placement {

@@ -1,8 +1,9 @@
 import { formatGoDuration } from '../../../runtime/duration.ts'
+import { parseBool } from '../../../runtime/text.ts'
 import { LabelError } from '../errors.ts'
 import { unknownFieldText } from '../problem.ts'
 import { type Json, type JsonObject, newObject } from './json.ts'
-import { ALLOWED, ALLOWED_IN_HTTP, parseBool, parseDuration, parseHttp, parseInteger } from './scalars.ts'
+import { ALLOWED, ALLOWED_IN_HTTP, parseDuration, parseHttp, parseInteger } from './scalars.ts'
 import { dynamicConfiguration, NEWEST_RELEASE } from './schema.ts'
 import {
   isTooNew,

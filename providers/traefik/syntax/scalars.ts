@@ -4,13 +4,6 @@ import type { HttpPart, ScalarSchema } from './schema-node.ts'
 /** Go keeps durations in an int64 of nanoseconds. */
 const SECONDS_MAX = 2 ** 63 / 1e9
 
-/** Reads a boolean like Go's `strconv.ParseBool`; undefined if the text is none. */
-export function parseBool(text: string): boolean | undefined {
-  if (['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text)) return true
-  if (['0', 'f', 'F', 'FALSE', 'false', 'False'].includes(text)) return false
-  return undefined
-}
-
 /** Reads a decimal integer that a double holds exactly; undefined if the text is none. */
 export function parseInteger(text: string): number | undefined {
   if (!/^[+-]?[0-9]+$/.test(text)) return undefined

@@ -1,5 +1,6 @@
+import { parseBool } from '../../../runtime/text.ts'
 import { type Json, type JsonObject, newObject } from './json.ts'
-import { ALLOWED, parseBool, parseDuration, parseInteger } from './scalars.ts'
+import { ALLOWED, parseDuration, parseInteger } from './scalars.ts'
 import { dynamicConfiguration, NEWEST_RELEASE } from './schema.ts'
 import { isTooNew, type ScalarSchema, type Schema, type StructSchema } from './schema-node.ts'
 
