@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { LIMITS } from './limits.ts'
 import { holds } from './node-facts.ts'
 import type { CatalogInstance, HealthCheck, NodeFacts, NodeRecord, ServiceInstance } from './types.ts'
+import { wishEntries } from './wishes.ts'
 
 /** The label, or the tag before its "=", by which a service names the facts that it needs on its node. */
 export const REQUIRES = 'constellation.requires'
@@ -81,11 +82,12 @@ function requirementCheck(service: ServiceInstance, facts: NodeFacts | undefined
   })
 }
 
+/** Returns every value of `constellation.requires`, labels first. Requirements add up, so a label does not override a tag. */
 function requiredTexts({ labels = {}, tags }: ServiceInstance): readonly string[] {
-  return [...Object.entries(labels).map(([label, value]) => `${label}=${value}`), ...tags].flatMap((text) => {
-    const at = text.indexOf('=')
-    return at > 0 && text.slice(0, at).trim().toLowerCase() === REQUIRES ? [text.slice(at + 1)] : []
-  })
+  const labelsAsTags = Object.entries(labels).map(([label, value]) => `${label}=${value}`)
+  return wishEntries({ tags: [...labelsAsTags, ...tags] }).flatMap(([key, value]) =>
+    key === REQUIRES ? [value] : [],
+  )
 }
 
 function firstUnmet(names: readonly string[], facts: NodeFacts = {}): string | null {
