@@ -1,4 +1,4 @@
-import { CodedError } from '../../runtime/errors.ts'
+import { CodedError, messageOf } from '../../runtime/errors.ts'
 
 /** Stable codes of the errors of the mesh. A code is never reused for another meaning. */
 export type MeshErrorCode =
@@ -45,4 +45,22 @@ export const NO_SOCKETS_TEXT = 'accepts no sockets'
 /** Tells whether the peer has refused a socket because it has no handler for the socket's purpose. */
 export function isUnknownPurpose(error: MeshError): boolean {
   return error.message.includes(NO_SOCKETS_TEXT)
+}
+
+/** Why a request is refused while its channel waits for the next attempt. It may be quoted in a peer's error, so do not reword it. */
+export const CHANNEL_NOT_OPENED = 'the channel could not be opened'
+
+/** Tells whether a request failed because its channel could not be opened, now (in libp2p's words) or at the last attempt. */
+export function isChannelUnavailable(error: unknown): boolean {
+  const message = messageOf(error)
+  return message.includes('could not negotiate') || message.includes(CHANNEL_NOT_OPENED)
+}
+
+/** The message of `MSH_SELF`. libp2p wraps an error of the handshake and keeps only its message, so the code does not reach the dialer. */
+export const SELF_DIAL = 'that is this node itself'
+
+/** Tells the dialer whether the handshake, or libp2p before it, found that the dialled address belongs to this node. */
+export function isSelfDial(error: unknown): boolean {
+  const message = messageOf(error)
+  return message.includes(SELF_DIAL) || message.includes('dial self')
 }

@@ -1,8 +1,16 @@
+import { messageOf } from '../../runtime/errors.ts'
 import { MeshError } from './errors.ts'
 import type { Mesh, PeerId, RequestOptions } from './types.ts'
 
 const CHANNEL = 'report'
 const CONCURRENCY = 128
+/** A remote error crosses the network as text, and agents of other releases send and match these words. Do not reword them. */
+const NO_SUCH_REPORT = 'no such report'
+
+/** Tells a caller of `ask` whether the node answered that it does not offer the report, as a node of an older release does. */
+export function isUnknownReport(error: unknown): boolean {
+  return messageOf(error).includes(NO_SUCH_REPORT)
+}
 
 /** Makes a report for the node `from`. The question comes from another node, so check it. The result must survive JSON. */
 type Reporter = (question: unknown, from: PeerId, signal: AbortSignal) => unknown
@@ -64,7 +72,7 @@ export class NodeReports {
   async #answer(from: PeerId, payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const { name, question } = Object(decode(payload))
     const reporter = this.#reporters.get(name)
-    if (reporter === undefined) throw new MeshError('MSH_REMOTE', 'this node makes no such report')
+    if (reporter === undefined) throw new MeshError('MSH_REMOTE', `this node makes ${NO_SUCH_REPORT}`)
     return encode(await reporter(question, from, signal))
   }
 }

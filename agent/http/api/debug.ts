@@ -1,5 +1,6 @@
 import { Type } from 'typebox'
 import { MeshError } from '../../../discovery/mesh/errors.ts'
+import { isUnknownReport } from '../../../discovery/mesh/reports.ts'
 import { badRequest, notFound } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { firstParam } from '../base/query.ts'
@@ -53,6 +54,6 @@ export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
 
 function whyMissing(error: unknown): { readonly missing: string } {
   if (!(error instanceof MeshError)) throw error
-  const isOlder = /could not negotiate|no such report/.test(error.message)
+  const isOlder = error.message.includes('could not negotiate') || isUnknownReport(error)
   return { missing: isOlder ? 'it runs an older release' : `it gave no answer (${error.message})` }
 }

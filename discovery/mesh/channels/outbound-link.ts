@@ -2,7 +2,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { Backoff } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import type { Connections } from '../connections/connections.ts'
-import { MeshError } from '../errors.ts'
+import { CHANNEL_NOT_OPENED, MeshError } from '../errors.ts'
 import type { MeshLimits } from '../limits.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { PeerId, RequestOptions } from '../types.ts'
@@ -166,7 +166,7 @@ export class OutboundLink {
     if (this.#closed) throw new MeshError('MSH_STOPPED', 'the channel is closed')
     const waitMs = this.#backoff.waitMs(this.#now())
     if (waitMs === 0) await this.#connections.connect(this.#options.peer)
-    throw this.#unreachable(`the channel could not be opened, next attempt in ${waitMs} ms`)
+    throw this.#unreachable(`${CHANNEL_NOT_OPENED}, next attempt in ${waitMs} ms`)
   }
 
   #ask(payload: Uint8Array, options: RequestOptions): Promise<Uint8Array | MeshError> {

@@ -4,7 +4,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import { formatHostPort } from '../../host-port.ts'
 import { type MeshAddress, resolveHost, toMultiaddr } from '../address.ts'
-import { MeshError, NobodyListensError } from '../errors.ts'
+import { isSelfDial, MeshError, NobodyListensError, SELF_DIAL } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { Refusals } from '../refusals.ts'
 import type { PeerId } from '../types.ts'
@@ -80,8 +80,7 @@ export class Dialer {
     const text = messageOf(failure)
     const unreachable = (reason: string) =>
       new MeshError('MSH_UNREACHABLE', `${address}: ${reason}`, { cause: failure })
-    if (/this node itself|dial self/.test(text))
-      return new MeshError('MSH_SELF', `${address}: that is this node itself`, { cause: failure })
+    if (isSelfDial(failure)) return new MeshError('MSH_SELF', `${address}: ${SELF_DIAL}`, { cause: failure })
     if (failure instanceof MeshError) return failure
     if (deadline.signal.aborted) return unreachable(deadline.complaint)
     if (until.aborted) return unreachable('the attempt was given up')

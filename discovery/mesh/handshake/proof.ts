@@ -9,7 +9,7 @@ import { type NoiseComponents, noise } from '@libp2p/noise'
 import { lpStream } from '@libp2p/utils'
 import { hostOf, multiaddrToAddress } from '../address.ts'
 import { ANSWERED } from '../connections/dial-deadline.ts'
-import { MeshError } from '../errors.ts'
+import { MeshError, SELF_DIAL } from '../errors.ts'
 import type { RefusalReason } from '../metrics.ts'
 import { withPrivateFields } from '../private-fields.ts'
 import type { Refusals } from '../refusals.ts'
@@ -336,7 +336,7 @@ export class MembershipProof implements ConnectionEncrypter {
 }
 
 function itself(cause?: unknown): MeshError {
-  return new MeshError('MSH_SELF', 'that is this node itself', { cause })
+  return new MeshError('MSH_SELF', SELF_DIAL, { cause })
 }
 
 function answer(code: number, address: string): Uint8Array {

@@ -1,10 +1,9 @@
 import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
-import { messageOf } from '../../../runtime/errors.ts'
 import { deadline } from '../../../runtime/wait.ts'
 import { multiaddrToAddress, parseAddress } from '../address.ts'
 import type { Connections } from '../connections/connections.ts'
-import { MeshError } from '../errors.ts'
+import { isChannelUnavailable, MeshError } from '../errors.ts'
 import { connectTo } from '../transport/tcp-transport.ts'
 import { drawTicket, encodeTicket, isTicket } from '../transport/ticket.ts'
 import type { Mesh, PeerId } from '../types.ts'
@@ -84,7 +83,7 @@ export class Rendezvous {
     try {
       await this.#with.mesh.request(peer, this.#channel, payload, { timeoutMs: SETUP_MS, signal })
     } catch (cause) {
-      if (!/could not negotiate|channel could not be opened/.test(messageOf(cause))) throw cause
+      if (!isChannelUnavailable(cause)) throw cause
       const text = `${peer} knows no ${this.#channel}s: it probably runs an older release, so upgrade it`
       throw new MeshError('MSH_PROTOCOL', text, { cause })
     }

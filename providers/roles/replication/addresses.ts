@@ -5,17 +5,28 @@ import { RoleError } from '../errors.ts'
 import type { Access } from '../places.ts'
 import type { Copy } from './types.ts'
 
+/** An instance has no address under which it can be a member of a set. */
+export class NoMemberAddressError extends RoleError {
+  /** The message without the remedy. */
+  readonly reason: string
+
+  constructor(reason: string, remedy: string) {
+    super('ROL_REFUSED', `${reason}; ${remedy}`)
+    this.reason = reason
+  }
+}
+
 /**
  * The `HOST:PORT` under which a port of an own instance becomes a member. A port has a tunnel only if others cannot connect directly.
- * @throws RoleError `ROL_REFUSED` if it has no address that others reach and that survives a restart
+ * @throws NoMemberAddressError if it has no address that others reach and that survives a restart
  */
 export function memberAddress(service: ServiceInstance, port: number, access: Access): string {
-  const refused = (why: string): Error => new RoleError('ROL_REFUSED', why)
   const host = service.address || access.nodeAddress()
   // Otherwise whoever may register a service could have the agent reconfigure any database that it reaches.
   if (service.source === undefined && !isOwn(host, access))
-    throw refused(
-      `${host} is no IP address of its node; register a database of another host in a service file`,
+    throw new NoMemberAddressError(
+      `${host} is no IP address of its node`,
+      'register a database of another host in a service file',
     )
   const tunnel = service.tunnels?.find(({ containerPort }) => containerPort === port)
   if (tunnel !== undefined) return formatHostPort({ host: tunnel.address, port: tunnel.port })
@@ -24,9 +35,15 @@ export function memberAddress(service: ServiceInstance, port: number, access: Ac
   const endpoint = service.endpoints?.find((each) => each.containerPort === port && each.protocol === 'tcp')
   if (endpoint === undefined && network?.isHost) return formatHostPort({ host, port })
   if (endpoint === undefined || endpoint.problem !== undefined)
-    throw refused(`other hosts do not reach its port ${port}; publish it, or add it to constellation.tunnel`)
+    throw new NoMemberAddressError(
+      `other hosts do not reach its port ${port}`,
+      'publish it, or add it to constellation.tunnel',
+    )
   if (network?.chosenPorts.includes(port) && endpoint.port !== port)
-    throw refused(`Docker publishes its port ${port} on another port at each start; write "${port}:${port}"`)
+    throw new NoMemberAddressError(
+      `Docker publishes its port ${port} on another port at each start`,
+      `write "${port}:${port}"`,
+    )
   return formatHostPort({ host: endpoint.address || host, port: endpoint.port })
 }
 

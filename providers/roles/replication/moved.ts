@@ -6,7 +6,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { takesConnections } from '../../../runtime/takes-connections.ts'
 import { RoleError } from '../errors.ts'
 import type { Access } from '../places.ts'
-import { memberAddress } from './addresses.ts'
+import { memberAddress, NoMemberAddressError } from './addresses.ts'
 
 const CONNECT_MS = 2000
 
@@ -44,7 +44,7 @@ export async function requireUnmoved(
     } catch (error) {
       // The agent must not connect anywhere for an instance of another host.
       if (service.source === undefined) throw error
-      now = messageOf(error).replace(/;.*/, '')
+      now = error instanceof NoMemberAddressError ? error.reason : messageOf(error)
     }
     // The former port of a tunnel may be open because another program has taken it.
     const isTunnel = service.tunnels?.some(({ address }) => address === place.host)

@@ -1,6 +1,6 @@
 import { isLike } from '../../../consensus/records/json.ts'
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
-import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { isUnknownReport, type NodeReports } from '../../../discovery/mesh/reports.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
 import { type MongoState, planMongo } from '../mongodb/plan.ts'
@@ -105,7 +105,7 @@ async function look(
       hasMoved: code === 'ROL_MOVED',
     }
   } catch (error) {
-    const isOld = messageOf(error).includes('no such report')
+    const isOld = isUnknownReport(error)
     return { ...name, why: isOld ? 'its agent is too old; upgrade it' : messageOf(error), isAway: !isOld }
   }
 }
