@@ -1,16 +1,10 @@
 import type { Counter, Gauge, Registry } from 'prom-client'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import { codeOf } from './errors.ts'
+import type { TrafficUsage } from './usage.ts'
 
-/** What this agent carries. The plain numbers are read at each scrape, so that counting costs the bytes nothing. */
+/** The metrics of carried connections. The usage is read at each scrape, so carrying a chunk calls no metrics code. */
 export class ReachMetrics {
-  /** Of the connections that are open. */
-  connections = 0
-  /** Received over carriers and not yet taken by a program. */
-  bufferedBytes = 0
-  /** Streams whose window is larger than at first. */
-  wideStreams = 0
-  readonly bytes = { to_service: 0, from_service: 0 }
   listeners = (): { readonly open: number; readonly failed: number } => ({ open: 0, failed: 0 })
   readonly carriers: Gauge
   readonly ends: Counter<'how'>
@@ -18,16 +12,16 @@ export class ReachMetrics {
   readonly #attempts: Counter<'side' | 'result'>
   readonly #connectSeconds: ReturnType<MetricGroup['histogram']>
 
-  constructor(registry?: Registry) {
+  constructor(usage: Readonly<TrafficUsage>, registry?: Registry) {
     const group = new MetricGroup(registry, 'constellation_reach_')
-    group.readGauge('connections', 'Connections that this agent carries.', () => this.connections)
+    group.readGauge('connections', 'Connections that this agent carries.', () => usage.connections)
     group.readGauge(
       'buffered_bytes',
       'Bytes from other agents that wait for a slow reader.',
-      () => this.bufferedBytes,
+      () => usage.bufferedBytes,
     )
     group.readCounters('bytes_total', 'Bytes that this agent has carried.', ['direction'], () =>
-      Object.entries(this.bytes),
+      Object.entries(usage.bytes),
     )
     group.readGauges(
       'listeners',

@@ -19,6 +19,7 @@ import { Claims } from './tunnels/claims.ts'
 import { Entrances } from './tunnels/entrances.ts'
 import { Exits } from './tunnels/exits.ts'
 import { type Owner, OwnTunnels } from './tunnels/own-tunnels.ts'
+import { TrafficUsage } from './usage.ts'
 
 /** What {@link Reach} works with. */
 export interface ReachCollaborators {
@@ -60,7 +61,8 @@ export class Reach {
   /** Call it before the catalog starts, so that the first record has its tunnels. */
   constructor(collaborators: ReachCollaborators) {
     const { mesh, local, clock, owner } = collaborators
-    const base = { ...collaborators, metrics: new ReachMetrics(collaborators.metrics) }
+    const usage = new TrafficUsage()
+    const base = { ...collaborators, usage, metrics: new ReachMetrics(usage, collaborators.metrics) }
     const traffic = new Traffic(base)
     const shared = {
       ...base,

@@ -8,6 +8,7 @@ import { BUFFERED_BYTES_MAX } from './bytes/stream.ts'
 import { ReachError } from './errors.ts'
 import type { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
+import type { TrafficUsage } from './usage.ts'
 
 /** A connection to a copy that has carried no byte yet. Call `join` or `abort`. */
 export interface Line {
@@ -20,6 +21,7 @@ export interface Line {
 interface TrafficCollaborators {
   readonly options: () => Pick<ReachOptions, 'connectionsMax'>
   readonly clock: Timers
+  readonly usage: TrafficUsage
   readonly metrics: ReachMetrics
 }
 
@@ -46,13 +48,13 @@ export class Traffic {
 
   /** Counts the connection of a client until it closes. @throws ReachError `RCH_BUSY` */
   admit(client: Duplex): void {
-    const { clock, metrics, options } = this.#with
+    const { clock, usage, options } = this.#with
     if (this.#isStopping) throw new ReachError('RCH_BUSY', 'the agent stops')
-    if (metrics.connections >= options().connectionsMax || metrics.bufferedBytes > BUFFERED_BYTES_MAX)
+    if (usage.connections >= options().connectionsMax || usage.bufferedBytes > BUFFERED_BYTES_MAX)
       throw this.busy(null, 'the agent carries as much as it may')
-    metrics.connections++
+    usage.connections++
     this.#admittedAtMs = clock.now()
-    client.once('close', () => metrics.connections--)
+    client.once('close', () => usage.connections--)
   }
 
   /** Notes that the quota of a service, or with null a bound of the agent, turns a client away. Answers the error for it. */
@@ -85,11 +87,11 @@ export class Traffic {
 
   /** Admits no more. Waits until all requests seem answered, for three seconds at most, and resets what is still open. */
   async stop(): Promise<void> {
-    const { clock, metrics } = this.#with
+    const { clock, usage } = this.#with
     this.#isStopping = true
     const endMs = clock.now() + DRAIN_MS_MAX
-    const moved = (): number => metrics.bytes.to_service + metrics.bytes.from_service
-    while (metrics.connections > 0 && clock.now() < endMs) {
+    const moved = (): number => usage.bytes.to_service + usage.bytes.from_service
+    while (usage.connections > 0 && clock.now() < endMs) {
       const before = moved()
       await new Promise<void>((resolve) => clock.after(QUIET_MS, resolve))
       if (clock.now() < this.#admittedAtMs + FRESH_MS) continue

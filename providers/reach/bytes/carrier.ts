@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { codeOf, REACH_CODES, ReachError } from '../errors.ts'
 import type { ReachMetrics } from '../metrics.ts'
+import type { TrafficUsage } from '../usage.ts'
 import { FRAME, FrameReader, frameHeader } from './frames.ts'
 import { InFlight } from './in-flight.ts'
 import { CarriedStream, type StreamCarrier } from './stream.ts'
@@ -12,6 +13,7 @@ export type Opener = (request: unknown, stream: CarriedStream) => Promise<() => 
 
 interface CarrierCollaborators {
   readonly clock: Timers
+  readonly usage: TrafficUsage
   readonly metrics: ReachMetrics
   /** Only the owner's end has one. */
   readonly onOpen?: Opener
@@ -178,7 +180,7 @@ export class Carrier implements StreamCarrier {
   }
 
   #add(id: number): CarriedStream {
-    const stream = new CarriedStream(id, this, this.#with.metrics)
+    const stream = new CarriedStream(id, this, this.#with.usage)
     this.#streams.set(id, stream)
     return stream
   }

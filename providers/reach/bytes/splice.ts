@@ -2,12 +2,14 @@ import type { Duplex } from 'node:stream'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { resetStream } from '../../../runtime/reset.ts'
 import type { ReachMetrics } from '../metrics.ts'
+import type { TrafficUsage } from '../usage.ts'
 import type { Pace } from './pace.ts'
 
 /** What all splices of an agent share. */
 export interface SpliceCollaborators {
   readonly pace: Pace
   readonly clock: Timers
+  readonly usage: TrafficUsage
   readonly metrics: ReachMetrics
 }
 
@@ -97,7 +99,7 @@ export class Splice {
   #count(bytes: number, isRequest: boolean): void {
     this.awaitsAnswer = isRequest
     this[isRequest ? 'sent' : 'received'] += bytes
-    this.#with.metrics.bytes[isRequest ? 'to_service' : 'from_service'] += bytes
+    this.#with.usage.bytes[isRequest ? 'to_service' : 'from_service'] += bytes
   }
 
   #watchHalfOpen(): void {

@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream'
-import type { ReachMetrics } from '../metrics.ts'
+import type { TrafficUsage } from '../usage.ts'
 import { FRAME } from './frames.ts'
 
 /** What a stream needs of its carrier. */
@@ -13,7 +13,7 @@ export interface StreamCarrier {
 }
 
 /** What all streams of an agent share. */
-type Memory = Pick<ReachMetrics, 'bufferedBytes' | 'wideStreams'>
+type Memory = Pick<TrafficUsage, 'bufferedBytes' | 'wideStreams'>
 
 /** What an end may send before it gets credit. Both ends count on this number, so it never changes. */
 const WINDOW_BYTES_MIN = 64 * 1024
@@ -37,7 +37,7 @@ const HIGH_WATER_BYTES = 16 * 1024
 export class CarriedStream extends Duplex {
   readonly id: number
   readonly #carrier: StreamCarrier
-  readonly #metrics: Memory
+  readonly #usage: Memory
   #credit = WINDOW_BYTES_MIN
   #awaitsCredit: (() => void) | null = null
   #window = WINDOW_BYTES_MIN
@@ -48,18 +48,17 @@ export class CarriedStream extends Duplex {
   #hasFin = false
   #isKnownThere = true
 
-  constructor(id: number, carrier: StreamCarrier, metrics: Memory) {
+  constructor(id: number, carrier: StreamCarrier, usage: Memory) {
     super({ highWaterMark: HIGH_WATER_BYTES })
     this.id = id
     this.#carrier = carrier
-    this.#metrics = metrics
+    this.#usage = usage
   }
 
   /** Takes a piece of a data frame. */
   takeData(piece: Buffer, isFirst: boolean): void {
     const isOverdrawn = isFirst && this.#granted <= 0
-    const isTooMuch =
-      this.#metrics.bufferedBytes > BUFFERED_BYTES_MAX && this.#buffered > 2 * WINDOW_BYTES_MIN
+    const isTooMuch = this.#usage.bufferedBytes > BUFFERED_BYTES_MAX && this.#buffered > 2 * WINDOW_BYTES_MIN
     if (this.#hasFin || isOverdrawn || isTooMuch) {
       this.destroy()
       return
@@ -134,21 +133,21 @@ export class CarriedStream extends Duplex {
 
   #account(): void {
     const buffered = this.destroyed ? 0 : this.readableLength
-    this.#metrics.bufferedBytes += buffered - this.#buffered
+    this.#usage.bufferedBytes += buffered - this.#buffered
     this.#buffered = buffered
   }
 
   #resize(bytes: number): void {
     const window = Math.max(WINDOW_BYTES_MIN, Math.min(WINDOW_BYTES_MAX, Math.floor(bytes)))
-    this.#metrics.wideStreams += Number(window > WINDOW_BYTES_MIN) - Number(this.#window > WINDOW_BYTES_MIN)
+    this.#usage.wideStreams += Number(window > WINDOW_BYTES_MIN) - Number(this.#window > WINDOW_BYTES_MIN)
     this.#window = window
   }
 
   /** Gives credit once half of the window is used, so that small messages cost no frames of their own. */
   #grant(): void {
     if (this.destroyed || this.#hasFin || this.#granted > this.#window / 2) return
-    const shrinks = this.#fellBehind || this.#metrics.bufferedBytes > BUFFERED_BYTES_EASY
-    const share = WIDE_WINDOWS_BYTES / Math.max(1, this.#metrics.wideStreams)
+    const shrinks = this.#fellBehind || this.#usage.bufferedBytes > BUFFERED_BYTES_EASY
+    const share = WIDE_WINDOWS_BYTES / Math.max(1, this.#usage.wideStreams)
     this.#resize(Math.min(share, this.#window * (shrinks ? 0.5 : 2)))
     this.#fellBehind = false
     const more = this.#window - this.#granted

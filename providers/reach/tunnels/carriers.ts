@@ -8,6 +8,7 @@ import type { Carrier, Opener } from '../bytes/carrier.ts'
 import type { CarriedStream } from '../bytes/stream.ts'
 import { ReachError } from '../errors.ts'
 import type { ReachMetrics } from '../metrics.ts'
+import type { TrafficUsage } from '../usage.ts'
 
 const carrierModule = onFirstUse<typeof import('../bytes/carrier.ts')>(import.meta, '../bytes/carrier.ts')
 
@@ -16,6 +17,7 @@ interface CarriersCollaborators {
   readonly membership: Pick<Membership, 'onChange'>
   readonly openerFor: (from: PeerId) => Opener
   readonly clock: Timers
+  readonly usage: TrafficUsage
   readonly metrics: ReachMetrics
 }
 

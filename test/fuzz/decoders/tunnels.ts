@@ -5,9 +5,9 @@ import { Carrier, type Opener } from '../../../providers/reach/bytes/carrier.ts'
 import { FRAME, FrameReader, frameHeader, PAYLOAD_BYTES_MAX } from '../../../providers/reach/bytes/frames.ts'
 import type { CarriedStream } from '../../../providers/reach/bytes/stream.ts'
 import { ReachError } from '../../../providers/reach/errors.ts'
-import { ReachMetrics } from '../../../providers/reach/metrics.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { fc } from '../../fast-check.ts'
+import { counters } from '../../providers/reach/counters.ts'
 import type { NamedProperty } from './property.ts'
 
 type Frame = readonly [type: number, stream: number, payload: Buffer]
@@ -85,14 +85,15 @@ function decoded(chunks: readonly Buffer[]): readonly unknown[] {
 /** Feeds one end of a carrier whose streams nobody reads. True if it stays within its bounds and leaves nothing behind. */
 async function survives(isOwner: boolean, chunks: readonly Buffer[]): Promise<boolean> {
   const socket = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() })
-  const [clock, metrics] = [new FakeTimers(), new ReachMetrics()]
+  const clock = new FakeTimers()
+  const { usage, metrics } = counters()
   const streams: CarriedStream[] = []
   const onOpen: Opener = async (request, stream) => {
     streams.push(stream)
     if (request === null) throw new ReachError('RCH_UNKNOWN', 'no such tunnel')
     return () => void stream.end(Buffer.alloc(200_000))
   }
-  const carrier = new Carrier(socket, { clock, metrics, ...(isOwner && { onOpen }) })
+  const carrier = new Carrier(socket, { clock, usage, metrics, ...(isOwner && { onOpen }) })
   const ids = Array.from({ length: STREAMS - 1 }, (_, i) => i + 1)
   if (isOwner) socket.push(encoded(ids.map((id) => [FRAME.open, id, Buffer.from('{}')])))
   const opened = (isOwner ? [] : ids).map(() =>
@@ -113,7 +114,7 @@ async function survives(isOwner: boolean, chunks: readonly Buffer[]): Promise<bo
   for (const stream of streams) stream.resume()
   await nextTurn()
   const isTidy = streams.every(({ destroyed }) => destroyed) && clock.pending().length === 0
-  return isTidy && metrics.bufferedBytes === 0 && answers.every(Boolean)
+  return isTidy && usage.bufferedBytes === 0 && answers.every(Boolean)
 }
 
 /** What arrives over the connection that carries tunnels. */

@@ -1,12 +1,12 @@
 import { duplexPair } from 'node:stream'
 import t from 'tap'
 import { Carrier } from '../../../providers/reach/bytes/carrier.ts'
-import { ReachMetrics } from '../../../providers/reach/metrics.ts'
 import { Carriers } from '../../../providers/reach/tunnels/carriers.ts'
 import { FakeTimers } from '../../fake-timers.ts'
+import { counters } from './counters.ts'
 
 t.test('a line that stalls again and again does not use up the sockets of a pair', async (t) => {
-  const shared = { clock: new FakeTimers(), metrics: new ReachMetrics() }
+  const shared = { clock: new FakeTimers(), ...counters() }
   const ownerEnds = []
   const open = async () => {
     const [socket, far] = duplexPair()

@@ -4,9 +4,9 @@ import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
 import { Dialer } from '../../../providers/reach/dialer.ts'
-import { ReachMetrics } from '../../../providers/reach/metrics.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { instance } from '../traefik/fixtures.ts'
+import { counters } from './counters.ts'
 
 /** Where n1 would connect for such a copy, or the code of its refusal. No connection is made. */
 function target({ source, ...spec }): Promise<unknown> {
@@ -14,7 +14,7 @@ function target({ source, ...spec }): Promise<unknown> {
     options: () => ({ range: parseRange(LOOPBACK_RANGE) }),
     connector: { connect: async (_service, { host }) => host },
     clock: new FakeTimers(),
-    metrics: new ReachMetrics(),
+    ...counters(),
   }
   const dialer = new Dialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
   const { node, service } = instance({ node: 'n2', ...spec })
@@ -39,7 +39,7 @@ t.test('the signal ends a dial that waits for DNS', async (t) => {
   t.teardown(syncBuiltinESMExports)
   t.capture(dns, 'lookup', () => new Promise(() => {}))
   syncBuiltinESMExports()
-  const collaborators = { connector: {}, clock: new FakeTimers(), metrics: new ReachMetrics() }
+  const collaborators = { connector: {}, clock: new FakeTimers(), ...counters() }
   const late = new AbortController()
   const dial = new Dialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
     .dial(instance({ node: 'n2', address: 'db.invalid' }), late.signal)

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { parseClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { Carrier } from '../../../providers/reach/bytes/carrier.ts'
-import { ReachMetrics } from '../../../providers/reach/metrics.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { makeNode } from '../../discovery/mesh/cluster.ts'
+import { counters } from '../../providers/reach/counters.ts'
 import { until } from '../../until.ts'
 import { echo, echoes, receive, send } from './bytes.ts'
 import type { Host } from './host.ts'
@@ -133,7 +133,7 @@ export const WHO_MAY_SCENARIOS: Readonly<Record<string, (t: Test, scene: Scene) 
       'tunnels/1',
       signal,
     )
-    const carrier = new Carrier(socket, { clock: systemClock, metrics: new ReachMetrics() })
+    const carrier = new Carrier(socket, { clock: systemClock, ...counters() })
     t.teardown(() => carrier.destroy())
     const announced = { service: service.name, id: service.name, port }
     for (const request of [

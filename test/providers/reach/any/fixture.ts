@@ -9,12 +9,12 @@ import { AnyProxy } from '../../../../providers/reach/any/proxy.ts'
 import { Connector } from '../../../../providers/reach/connector.ts'
 import { Dialer } from '../../../../providers/reach/dialer.ts'
 import { LocalListeners } from '../../../../providers/reach/listeners.ts'
-import { ReachMetrics } from '../../../../providers/reach/metrics.ts'
 import { Traffic } from '../../../../providers/reach/traffic.ts'
 import { FakeMembership, record, service } from '../../../discovery/catalog/fixtures.ts'
 import { capturedLog, metric } from '../../../discovery/mesh/cluster.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { until } from '../../../until.ts'
+import { counters } from '../counters.ts'
 import { serve } from '../hosts.ts'
 
 export const ASKS = 'constellation.any=true'
@@ -54,7 +54,7 @@ export async function proxyOfA(t: Test) {
     port: await closedPort(t),
     connectionsMax: 4096,
   }
-  const shared = { options: () => options, clock, log, metrics: new ReachMetrics() }
+  const shared = { options: () => options, clock, log, ...counters() }
   const traffic = new Traffic(shared)
   const listeners = new LocalListeners({ ...shared, traffic, bridges: { isHere: () => false } })
   const connector = new Connector({ traffic, clock, agentListeners: () => [] })

@@ -4,8 +4,8 @@ import t from 'tap'
 import { Carrier } from '../../../../providers/reach/bytes/carrier.ts'
 import { FRAME, frameHeader } from '../../../../providers/reach/bytes/frames.ts'
 import { BUFFERED_BYTES_MAX } from '../../../../providers/reach/bytes/stream.ts'
-import { ReachMetrics } from '../../../../providers/reach/metrics.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
+import { counters } from '../counters.ts'
 import { flood, type Line, pair } from './pair.ts'
 
 const KB = 1024
@@ -25,43 +25,40 @@ async function shareOf(
 }
 
 t.test('a reader that never reads holds its first window, and delays no other stream', async (t) => {
-  const { open, download, run, metrics } = pair(lan())
+  const { open, download, run, usage } = pair(lan())
   const [stuck, server] = await open()
   flood(server)
   const arrived = await download()
   await run(200)
-  t.ok(metrics.bufferedBytes > 0 && metrics.bufferedBytes <= 128 * KB, `${metrics.bufferedBytes} bytes wait`)
+  t.ok(usage.bufferedBytes > 0 && usage.bufferedBytes <= 128 * KB, `${usage.bufferedBytes} bytes wait`)
   t.ok(arrived() > 10_000 * KB)
   stuck.destroy()
   await run(50)
-  t.same([metrics.bufferedBytes, server.destroyed], [0, true])
+  t.same([usage.bufferedBytes, server.destroyed], [0, true])
 })
 
 t.test('a reader that stops after a fast start holds at most the largest window', async (t) => {
-  const { open, run, metrics } = pair(lan())
+  const { open, run, usage } = pair(lan())
   const [client, server] = await open()
   flood(server)
   client.resume()
   await run(100)
   client.pause()
   await run(200)
-  t.ok(
-    metrics.bufferedBytes > 512 * KB && metrics.bufferedBytes <= 2200 * KB,
-    `${metrics.bufferedBytes} bytes`,
-  )
+  t.ok(usage.bufferedBytes > 512 * KB && usage.bufferedBytes <= 2200 * KB, `${usage.bufferedBytes} bytes`)
   t.equal(client.destroyed, false)
 })
 
 t.test(
   'when the agent holds too much, a stream with a large window is reset and a new one is not',
   async (t) => {
-    const { open, run, metrics } = pair(lan())
+    const { open, run, usage } = pair(lan())
     const [[large, largeServer], [small, smallServer]] = [await open(), await open()]
     flood(largeServer)
     large.resume()
     await run(100)
     large.pause()
-    metrics.bufferedBytes += BUFFERED_BYTES_MAX
+    usage.bufferedBytes += BUFFERED_BYTES_MAX
     flood(smallServer)
     await run(200)
     t.same([large.destroyed, largeServer.destroyed, small.destroyed], [true, true, false])
@@ -69,7 +66,7 @@ t.test(
 )
 
 t.test('200 readers that keep up at first and then all stop are not reset', async (t) => {
-  const { open, run, metrics } = pair({ delayMs: 1, bytesPerMs: 1_000_000 })
+  const { open, run, usage } = pair({ delayMs: 1, bytesPerMs: 1_000_000 })
   const streams = []
   for (let i = 0; i < 200; i++) streams.push(await open())
   let stopped = 0
@@ -85,9 +82,9 @@ t.test('200 readers that keep up at first and then all stop are not reset', asyn
   await run(5000, () => stopped === 200)
   await run(500)
   t.same([stopped, streams.filter(([client]) => client.destroyed).length], [200, 0])
-  t.ok(metrics.bufferedBytes < BUFFERED_BYTES_MAX, 'and new connections are not busy')
+  t.ok(usage.bufferedBytes < BUFFERED_BYTES_MAX, 'and new connections are not busy')
   for (const [client] of streams) client.destroy()
-  t.match(metrics, { bufferedBytes: 0, wideStreams: 0 })
+  t.match(usage, { bufferedBytes: 0, wideStreams: 0 })
 })
 
 t.test('a few bytes that wait do not keep the large buffer in which they arrived', async (t) => {
@@ -206,7 +203,7 @@ t.test('a stream that is complete delivers what it holds after its carrier has e
 
 t.test('an end that asks and never reads loses the carrier', async (t) => {
   const socket = new Duplex({ read() {}, write() {} })
-  const carrier = new Carrier(socket, { clock: new FakeTimers(), metrics: new ReachMetrics() })
+  const carrier = new Carrier(socket, { clock: new FakeTimers(), ...counters() })
   socket.push(Buffer.alloc(3000 * KB, frameHeader(FRAME.ping, 0, 0)))
   await nextTurn()
   t.equal(carrier.isOpen, false)

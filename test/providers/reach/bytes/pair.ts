@@ -2,8 +2,8 @@ import { Duplex } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Carrier } from '../../../../providers/reach/bytes/carrier.ts'
 import type { CarriedStream } from '../../../../providers/reach/bytes/stream.ts'
-import { ReachMetrics } from '../../../../providers/reach/metrics.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
+import { counters } from '../counters.ts'
 
 /** Each direction of a line. Its queue has no end, like that of a kernel. */
 export interface Line {
@@ -31,10 +31,10 @@ export function pair(line: Line) {
     })
   })
   const accepted: CarriedStream[] = []
-  const metrics = new ReachMetrics()
-  const caller = new Carrier(ends[0], { clock, metrics })
+  const { usage, metrics } = counters()
+  const caller = new Carrier(ends[0], { clock, usage, metrics })
   const onOpen = async (_: unknown, stream: CarriedStream) => () => void accepted.push(stream)
-  const owner = new Carrier(ends[1], { clock, metrics: new ReachMetrics(), onOpen })
+  const owner = new Carrier(ends[1], { clock, ...counters(), onOpen })
 
   /** Lets time pass, at most until `isDone`. Answers how much has passed. */
   const run = async (ms: number, isDone = () => false): Promise<number> => {
@@ -57,7 +57,7 @@ export function pair(line: Line) {
     flood(server)
     return () => bytes
   }
-  return { caller, owner, metrics, run, open, download }
+  return { caller, owner, usage, run, open, download }
 }
 
 const BLOCK = Buffer.alloc(64 * 1024)
