@@ -9,7 +9,7 @@ import { CatalogStore } from '../../../discovery/catalog/store.ts'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
-import { systemClock } from '../../../runtime/clock.ts'
+import { systemClock, type Timers } from '../../../runtime/clock.ts'
 import { FakeMembership, service } from '../../discovery/catalog/fixtures.ts'
 import { capturedLog, makeNode, metric } from '../../discovery/mesh/cluster.ts'
 import { until } from '../../until.ts'
@@ -44,7 +44,7 @@ export function outcome(socket: Socket): Promise<{ text: string; end: string }> 
  * Agents' parts over real meshes, in one process. They share one loopback, where only one can listen at an address. So only the
  * first is told of tunnels, and clients connect there. The others are behind NAT.
  */
-export async function hosts(t: Test, names: readonly string[]) {
+export async function hosts(t: Test, names: readonly string[], clock: Timers = systemClock) {
   const base = mkdtempSync(join(tmpdir(), 'reach-'))
   // Teardowns run in reverse, so this one comes after the records are written.
   t.teardown(() => rmSync(base, { recursive: true }))
@@ -68,7 +68,7 @@ export async function hosts(t: Test, names: readonly string[]) {
         options: () => options,
         agentListeners: () => [],
         containerPlace: () => null,
-        clock: systemClock,
+        clock,
       })
       await local.open({ id: mesh.id, name, address: '127.0.0.1', meta: {}, incarnation: 1 })
       catalog.start()

@@ -1,13 +1,23 @@
 import { once } from 'node:events'
 import { Agent, createServer, request } from 'node:http'
 import { text } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { record, service } from '../../discovery/catalog/fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { hosts, outcome, serve } from './hosts.ts'
 
 const ROUTED = ['traefik.enable=true']
 const echo = (socket) => socket.pipe(socket)
+
+/** Advances the clock in short steps, so that a loop can arm its next timer in between. */
+async function elapse(clock: FakeTimers, ms: number) {
+  for (let passed = 0; passed < ms; passed += 50) {
+    clock.advance(50)
+    await setImmediate()
+  }
+}
 
 for (const [where, at] of [
   ['another host', 1],
@@ -188,10 +198,11 @@ t.test('the tunnel of a failed host refuses at once, and its connections are res
 })
 
 t.test('an owner that stops lets a request have its answer', async (t) => {
+  const clock = new FakeTimers()
   const {
     all: [, b],
     announce,
-  } = await hosts(t, ['a', 'b'])
+  } = await hosts(t, ['a', 'b'], clock)
   const asked = Promise.withResolvers()
   const tunnel = await announce(b, 'web', {
     port: (await serve(t, (socket) => socket.once('data', () => asked.resolve(socket)))).port,
@@ -201,22 +212,28 @@ t.test('an owner that stops lets a request have its answer', async (t) => {
   const answering = await asked.promise
   const stopped = b.reach.stop()
   t.equal((await outcome(tunnel.dial())).end, 'ECONNRESET', 'it takes no new ones')
-  setTimeout(() => answering.end('answer'), 400)
+  // After one second the connection is no longer new, so only its unanswered request keeps it open.
+  await elapse(clock, 2000)
+  answering.end('answer')
   t.same(await outcome(client), { text: 'answer', end: 'fin' })
+  await elapse(clock, 3000)
   await stopped
 })
 
 t.test('an owner that stops waits for the request of a connection that it has just accepted', async (t) => {
+  const clock = new FakeTimers()
   const {
     all: [, b],
     announce,
-  } = await hosts(t, ['a', 'b'])
+  } = await hosts(t, ['a', 'b'], clock)
   const { port, sockets } = await serve(t, (socket) => socket.once('data', () => socket.end('answer')))
   const client = (await announce(b, 'web', { port })).dial()
   await until(() => sockets.size > 0)
   const stopped = b.reach.stop()
-  setTimeout(() => client.end('GET'), 400)
+  await elapse(clock, 400)
+  client.end('GET')
   t.same(await outcome(client), { text: 'answer', end: 'fin' })
+  await elapse(clock, 3000)
   await stopped
 })
 
