@@ -13,7 +13,7 @@ import type { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
 import type { Line, Traffic } from './traffic.ts'
 import type { Carriers } from './tunnels/carriers.ts'
-import type { Exits, TunnelRequest } from './tunnels/exits.ts'
+import type { Exits, TunnelRequest } from './tunnels/tunnel-server.ts'
 import { mayConnect } from './wishes.ts'
 
 /** What a dial needs to know of an instance. */

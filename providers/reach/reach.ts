@@ -16,9 +16,9 @@ import type { ReachOptions } from './options.ts'
 import { Traffic } from './traffic.ts'
 import { Carriers } from './tunnels/carriers.ts'
 import { Claims } from './tunnels/claims.ts'
-import { Entrances } from './tunnels/entrances.ts'
-import { Exits } from './tunnels/exits.ts'
 import { type Owner, OwnTunnels } from './tunnels/own-tunnels.ts'
+import { Entrances } from './tunnels/tunnel-listeners.ts'
+import { Exits } from './tunnels/tunnel-server.ts'
 import { TrafficUsage } from './usage.ts'
 
 /** What {@link Reach} works with. */

@@ -1,5 +1,5 @@
 import { LISTENERS_MAX, type LocalListeners } from '../../../providers/reach/listeners.ts'
-import { TUNNEL_LISTENERS } from '../../../providers/reach/tunnels/entrances.ts'
+import { TUNNEL_LISTENERS } from '../../../providers/reach/tunnels/tunnel-listeners.ts'
 import { explained } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { RAISE_OPEN_FILES } from '../../process/descriptors.ts'

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { Exits } from '../../../providers/reach/tunnels/exits.ts'
+import { Exits } from '../../../providers/reach/tunnels/tunnel-server.ts'
 import { record, service } from '../../discovery/catalog/fixtures.ts'
 
 t.test('a node that is taken off the list while its connection is being made gets a reset', async (t) => {

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
-import { firstLine } from '../../../providers/reach/tunnels/first-line.ts'
+import { firstLine } from '../../../providers/reach/tunnels/first-upstream.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 
 function race() {

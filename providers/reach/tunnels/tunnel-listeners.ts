@@ -13,8 +13,8 @@ import type { ReachMetrics } from '../metrics.ts'
 import type { ReachOptions } from '../options.ts'
 import type { Line } from '../traffic.ts'
 import type { Claim, Claims } from './claims.ts'
-import { firstLine } from './first-line.ts'
-import { joinStandIn } from './stand-in.ts'
+import { joinStandIn } from './fallback.ts'
+import { firstLine } from './first-upstream.ts'
 
 interface EntrancesCollaborators {
   readonly options: () => ReachOptions
