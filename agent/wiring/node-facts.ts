@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { NameLookup, type Names } from '../../discovery/health/probes/name-lookup.ts'
+import { NameLookup, type NameResolver } from '../../discovery/health/probes/name-lookup.ts'
 import type { Family } from '../../providers/node-facts/addresses.ts'
 import { askEchoes } from '../../providers/node-facts/echo.ts'
 import { type Interfaces, systemInterfaces } from '../../providers/node-facts/interfaces.ts'
@@ -43,7 +43,7 @@ function addressSource(
   family: Family,
   options: FactSourceOptions,
   interfaces: Interfaces,
-  names: Names,
+  names: NameResolver,
 ): FactSource | null {
   const { publicIpv4, publicIpv6, echoServices, echoIntervalMs, floating, warp } = options
   const way = family === 4 ? publicIpv4 : publicIpv6

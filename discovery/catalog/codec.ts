@@ -3,7 +3,7 @@ import type { DigestEntry } from './digest.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
 import { readFacts } from './node-facts.ts'
-import type { EntrySeals, SealedRecord, Written } from './sealed-record.ts'
+import type { EntrySeals, EntryWithText, SealedRecord } from './sealed-record.ts'
 import {
   checkReferences,
   type Fields,
@@ -24,8 +24,8 @@ export interface SignedDelta {
   readonly stamp: Stamp
   readonly from: number
   /** New or changed. */
-  readonly services: readonly Written<ServiceInstance>[]
-  readonly checks: readonly Written<HealthCheck>[]
+  readonly services: readonly EntryWithText<ServiceInstance>[]
+  readonly checks: readonly EntryWithText<HealthCheck>[]
   readonly removedServices: readonly string[]
   readonly removedChecks: readonly string[]
 }
@@ -47,9 +47,13 @@ export interface RecordMessage {
 export type CatalogMessage =
   /** "Do you have the same records as I?" `own`: the version of the sender's own record. */
   | { readonly type: 'compare'; readonly digest: string; readonly own: RecordVersion }
-  | { readonly type: 'same'; readonly yours?: OlderLife }
-  /** "I have these." `yours`: an older life of the receiver, see {@link OlderLife}. */
-  | { readonly type: 'digest'; readonly entries: readonly DigestEntry[]; readonly yours?: OlderLife }
+  | { readonly type: 'same'; readonly yours?: PreviousIncarnation }
+  /** "I have these." `yours`: an older life of the receiver, see {@link PreviousIncarnation}. */
+  | {
+      readonly type: 'digest'
+      readonly entries: readonly DigestEntry[]
+      readonly yours?: PreviousIncarnation
+    }
   /** "I have these, which are newer than yours." Answered by `same`. */
   | { readonly type: 'offer'; readonly entries: readonly DigestEntry[] }
   | { readonly type: 'fetch'; readonly ids: readonly string[] }
@@ -58,7 +62,7 @@ export type CatalogMessage =
   | { readonly type: 'error'; readonly message: string }
 
 /** A version of a node's record that others remember and that the node's own version does not exceed, because it lost its memory. */
-export interface OlderLife {
+export interface PreviousIncarnation {
   readonly stamp: Stamp
   /** The node had left or was forgotten, so records of this incarnation or an older one are refused. */
   readonly buried: boolean
@@ -180,8 +184,8 @@ export function decodeMessage(bytes: Uint8Array): CatalogMessage {
 /** A record parsed from a message, with the original text of each entry. */
 interface OpenedRecord {
   readonly record: NodeRecord
-  readonly services: readonly Written<ServiceInstance>[]
-  readonly checks: readonly Written<HealthCheck>[]
+  readonly services: readonly EntryWithText<ServiceInstance>[]
+  readonly checks: readonly EntryWithText<HealthCheck>[]
 }
 
 /**
@@ -254,7 +258,7 @@ function distinct(texts: readonly string[]): readonly string[] {
   return texts
 }
 
-function readYours(fields: Fields): { readonly yours?: OlderLife } {
+function readYours(fields: Fields): { readonly yours?: PreviousIncarnation } {
   if (fields.yours === undefined) return {}
   const { stamp, buried } = readFields(fields.yours, 'yours')
   if (typeof buried !== 'boolean') throw new CatalogError('CAT_BAD_MESSAGE', 'buried is no boolean')
@@ -284,12 +288,14 @@ function readIds(value: unknown, max: number, charsMax: number): string[] {
   return readList(value, max, 'ids').map((id) => readText(id, 1, charsMax, 'an id'))
 }
 
-function written<T>(text: string, read: (value: unknown) => T): Written<T> {
+function written<T>(text: string, read: (value: unknown) => T): EntryWithText<T> {
   return { entry: read(parse(text, 'an entry')), text }
 }
 
 /** @throws CatalogError `CAT_BAD_MESSAGE` when two entries share an id: one of them would be signed but missing */
-function byId<T extends { readonly id: string }>(entries: readonly Written<T>[]): ReadonlyMap<string, T> {
+function byId<T extends { readonly id: string }>(
+  entries: readonly EntryWithText<T>[],
+): ReadonlyMap<string, T> {
   const out = new Map(entries.map(({ entry }) => [entry.id, entry]))
   if (out.size !== entries.length) throw new CatalogError('CAT_BAD_MESSAGE', 'two entries have one id')
   return out

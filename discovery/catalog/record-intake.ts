@@ -1,8 +1,8 @@
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import {
   type GossipMessage,
-  type OlderLife,
   openRecord,
+  type PreviousIncarnation,
   type RecordMessage,
   type SignedDelta,
   tooLarge,
@@ -66,7 +66,7 @@ export class RecordIntake {
   }
 
   /** A version of the peer's own record that is known here and makes this node refuse the peer's current one. */
-  olderLife(peer: PeerId, own: RecordVersion): OlderLife | undefined {
+  olderLife(peer: PeerId, own: RecordVersion): PreviousIncarnation | undefined {
     const tombstone = this.#tombstones.covering(peer, own)
     if (tombstone) return { stamp: tombstone, buried: true }
     const stamp = this.sealed(peer)?.stamp

@@ -5,7 +5,7 @@ import { type Stamp, signStamp } from './stamp.ts'
 import type { HealthCheck, NodeRecord, ServiceInstance } from './types.ts'
 
 /** An entry of a record and its text as written by the owner. Fields that this version does not know are only in the text. */
-export interface Written<T> {
+export interface EntryWithText<T> {
   readonly entry: T
   readonly text: string
 }
@@ -50,7 +50,10 @@ export class EntrySeals {
   }
 
   /** Stores the original texts of received entries. */
-  keep(services: readonly Written<ServiceInstance>[], checks: readonly Written<HealthCheck>[]): void {
+  keep(
+    services: readonly EntryWithText<ServiceInstance>[],
+    checks: readonly EntryWithText<HealthCheck>[],
+  ): void {
     for (const { entry, text } of services) this.#sealed.set(entry, sealed('service', text))
     for (const { entry, text } of checks) this.#sealed.set(entry, sealed('check', text))
   }

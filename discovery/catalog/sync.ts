@@ -11,7 +11,7 @@ import {
   encodeMessage,
   encodeVersion,
   type GossipMessage,
-  type OlderLife,
+  type PreviousIncarnation,
   type RecordMessage,
   recordMessage,
 } from './codec.ts'
@@ -290,7 +290,7 @@ export class CatalogSync {
   }
 
   /** Others remember a version of this node that it does not remember itself. Its own signature proves it: raise the incarnation above it. */
-  #goBeyond({ stamp, buried }: OlderLife, from: PeerId): void {
+  #goBeyond({ stamp, buried }: PreviousIncarnation, from: PeerId): void {
     const { mesh, local, now } = this.#with
     if (stamp.id !== mesh.id || !verifyStamp(mesh, stamp)) {
       this.#rejections.reject('forged', stamp.id, from)

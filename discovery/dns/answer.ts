@@ -5,7 +5,7 @@ import { hostOf } from '../host-port.ts'
 import { addressToHex, hexToAddress } from './address.ts'
 import { followAliases, type Lookup } from './alias-chain.ts'
 import { InstanceChooser } from './instances.ts'
-import { type Domains, type ParsedName, parseName, type Reading, soaOwner } from './name.ts'
+import { type Domains, type NameInterpretation, type ParsedName, parseName, soaOwner } from './name.ts'
 import { NameIndex } from './name-index.ts'
 import { isAboveProxy, NO_PROXY_NAMES, type ProxyName, type ProxyNames, proxyRecords } from './proxy-names.ts'
 import { NO_QUERY_NAMES, type QueryNames, type QueryResult } from './query-names.ts'
@@ -150,7 +150,7 @@ export class DnsView {
   }
 
   /** Null if the name does not exist; an empty result if it has no record of the type. */
-  #read(reading: Reading, scope: RecordScope): Sections | null {
+  #read(reading: NameInterpretation, scope: RecordScope): Sections | null {
     switch (reading.kind) {
       case 'apex':
         return this.#apex(scope)

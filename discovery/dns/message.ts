@@ -1,4 +1,4 @@
-import { HEADER_BYTES, type Malformed, type Query } from './reader.ts'
+import { HEADER_BYTES, type MalformedQuery, type Query } from './reader.ts'
 import { type DnsAnswer, type ExtendedError, RCODES, type ResourceRecord, TYPES } from './records.ts'
 import { MessageWriter } from './writer.ts'
 
@@ -88,7 +88,7 @@ export function encodeAnswer(query: Query, answer: DnsAnswer, options: EncodeOpt
 }
 
 /** Writes a response that consists only of a header. */
-export function encodeMalformed(message: Malformed): Buffer {
+export function encodeMalformed(message: MalformedQuery): Buffer {
   const writer = new MessageWriter()
   for (let i = 0; i < HEADER_BYTES; i += 2) writer.u16(0)
   writeHeader(writer, message, RCODES[message.refused])

@@ -6,7 +6,7 @@ export interface Domains {
 }
 
 /** One interpretation of a name. Services, tags and nodes are in lower case; `tag` "" means none. */
-export type Reading =
+export type NameInterpretation =
   | { readonly kind: 'apex' }
   /** The name of the name servers. */
   | { readonly kind: 'nameServer' }
@@ -30,7 +30,7 @@ export type Reading =
 export interface ParsedName {
   /** The domain it is under. */
   readonly domain: string
-  readonly readings: readonly Reading[]
+  readonly readings: readonly NameInterpretation[]
 }
 
 const SERVICE = 'service'
@@ -43,7 +43,7 @@ const FOREIGN_KINDS: readonly string[] = ['connect', 'ingress', 'virtual']
 /** Most service names and most positions of a word that are tried, so that a name with 127 labels stays cheap. */
 const SERVICE_LABELS_MAX = 8
 const PLACES_MAX = 4
-const BETWEEN: readonly Reading[] = [{ kind: 'between' }]
+const BETWEEN: readonly NameInterpretation[] = [{ kind: 'between' }]
 
 /**
  * Parses a name as Consul's DNS interface does, from the right and without regard to case:
@@ -76,7 +76,11 @@ export function soaOwner(name: string, domain: string, datacenter: string): stri
   return [...labels.slice(from), domain].join('.')
 }
 
-function readingsOf(labels: readonly string[], datacenter: string, short: boolean): readonly Reading[] {
+function readingsOf(
+  labels: readonly string[],
+  datacenter: string,
+  short: boolean,
+): readonly NameInterpretation[] {
   if (labels.length === 1 && labels[0] === 'ns') return [{ kind: 'nameServer' }]
   const rest = withoutDatacenter(labels, datacenter)
   if (rest === null || rest.length === 0) return BETWEEN
@@ -115,14 +119,14 @@ function serviceReadings(labels: readonly string[]): { service: string; tag: str
 }
 
 /** In the form of RFC 2782 the protocol means nothing, as in Consul. */
-function queryReadings(before: readonly string[]): readonly Reading[] {
+function queryReadings(before: readonly string[]): readonly NameInterpretation[] {
   const name = before.join('.')
   if (name === '_tcp' || name === '_udp') return BETWEEN
   const isRfc2782 = before.length > 1 && isUnderscored(name) && isUnderscored(before.at(-1) ?? '')
   return [{ kind: 'query', name: isRfc2782 ? before.slice(0, -1).join('.').slice(1) : name }]
 }
 
-function proxyReadings(before: readonly string[]): readonly Reading[] {
+function proxyReadings(before: readonly string[]): readonly NameInterpretation[] {
   const isRfc2782 = before.length > 0 && before.length <= 2 && before.every(isUnderscored)
   if (isRfc2782) {
     return rfc2782(before).map((reading) =>
@@ -130,14 +134,14 @@ function proxyReadings(before: readonly string[]): readonly Reading[] {
     )
   }
   return [
-    ...serviceReadings(before).map((each): Reading => ({ kind: 'proxy', ...each })),
+    ...serviceReadings(before).map((each): NameInterpretation => ({ kind: 'proxy', ...each })),
     { kind: 'aboveProxy', name: before.join('.') },
   ]
 }
 
 /** `node.node`, then `….service.node.node` for every position of the word `service`, and `_svc._tag.node.node`. */
-function nodeReadings(before: readonly string[]): readonly Reading[] {
-  const readings: Reading[] = [{ kind: 'node', node: before.join('.') }]
+function nodeReadings(before: readonly string[]): readonly NameInterpretation[] {
+  const readings: NameInterpretation[] = [{ kind: 'node', node: before.join('.') }]
   for (const at of placesOf(SERVICE, before)) {
     readings.push(...onNode(before.slice(0, at), before.slice(at + 1)))
   }
@@ -147,8 +151,8 @@ function nodeReadings(before: readonly string[]): readonly Reading[] {
 }
 
 /** `[tag.]svc[.service].node.node-name`, for every position of the word `node`. */
-function nodeBehindKind(labels: readonly string[]): readonly Reading[] {
-  const readings: Reading[] = []
+function nodeBehindKind(labels: readonly string[]): readonly NameInterpretation[] {
+  const readings: NameInterpretation[] = []
   for (const at of placesOf(NODE, labels)) {
     const before = labels.slice(0, at)
     readings.push(...onNode(before.at(-1) === SERVICE ? before.slice(0, -1) : before, labels.slice(at + 1)))
@@ -166,9 +170,9 @@ function placesOf(word: string, labels: readonly string[]): readonly number[] {
 }
 
 /** `svc` on any node, or `svc.node-name`. */
-function shortReadings(labels: readonly string[]): readonly Reading[] {
+function shortReadings(labels: readonly string[]): readonly NameInterpretation[] {
   const [service = '', ...node] = labels
-  const anywhere: Reading[] = serviceReadings(labels)
+  const anywhere: NameInterpretation[] = serviceReadings(labels)
     .filter(({ tag }) => tag === '')
     .map((each) => ({ kind: 'service', ...each }))
   if (node.length === 0) return [...anywhere, { kind: 'aboveNode', node: service }]
@@ -180,7 +184,7 @@ function shortReadings(labels: readonly string[]): readonly Reading[] {
   ]
 }
 
-function onNode(left: readonly string[], nodeLabels: readonly string[]): readonly Reading[] {
+function onNode(left: readonly string[], nodeLabels: readonly string[]): readonly NameInterpretation[] {
   const node = nodeLabels.join('.')
   if (left.length === 0) return [{ kind: 'aboveNode', node }]
   if (left.length <= 2 && left.every(isUnderscored)) {
@@ -196,7 +200,7 @@ function isUnderscored(label: string): boolean {
 }
 
 /** `_svc._tag` (RFC 2782). `_tcp` means no tag; everything else is a tag, even `_udp`. */
-function rfc2782(labels: readonly string[]): readonly Reading[] {
+function rfc2782(labels: readonly string[]): readonly NameInterpretation[] {
   const [service = '', tag] = labels.map((label) => label.slice(1))
   if (tag === undefined) return BETWEEN
   return [{ kind: 'service', service, tag: tag === 'tcp' ? '' : tag }]

@@ -29,7 +29,7 @@ export interface Query {
 }
 
 /** A message that is not a valid query, with the code to answer. */
-export interface Malformed {
+export interface MalformedQuery {
   readonly id: number
   readonly flags: number
   readonly refused: 'FORMERR' | 'NOTIMP'
@@ -58,7 +58,7 @@ export class WireError extends Error {
 }
 
 /** Reads a query. Null if it must not be answered: it is too short, or a response itself. Never throws. */
-export function readQuery(bytes: Buffer): Query | Malformed | null {
+export function readQuery(bytes: Buffer): Query | MalformedQuery | null {
   if (bytes.length < HEADER_BYTES) return null
   const id = bytes.readUInt16BE(0)
   const flags = bytes.readUInt16BE(2)

@@ -2,7 +2,7 @@ import { BlockList, isIPv6 } from 'node:net'
 import { encodeOpt, RA, TC } from './message.ts'
 import { HEADER_BYTES, type Query, type RawRecord, readName, readRecords } from './reader.ts'
 import { CLASS_IN, type DnsAnswer, EXTENDED, empty, type ResourceRecord, TYPES } from './records.ts'
-import type { Asked, Recursor } from './recursor.ts'
+import type { Recursor, RecursorQuestion } from './recursor.ts'
 
 const FLAG_CD = 0x10
 const FLAG_AA = 0x0400
@@ -49,7 +49,7 @@ export function unreachable(): DnsAnswer {
   return empty('SERVFAIL', { code: EXTENDED.noReachableAuthority, text: 'no recursor answered' })
 }
 
-function askedFor(query: Query, question: Buffer): Asked {
+function askedFor(query: Query, question: Buffer): RecursorQuestion {
   return {
     question,
     checkingDisabled: (query.flags & FLAG_CD) !== 0,

@@ -21,7 +21,7 @@ interface RecursorOptions {
 }
 
 /** A question for a recursor: name, type and class in wire format, and the flags that go with them. */
-export interface Asked {
+export interface RecursorQuestion {
   readonly question: Buffer
   readonly checkingDisabled: boolean
   readonly dnssecOk: boolean
@@ -57,7 +57,7 @@ export class Recursor {
   }
 
   /** Returns the whole response of the first server that has an answer, null if none has. Ignore its id. Never rejects. */
-  ask(asked: Asked): Promise<Buffer | null> {
+  ask(asked: RecursorQuestion): Promise<Buffer | null> {
     const key = `${asked.question.toString('latin1').toLowerCase()} ${asked.checkingDisabled} ${asked.dnssecOk}`
     const underWay = this.#underWay.get(key)
     if (underWay !== undefined) return underWay
@@ -72,7 +72,7 @@ export class Recursor {
     this.#stopped.abort()
   }
 
-  async #ask(asked: Asked): Promise<Buffer | null> {
+  async #ask(asked: RecursorQuestion): Promise<Buffer | null> {
     let refused: Buffer | null = null
     const first = this.#first
     for (let i = 0; i < this.servers.length && !this.#stopped.signal.aborted; i++) {
@@ -95,7 +95,7 @@ export class Recursor {
     return refused
   }
 
-  async #askServer(server: RecursorAddress, asked: Asked): Promise<Buffer> {
+  async #askServer(server: RecursorAddress, asked: RecursorQuestion): Promise<Buffer> {
     const signal = AbortSignal.any([AbortSignal.timeout(this.#timeoutMs), this.#stopped.signal])
     const request = encodeRequest(asked)
     const first = await overUdp(server, request, {
@@ -129,7 +129,7 @@ export function isResponseTo(request: Buffer, response: Buffer): boolean {
   }
 }
 
-function encodeRequest({ question, checkingDisabled, dnssecOk }: Asked): Buffer {
+function encodeRequest({ question, checkingDisabled, dnssecOk }: RecursorQuestion): Buffer {
   const header = Buffer.alloc(HEADER_BYTES)
   header.writeUInt16BE(randomInt(0x10000), 0)
   header.writeUInt16BE(RD | (checkingDisabled ? 0x10 : 0), 2)

@@ -8,7 +8,7 @@ import { shortFingerprint } from './announcement.ts'
 import { KeyringError } from './errors.ts'
 import { installed, nextVersion, primaryOf, type Ring, ringDigest, statement } from './ring.ts'
 import type { RingStore } from './ring-store.ts'
-import { nodeKeys, Survey, type SurveyCollaborators } from './survey.ts'
+import { KeyringSurvey, nodeKeys, type SurveyCollaborators } from './survey.ts'
 import type { KeyringOrder, KeyringReport, KeyringResult, Keys, NodeKeys } from './types.ts'
 import { decodePulled, decodeRequest, encodePulled, encodeRequest, encodeStatus } from './wire.ts'
 
@@ -54,7 +54,7 @@ interface Order {
 export class ClusterKeyring implements Keys {
   readonly #answerTimeoutMs: number
   readonly #with: ClusterKeyringCollaborators
-  readonly #survey: Survey
+  readonly #survey: KeyringSurvey
   readonly #random: () => number
   #stopListening: (() => void)[] = []
   #timer: NodeJS.Timeout | null = null
@@ -65,7 +65,7 @@ export class ClusterKeyring implements Keys {
   constructor(options: ClusterKeyringOptions, collaborators: ClusterKeyringCollaborators) {
     this.#answerTimeoutMs = options.answerTimeoutMs ?? 3000
     this.#with = collaborators
-    this.#survey = new Survey({ answerTimeoutMs: this.#answerTimeoutMs }, collaborators)
+    this.#survey = new KeyringSurvey({ answerTimeoutMs: this.#answerTimeoutMs }, collaborators)
     this.#random = collaborators.random ?? Math.random
     const { mesh } = collaborators
     mesh.onRequest(CHANNEL, (_from, payload) => this.#answer(payload))

@@ -29,7 +29,7 @@ const CHANNEL = 'keyring'
 const ASKED_AT_ONCE_MAX = 16
 
 /** Asks every node that has to learn of a change of the keys. */
-export class Survey {
+export class KeyringSurvey {
   readonly #timeoutMs: number
   readonly #with: SurveyCollaborators
 

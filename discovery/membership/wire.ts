@@ -1,6 +1,6 @@
 import { isObject } from '../../runtime/json.ts'
 import type { Coordinate } from './core/coordinate.ts'
-import type { PlaceNews, SyncAnswer, SyncOffer } from './core/exchange.ts'
+import type { CoordinateUpdate, SyncAnswer, SyncOffer } from './core/exchange.ts'
 import { BUCKETS_MAX } from './core/state-digest.ts'
 import type { MemberRecord, MemberState, SwimMessage, SyncEntry, Update } from './core/types.ts'
 import { MembershipError } from './errors.ts'
@@ -90,7 +90,7 @@ function entries(value: unknown): SyncEntry[] {
   })
 }
 
-function places(value: unknown): PlaceNews[] {
+function places(value: unknown): CoordinateUpdate[] {
   return list(value, PLACES_MAX).map((value) => {
     const fields = object(value)
     const id = text(fields.id, ID_CHARS_MAX)

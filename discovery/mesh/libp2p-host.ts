@@ -10,7 +10,7 @@ import { leanMuxer } from './channels/lean-muxer.ts'
 import { withShortcut } from './channels/shortcut.ts'
 import { MeshError } from './errors.ts'
 import { gossipsubOptions } from './gossip.ts'
-import { GuestDoor, type GuestHandler } from './guests/guest-acceptor.ts'
+import { GuestAcceptor, type GuestHandler } from './guests/guest-acceptor.ts'
 import type { Keyring } from './handshake/cluster-key.ts'
 import { HandshakeTurns } from './handshake/handshake-turns.ts'
 import { InboundGate } from './handshake/inbound-gate.ts'
@@ -110,7 +110,7 @@ export async function createHost(
           { components, refusals, turns },
         ),
       (components) =>
-        new GuestDoor(
+        new GuestAcceptor(
           { handlers: options.guests, timeoutMs: options.limits.handshakeTimeoutMs },
           { components, refusals, turns },
         ),

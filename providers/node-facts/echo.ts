@@ -1,4 +1,4 @@
-import type { Names } from '../../discovery/health/probes/name-lookup.ts'
+import type { NameResolver } from '../../discovery/health/probes/name-lookup.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { canonical, type Family, isPublic } from './addresses.ts'
 import { getText } from './get-text.ts'
@@ -11,7 +11,7 @@ import { getText } from './get-text.ts'
 export async function askEchoes(
   services: readonly string[],
   family: Family,
-  names: Names,
+  names: NameResolver,
   signal: AbortSignal,
 ): Promise<string> {
   const route = { names: ofFamily(names, family) }
@@ -41,7 +41,7 @@ export function readEcho(body: string, family: Family): string | null {
   return address !== null && isPublic(address, family) ? address : null
 }
 
-function ofFamily(names: Names, family: Family): Names {
+function ofFamily(names: NameResolver, family: Family): NameResolver {
   return {
     async addresses(host, signal) {
       const addresses = (await names.addresses(host, signal)).filter((each) => each.family === family)

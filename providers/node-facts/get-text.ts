@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { addressAttempts } from '../../discovery/health/probes/address-attempts.ts'
-import { type Names, socketLookup } from '../../discovery/health/probes/name-lookup.ts'
+import { type NameResolver, socketLookup } from '../../discovery/health/probes/name-lookup.ts'
 import { type HttpRequestError, httpRequest } from '../../runtime/http-request.ts'
 import { LOOK_MS_MAX } from './source.ts'
 
@@ -15,7 +15,7 @@ export interface Place {
 }
 
 /** How a request reaches its server: over a Unix socket, directly, or through a SOCKS5 proxy. */
-type Route = { readonly socketPath: string } | { readonly names: Names; readonly proxy?: Place | null }
+type Route = { readonly socketPath: string } | { readonly names: NameResolver; readonly proxy?: Place | null }
 
 /**
  * The body of a GET. The answers tell which way a request took, so each has a new connection, follows no redirect and uses no

@@ -1,4 +1,4 @@
-import type { Names } from '../../discovery/health/probes/name-lookup.ts'
+import type { NameResolver } from '../../discovery/health/probes/name-lookup.ts'
 import { probeTcp } from '../../discovery/health/probes/tcp-probe.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { isLinkLocal, isRange, within } from './addresses.ts'
@@ -20,7 +20,7 @@ interface NetworkOptions {
 /** The fact `network:NAME`: this host has an address in the network, and reaches its check. */
 export function networkSource(
   { name, where, check }: NetworkOptions,
-  { interfaces, names }: { readonly interfaces: Interfaces; readonly names: Names },
+  { interfaces, names }: { readonly interfaces: Interfaces; readonly names: NameResolver },
 ): FactSource {
   const isWithin = isRange(where) ? within(where) : null
   const absent = isWithin

@@ -1,5 +1,5 @@
 import type { NodeFact } from '../../discovery/catalog/types.ts'
-import type { Names } from '../../discovery/health/probes/name-lookup.ts'
+import type { NameResolver } from '../../discovery/health/probes/name-lookup.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { canonical } from './addresses.ts'
 import { getText, type Place } from './get-text.ts'
@@ -14,7 +14,7 @@ export interface WarpOptions {
 }
 
 /** The fact `warp`. It comes from the far end, because the local daemon may call a dead tunnel connected. */
-export function warpSource(options: WarpOptions, names: Names): FactSource {
+export function warpSource(options: WarpOptions, names: NameResolver): FactSource {
   const url = new URL(options.url)
   return {
     name: 'warp',

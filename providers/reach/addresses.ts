@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { isIPv4 } from 'node:net'
 
 /** IPv4 addresses that lead to this host, and whose listeners are the agent's. */
-export interface Range {
+export interface LocalRange {
   /** Such as `127.64.0.0/10`. */
   readonly text: string
   readonly first: number
@@ -10,7 +10,7 @@ export interface Range {
 }
 
 /** Tunnels have the lower half of a range, and the addresses of services the upper. */
-export type Half = 'tunnels' | 'any'
+export type RangeHalf = 'tunnels' | 'any'
 
 /** Every Linux host has these addresses without any set-up. The range spares those that resolvers and Docker use. */
 export const LOOPBACK_RANGE = '127.64.0.0/10'
@@ -31,7 +31,7 @@ const BITS_MAX = 18
 const ATTEMPTS_MAX = 64
 
 /** Reads a range such as `198.18.0.0/15`. @throws Error whose message ends a sentence about the text */
-export function parseRange(text: string): Range {
+export function parseRange(text: string): LocalRange {
   const range = rangeOf(text)
   if (range.size < 2 ** (32 - BITS_MAX)) throw new Error(`is smaller than a /${BITS_MAX}`)
   const isPrivate = PRIVATE.map(rangeOf).some(
@@ -42,7 +42,7 @@ export function parseRange(text: string): Range {
 }
 
 /** Whether an address lies in a range, or in one half of it. */
-export function isIn(range: Range, address: string, half?: Half): boolean {
+export function isIn(range: LocalRange, address: string, half?: RangeHalf): boolean {
   return isIPv4(address) && holds(half === undefined ? range : halfOf(range, half), numberOf(address))
 }
 
@@ -52,8 +52,8 @@ export function isIn(range: Range, address: string, half?: Half): boolean {
  */
 export function addressFor(
   key: string,
-  range: Range,
-  half: Half,
+  range: LocalRange,
+  half: RangeHalf,
   isTaken: (address: string) => boolean,
 ): string | null {
   const { first, size } = halfOf(range, half)
@@ -67,7 +67,7 @@ export function addressFor(
   return null
 }
 
-function rangeOf(text: string): Range {
+function rangeOf(text: string): LocalRange {
   const [, address = '', bits] = /^([\d.]+)\/(\d\d?)$/.exec(text) ?? []
   if (!isIPv4(address) || Number(bits) > 32) throw new Error('is no range of IPv4 addresses')
   const range = { text, first: numberOf(address), size: 2 ** (32 - Number(bits)) }
@@ -75,11 +75,11 @@ function rangeOf(text: string): Range {
   return range
 }
 
-function halfOf({ first, size }: Range, half: Half): Omit<Range, 'text'> {
+function halfOf({ first, size }: LocalRange, half: RangeHalf): Omit<LocalRange, 'text'> {
   return { first: half === 'tunnels' ? first : first + size / 2, size: size / 2 }
 }
 
-function holds({ first, size }: Omit<Range, 'text'>, number: number): boolean {
+function holds({ first, size }: Omit<LocalRange, 'text'>, number: number): boolean {
   return number >= first && number < first + size
 }
 

@@ -6,7 +6,7 @@ import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import type { Throttle } from './bytes/splice.ts'
 import { ReachError } from './errors.ts'
-import type { Line, Traffic } from './traffic.ts'
+import type { CarriedTraffic, Upstream } from './traffic.ts'
 import { reachWishes } from './wishes.ts'
 
 /** What the copies of one service use of their quotas on this agent. */
@@ -22,14 +22,14 @@ const BURST_MS = 1_000
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 15_000 } as const
 
 interface ConnectorCollaborators {
-  readonly traffic: Traffic
+  readonly traffic: CarriedTraffic
   readonly clock: Timers
   readonly agentListeners: () => readonly AgentListener[]
 }
 
 /** Makes the last TCP connection to a copy, within the quotas of its service. */
 export class Connector {
-  readonly #traffic: Traffic
+  readonly #traffic: CarriedTraffic
   readonly #clock: Timers
   readonly #agentListeners: () => readonly AgentListener[]
   /** By name of the service. */
@@ -50,7 +50,7 @@ export class Connector {
     target: HostPort,
     node: NodeRecord,
     signal: AbortSignal,
-  ): Promise<Line> {
+  ): Promise<Upstream> {
     signal.throwIfAborted()
     // Traefik may be the client, and a label may have chosen the address and the port.
     if (mayReachAgent(this.#agentListeners(), target, node))
@@ -79,7 +79,7 @@ export class Connector {
       const message = `cannot connect to ${formatHostPort(target)} (${code})`
       throw new ReachError(code === 'ECONNREFUSED' ? 'RCH_REFUSED' : 'RCH_UNREACHABLE', message, { cause })
     }
-    return this.#traffic.line(
+    return this.#traffic.upstream(
       socket,
       bytesPerSecond === null ? undefined : this.#throttle(use, bytesPerSecond),
     )

@@ -11,16 +11,16 @@ import type { Connector } from './connector.ts'
 import { ReachError } from './errors.ts'
 import type { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
-import type { Line, Traffic } from './traffic.ts'
+import type { CarriedTraffic, Upstream } from './traffic.ts'
 import type { Carriers } from './tunnels/carriers.ts'
-import type { Exits, TunnelRequest } from './tunnels/tunnel-server.ts'
+import type { TunnelRequest, TunnelServer } from './tunnels/tunnel-server.ts'
 import { mayConnect } from './wishes.ts'
 
 /** What a dial needs to know of an instance. */
-export type Copy = Pick<CatalogInstance, 'node' | 'service'>
+export type ServiceCopy = Pick<CatalogInstance, 'node' | 'service'>
 
 /** How others get to one TCP port of an instance. */
-export type Way =
+export type PathToCopy =
   | { readonly kind: 'tunnel'; readonly tunnel: Tunnel }
   | { readonly kind: 'direct'; readonly host: string; readonly port: number }
   | { readonly kind: 'none'; readonly why: string }
@@ -28,9 +28,9 @@ export type Way =
 interface DialerCollaborators {
   readonly options: () => ReachOptions
   readonly carriers: Pick<Carriers, 'open'>
-  readonly exits: Pick<Exits, 'connect'>
+  readonly tunnelServer: Pick<TunnelServer, 'connect'>
   readonly connector: Connector
-  readonly traffic: Traffic
+  readonly traffic: CarriedTraffic
   readonly clock: Timers
   readonly metrics: ReachMetrics
 }
@@ -46,7 +46,7 @@ LOOPBACK.addSubnet('127.0.0.0', 8)
 LOOPBACK.addAddress('::1', 'ipv6')
 
 /** The way to a port of a copy, by default its main one. */
-export function wayTo({ node, service }: Copy, containerPort = mainPort(service)): Way {
+export function wayTo({ node, service }: ServiceCopy, containerPort = mainPort(service)): PathToCopy {
   const tunnel = service.tunnels?.find((each) => each.containerPort === containerPort)
   if (tunnel !== undefined) return { kind: 'tunnel', tunnel }
   const host = service.address || node.record.address
@@ -61,12 +61,12 @@ export function wayTo({ node, service }: Copy, containerPort = mainPort(service)
 }
 
 /** Whether this address of a copy is of no use to others if its host is behind NAT. In another home it may be another machine's. */
-export function isHiddenByNat({ node, service }: Copy, address: string): boolean {
+export function isHiddenByNat({ node, service }: ServiceCopy, address: string): boolean {
   return address === node.record.address && service.labels?.['constellation.address'] === undefined
 }
 
 /** Connects this node to a copy of a service, through its tunnel if it has one. */
-export class Dialer {
+export class CopyDialer {
   readonly #self: { readonly id: PeerId; readonly name: string }
   readonly #with: DialerCollaborators
 
@@ -80,29 +80,33 @@ export class Dialer {
    * @param containerPort by default the main port
    * @throws ReachError, or the reason of the signal
    */
-  async dial(copy: Copy, signal: AbortSignal, containerPort = mainPort(copy.service)): Promise<Line> {
+  async dial(
+    copy: ServiceCopy,
+    signal: AbortSignal,
+    containerPort = mainPort(copy.service),
+  ): Promise<Upstream> {
     const { clock, metrics } = this.#with
     const startMs = clock.now()
     try {
-      const line = await this.#dial(copy, containerPort, signal)
+      const upstream = await this.#dial(copy, containerPort, signal)
       metrics.connected('caller', clock.now() - startMs)
-      return line
+      return upstream
     } catch (error) {
       metrics.failed('caller', error)
       throw error
     }
   }
 
-  async #dial(copy: Copy, containerPort: number, signal: AbortSignal): Promise<Line> {
-    const { carriers, exits, connector, traffic } = this.#with
+  async #dial(copy: ServiceCopy, containerPort: number, signal: AbortSignal): Promise<Upstream> {
+    const { carriers, tunnelServer, connector, traffic } = this.#with
     const { service } = copy
     const owner = copy.node.record
     const way = wayTo(copy, containerPort)
     if (way.kind === 'none') throw new ReachError('RCH_UNKNOWN', way.why)
     if (way.kind === 'tunnel') {
       const request: TunnelRequest = { service: service.name, id: service.id, port: containerPort }
-      if (owner.id === this.#self.id) return await exits.connect(request, owner.id, signal)
-      return traffic.line(await carriers.open(owner.id, request, signal))
+      if (owner.id === this.#self.id) return await tunnelServer.connect(request, owner.id, signal)
+      return traffic.upstream(await carriers.open(owner.id, request, signal))
     }
     if (!mayConnect(service, this.#self.name, owner.name))
       throw new ReachError('RCH_FORBIDDEN', 'constellation.reach.nodes does not name this node')
@@ -115,7 +119,7 @@ export class Dialer {
   }
 
   /** Whoever may register a service chooses its address. That must not lead into this host's loopback, or back to this agent. */
-  async #resolve(address: string, { node: { record }, service }: Copy): Promise<string> {
+  async #resolve(address: string, { node: { record }, service }: ServiceCopy): Promise<string> {
     const host = hostOf(address) ?? ''
     const ip = isIP(host) !== 0 ? host : (await lookup(host).catch(() => null))?.address
     if (!ip) throw new ReachError('RCH_UNREACHABLE', `"${address}" has no IP address`)

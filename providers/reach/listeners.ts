@@ -6,10 +6,10 @@ import { KEEP_ALIVE } from './connector.ts'
 import { ReachError } from './errors.ts'
 import type { HostBridges } from './host-bridges.ts'
 import type { ReachMetrics } from './metrics.ts'
-import type { Traffic } from './traffic.ts'
+import type { CarriedTraffic } from './traffic.ts'
 
 /** Takes the connection of a client, which is paused. It must join it to a line, or end it. */
-export type Receiver = (client: Socket) => void
+export type ClientHandler = (client: Socket) => void
 
 /** A local address at which the agent cannot listen. */
 export interface ListenProblem {
@@ -24,7 +24,7 @@ export interface ListenProblem {
 interface ListenersCollaborators {
   /** Lowers {@link LISTENERS_MAX}. */
   readonly listenersMax?: number
-  readonly traffic: Traffic
+  readonly traffic: CarriedTraffic
   readonly bridges: Pick<HostBridges, 'isHere'>
   readonly clock: Timers
   readonly metrics: ReachMetrics
@@ -32,7 +32,7 @@ interface ListenersCollaborators {
 }
 
 interface Listener {
-  receive: Receiver
+  receive: ClientHandler
   server: Server | null
   problem: string | null
 }
@@ -60,7 +60,7 @@ export class LocalListeners {
   }
 
   /** Listens at these addresses (`ip:port`) from now on, and no longer at the others of this user. Open connections stay. */
-  set(user: string, wanted: ReadonlyMap<string, Receiver>): void {
+  set(user: string, wanted: ReadonlyMap<string, ClientHandler>): void {
     const own = this.#all.getOrInsertComputed(user, () => new Map())
     for (const [address, { server }] of own) {
       if (wanted.has(address)) continue

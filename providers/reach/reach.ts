@@ -8,22 +8,22 @@ import type { Membership } from '../../discovery/membership/types.ts'
 import type { Mesh } from '../../discovery/mesh/types.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import { Connector } from './connector.ts'
-import { Dialer } from './dialer.ts'
+import { CopyDialer } from './dialer.ts'
 import { HostBridges } from './host-bridges.ts'
 import { LocalListeners } from './listeners.ts'
 import { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
-import { Traffic } from './traffic.ts'
+import { CarriedTraffic } from './traffic.ts'
 import { Carriers } from './tunnels/carriers.ts'
-import { Claims } from './tunnels/claims.ts'
-import { type Owner, OwnTunnels } from './tunnels/own-tunnels.ts'
-import { Entrances } from './tunnels/tunnel-listeners.ts'
-import { Exits } from './tunnels/tunnel-server.ts'
+import { TunnelClaims } from './tunnels/claims.ts'
+import { OwnTunnels, type TunnelOwner } from './tunnels/own-tunnels.ts'
+import { TunnelListeners } from './tunnels/tunnel-listeners.ts'
+import { TunnelServer } from './tunnels/tunnel-server.ts'
 import { TrafficUsage } from './usage.ts'
 
 /** What {@link Reach} works with. */
 export interface ReachCollaborators {
-  readonly owner: () => Owner
+  readonly owner: () => TunnelOwner
   readonly options: () => ReachOptions
   /** How many listeners of each kind the limit of open files allows. */
   readonly listenersMax?: number
@@ -47,12 +47,12 @@ export interface ReachCollaborators {
  */
 export class Reach {
   readonly listeners: LocalListeners
-  readonly dialer: Dialer
+  readonly dialer: CopyDialer
   readonly carriers: Carriers
-  readonly traffic: Traffic
+  readonly traffic: CarriedTraffic
   readonly #with: ReachCollaborators
-  readonly #exits: Exits
-  readonly #entrances: Entrances
+  readonly #tunnelServer: TunnelServer
+  readonly #tunnelListeners: TunnelListeners
   readonly #own: OwnTunnels
   readonly #amendAgain: () => void
   #subscriptions: readonly (() => void)[] = []
@@ -63,24 +63,24 @@ export class Reach {
     const { mesh, local, clock, owner } = collaborators
     const usage = new TrafficUsage()
     const base = { ...collaborators, usage, metrics: new ReachMetrics(usage, collaborators.metrics) }
-    const traffic = new Traffic(base)
+    const traffic = new CarriedTraffic(base)
     const shared = {
       ...base,
       traffic,
       connector: new Connector({ ...collaborators, traffic }),
-      claims: new Claims(base),
+      claims: new TunnelClaims(base),
     }
-    const exits = new Exits(shared)
+    const tunnelServer = new TunnelServer(shared)
     this.#with = collaborators
     this.traffic = traffic
-    this.#exits = exits
+    this.#tunnelServer = tunnelServer
     this.listeners = new LocalListeners({ ...shared, bridges: new HostBridges(clock) })
-    this.carriers = new Carriers({ ...shared, openerFor: (from) => exits.openerFor(from) })
-    this.dialer = new Dialer(
+    this.carriers = new Carriers({ ...shared, openerFor: (from) => tunnelServer.openerFor(from) })
+    this.dialer = new CopyDialer(
       { id: mesh.id, name: owner().name },
-      { ...shared, exits, carriers: this.carriers },
+      { ...shared, tunnelServer, carriers: this.carriers },
     )
-    this.#entrances = new Entrances({ ...shared, listeners: this.listeners, dialer: this.dialer })
+    this.#tunnelListeners = new TunnelListeners({ ...shared, listeners: this.listeners, dialer: this.dialer })
     this.#own = new OwnTunnels(shared)
     this.#amendAgain = local.amend((service) => this.#own.amend(service))
   }
@@ -90,7 +90,7 @@ export class Reach {
     this.carriers.start()
     this.#subscriptions = [
       catalog.onChange({ kind: 'services' }, () => this.#updateSoon()),
-      local.onChange(() => this.#exits.review()),
+      local.onChange(() => this.#tunnelServer.review()),
     ]
     this.reconfigure()
   }
@@ -99,7 +99,7 @@ export class Reach {
   async stop(): Promise<void> {
     for (const unsubscribe of this.#subscriptions) unsubscribe()
     this.#subscriptions = []
-    this.#entrances.stop()
+    this.#tunnelListeners.stop()
     this.listeners.stop()
     await this.traffic.stop()
     this.carriers.stop()
@@ -119,7 +119,7 @@ export class Reach {
       this.#isDue = false
       if (this.#subscriptions.length === 0) return
       if (this.#own.review(this.#with.local.record())) this.#amendAgain()
-      this.#entrances.update()
+      this.#tunnelListeners.update()
     })
   }
 }

@@ -11,7 +11,7 @@ import type { ReachOptions } from './options.ts'
 import type { TrafficUsage } from './usage.ts'
 
 /** A connection to a copy that has carried no byte yet. Call `join` or `abort`. */
-export interface Line {
+export interface Upstream {
   /** Resolves with what the copy does first: it sends a byte, or ends without one. Call it before `join`, if at all. */
   heard(): Promise<'data' | 'ended'>
   join(client: Duplex): Splice
@@ -34,7 +34,7 @@ const FRESH_MS = 1_000
 const BUSY_MS = 60_000
 
 /** All connections that this agent carries: how many there may be, and how they end when it stops. */
-export class Traffic {
+export class CarriedTraffic {
   readonly #with: TrafficCollaborators & { readonly pace: Pace }
   readonly #splices = new Set<Splice>()
   /** By service, and null for the agent as a whole. */
@@ -72,7 +72,7 @@ export class Traffic {
   }
 
   /** Makes a line of a connection to a copy. */
-  line(service: Duplex, throttle?: Throttle): Line {
+  upstream(service: Duplex, throttle?: Throttle): Upstream {
     return {
       heard: () => firstSign(service),
       abort: () => resetStream(service),

@@ -7,10 +7,10 @@ import type { Catalog, CatalogInstance, ServiceInstance } from '../../discovery/
 import { formatHostPort } from '../../discovery/host-port.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import { Loop } from '../../runtime/loop.ts'
-import type { Driver } from './driver.ts'
+import type { RoleDriver } from './driver.ts'
 import { RoleError } from './errors.ts'
-import { type Access, placeOf, targetOf } from './places.ts'
-import { ROLE_CHECK, roleCheck, type Verdict, verdictOf } from './verdict.ts'
+import { type InstanceAccess, placeOf, targetOf } from './places.ts'
+import { ROLE_CHECK, type RoleVerdict, roleCheck, roleVerdictOf } from './verdict.ts'
 import { RoleWatch } from './watch.ts'
 import { type Database, roleWishOf } from './wish.ts'
 
@@ -19,7 +19,7 @@ const WATCHES_MAX = 128
 const TOO_MANY = new RoleError('ROL_BUSY', `one node asks at most ${WATCHES_MAX} databases`)
 
 /** A library is loaded when the first instance needs it. */
-const DRIVERS: Readonly<Record<Database, () => Promise<{ driver: Driver }>>> = {
+const DRIVERS: Readonly<Record<Database, () => Promise<{ driver: RoleDriver }>>> = {
   redis: () => import('./redis/driver.ts'),
   mongodb: () => import('./mongodb/driver.ts'),
   postgresql: () => import('./postgresql.ts'),
@@ -28,7 +28,7 @@ const DRIVERS: Readonly<Record<Database, () => Promise<{ driver: Driver }>>> = {
 interface RoleChecksCollaborators {
   readonly local: Pick<LocalRecord, 'record' | 'amend' | 'putCheck' | 'removeCheck' | 'onChange'>
   readonly catalog: Pick<Catalog, 'instances' | 'synced'>
-  readonly access: Access
+  readonly access: InstanceAccess
   /** Whether a set of its service has been begun, or may have been, other than with this instance as the first. */
   hasSet(service: ServiceInstance): boolean
   readonly timers: Timers
@@ -134,12 +134,12 @@ export class RoleChecks {
     watch.start()
   }
 
-  #verdict(service: ServiceInstance): Verdict {
+  #verdict(service: ServiceInstance): RoleVerdict {
     const watch = this.#watches.get(keyOf(service))
     const result =
       watch === undefined && this.#watches.size >= WATCHES_MAX ? TOO_MANY : (watch?.result ?? null)
-    if (roleWishOf(service).replicate === null) return verdictOf(result, 'unwanted')
-    return verdictOf(result, this.#with.hasSet(service) ? 'begun' : 'wanted')
+    if (roleWishOf(service).replicate === null) return roleVerdictOf(result, 'unwanted')
+    return roleVerdictOf(result, this.#with.hasSet(service) ? 'begun' : 'wanted')
   }
 
   #show(id: string): void {

@@ -5,12 +5,12 @@ import type { Login } from './login.ts'
 export type Role = 'primary' | 'replica'
 
 /** Where this host reaches a database, and how it logs in. */
-export interface Target extends HostPort {
+export interface DatabaseTarget extends HostPort {
   readonly login: Login
 }
 
 /** What a database has said about itself. */
-export interface Answer {
+export interface RoleAnswer {
   /** Null while it should get no clients. */
   readonly role: Role | null
   /** For people. It has no figure that changes, since each change is gossiped. */
@@ -20,7 +20,7 @@ export interface Answer {
 }
 
 /** What a driver may know besides the answers of its database. */
-export interface Surroundings {
+export interface DriverContext {
   /** Monotonic milliseconds. */
   now(): number
   /** Asks for the next question at once. */
@@ -32,7 +32,10 @@ export interface Surroundings {
 }
 
 /** Opens a connection that lasts until the signal aborts, and answers a function that asks over it. Both may reject. */
-export type Connect = (target: Target, signal: AbortSignal) => Promise<() => Promise<Answer>>
+export type ConnectToDatabase = (
+  target: DatabaseTarget,
+  signal: AbortSignal,
+) => Promise<() => Promise<RoleAnswer>>
 
-/** Makes the `Connect` of one instance, which may remember things from one connection to the next. */
-export type Driver = (surroundings: Surroundings) => Connect
+/** Makes the `ConnectToDatabase` of one instance, which may remember things from one connection to the next. */
+export type RoleDriver = (context: DriverContext) => ConnectToDatabase

@@ -1,11 +1,11 @@
 import type { ServiceInstance } from '../../discovery/catalog/types.ts'
 import type { HostPort } from '../../discovery/host-port.ts'
-import type { Target } from './driver.ts'
+import type { DatabaseTarget } from './driver.ts'
 import { RoleError } from './errors.ts'
 import { loginFor } from './login.ts'
 
 /** What is needed to reach the instances of this node. */
-export interface Access {
+export interface InstanceAccess {
   /** The address of this node. */
   nodeAddress(): string
   isBehindNat(): boolean
@@ -20,14 +20,18 @@ export interface Access {
 }
 
 /** Where this host reaches a port of one of its instances; null if nowhere. A label cannot send the agent to another host. */
-export function placeOf(service: ServiceInstance, port: number, access: Access): HostPort | null {
+export function placeOf(service: ServiceInstance, port: number, access: InstanceAccess): HostPort | null {
   if (port === 0) return null
   if (service.source?.kind !== 'docker') return { host: service.address || access.nodeAddress(), port }
   return access.containerPlace(service.id, port)
 }
 
 /** The place with its login. @throws RoleError if there is no such place */
-export async function targetOf(service: ServiceInstance, port: number, access: Access): Promise<Target> {
+export async function targetOf(
+  service: ServiceInstance,
+  port: number,
+  access: InstanceAccess,
+): Promise<DatabaseTarget> {
   const place = placeOf(service, port, access)
   if (place === null && access.containerNetwork(service.id)?.isRunning === false)
     throw new RoleError('ROL_FAILED', 'its container does not run')

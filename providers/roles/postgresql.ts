@@ -1,6 +1,6 @@
 import { addAbortListener } from 'node:events'
 import pg from 'pg'
-import type { Answer, Driver, Target } from './driver.ts'
+import type { DatabaseTarget, RoleAnswer, RoleDriver } from './driver.ts'
 import { RoleError } from './errors.ts'
 import { guard } from './guard.ts'
 import { loginError } from './login.ts'
@@ -13,12 +13,12 @@ const NOT_AUTHORIZED = '28000'
 const HEADER_BYTES = 5
 
 /** Asks `pg_is_in_recovery()`, which every version answers to every user. */
-export const driver: Driver =
+export const driver: RoleDriver =
   ({ wake }) =>
   async (target, signal) => {
     const client = await logIn(target, signal)
     client.on('end', () => signal.aborted || wake())
-    return async (): Promise<Answer> => {
+    return async (): Promise<RoleAnswer> => {
       const { rows } = await client.query<{ standby: unknown }>('select pg_is_in_recovery() as standby')
       const standby = rows[0]?.standby
       if (typeof standby !== 'boolean') throw new RoleError('ROL_FAILED', 'it does not answer as PostgreSQL')
@@ -29,7 +29,7 @@ export const driver: Driver =
   }
 
 /** As libpq with `sslmode=allow`: it uses TLS if pg_hba.conf demands that. */
-async function logIn(target: Target, signal: AbortSignal): Promise<pg.Client> {
+async function logIn(target: DatabaseTarget, signal: AbortSignal): Promise<pg.Client> {
   try {
     return await connect(target, false, signal).catch((plain: unknown) => {
       if (!(plain instanceof pg.DatabaseError) || plain.code !== NOT_AUTHORIZED) throw plain
@@ -44,7 +44,11 @@ async function logIn(target: Target, signal: AbortSignal): Promise<pg.Client> {
   }
 }
 
-async function connect({ host, port, login }: Target, tls: boolean, signal: AbortSignal): Promise<pg.Client> {
+async function connect(
+  { host, port, login }: DatabaseTarget,
+  tls: boolean,
+  signal: AbortSignal,
+): Promise<pg.Client> {
   signal.throwIfAborted()
   const client = new pg.Client({
     host,

@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { CheckStatus, HealthCheck } from '../../discovery/catalog/types.ts'
-import type { Answer, Role } from './driver.ts'
+import type { Role, RoleAnswer } from './driver.ts'
 import { RoleError } from './errors.ts'
 
 /** The `type` of a role check. */
 export const ROLE_CHECK = 'role'
 
 /** The tag of an instance, and what its check shows. */
-export interface Verdict {
+export interface RoleVerdict {
   readonly role: Role | null
   readonly status: CheckStatus
   readonly output: string
@@ -21,8 +21,8 @@ export type SetStage = 'unwanted' | 'wanted' | 'begun'
  * What follows from the last result. A database that the agent cannot ask may serve its clients well, so that is only a warning.
  * A copy that is meant to join a set calls itself a primary until then. It gets no tag, or clients would write to it.
  */
-export function verdictOf(result: Answer | RoleError | null, stage: SetStage): Verdict {
-  const none = (status: CheckStatus, why: string): Verdict => ({
+export function roleVerdictOf(result: RoleAnswer | RoleError | null, stage: SetStage): RoleVerdict {
+  const none = (status: CheckStatus, why: string): RoleVerdict => ({
     role: null,
     status,
     output: `no role: ${why}`,
@@ -39,7 +39,7 @@ export function verdictOf(result: Answer | RoleError | null, stage: SetStage): V
 }
 
 /** The check that shows a verdict. */
-export function roleCheck(serviceId: string, { status, output }: Verdict): HealthCheck {
+export function roleCheck(serviceId: string, { status, output }: RoleVerdict): HealthCheck {
   const id = `_role:${serviceId}`
   return {
     id: id.length <= LIMITS.idChars ? id : `_role#${hash('sha256', serviceId)}`,

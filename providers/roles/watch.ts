@@ -1,7 +1,7 @@
 import type { Timers } from '../../runtime/clock.ts'
 import { Loop } from '../../runtime/loop.ts'
 import { within } from '../../runtime/wait.ts'
-import type { Answer, Connect, Driver, Surroundings, Target } from './driver.ts'
+import type { ConnectToDatabase, DatabaseTarget, DriverContext, RoleAnswer, RoleDriver } from './driver.ts'
 import { RoleError, withoutSecret } from './errors.ts'
 
 const INTERVAL_MS = 500
@@ -12,12 +12,12 @@ const TIMEOUT_MS = 3000
 /** Each refused login is a line in the log of the database. */
 const LOGIN_RETRY_MS = 5000
 
-interface WatchCollaborators extends Pick<Surroundings, 'mayHaveRival' | 'whoIs'> {
+interface WatchCollaborators extends Pick<DriverContext, 'mayHaveRival' | 'whoIs'> {
   readonly timers: Timers
   /** Imports the client library. */
-  driver(): Promise<Driver>
+  driver(): Promise<RoleDriver>
   /** Asked before each connection, so a new password needs no restart. */
-  target(): Promise<Target>
+  target(): Promise<DatabaseTarget>
   /** Hears of each result. */
   onResult(): void
 }
@@ -28,11 +28,12 @@ interface WatchCollaborators extends Pick<Surroundings, 'mayHaveRival' | 'whoIs'
  */
 export class RoleWatch {
   /** Null until it has been asked. */
-  result: Answer | RoleError | null = null
+  result: RoleAnswer | RoleError | null = null
   readonly #with: WatchCollaborators
   readonly #loop: Loop
-  #connect: Connect | null = null
-  #connection: { readonly abort: AbortController; readonly ask: Promise<() => Promise<Answer>> } | null = null
+  #connect: ConnectToDatabase | null = null
+  #connection: { readonly abort: AbortController; readonly ask: Promise<() => Promise<RoleAnswer>> } | null =
+    null
   #password = ''
   #waking = false
 
@@ -75,7 +76,7 @@ export class RoleWatch {
     return code === 'ROL_LOGIN' ? LOGIN_RETRY_MS : INTERVAL_MS
   }
 
-  async #attempt(connect: Connect, stopped: AbortSignal): Promise<Answer | RoleError> {
+  async #attempt(connect: ConnectToDatabase, stopped: AbortSignal): Promise<RoleAnswer | RoleError> {
     if (stopped.aborted) return new RoleError('ROL_FAILED', 'the check has ended')
     const wasConnected = this.#connection !== null
     this.#connection ??= this.#dial(connect)
@@ -97,7 +98,7 @@ export class RoleWatch {
     }
   }
 
-  #dial(connect: Connect): { abort: AbortController; ask: ReturnType<Connect> } {
+  #dial(connect: ConnectToDatabase): { abort: AbortController; ask: ReturnType<ConnectToDatabase> } {
     const abort = new AbortController()
     const ask = this.#with.target().then((target) => {
       this.#password = target.login.password
@@ -120,7 +121,7 @@ export class RoleWatch {
     })
   }
 
-  #show(result: Answer | RoleError): void {
+  #show(result: RoleAnswer | RoleError): void {
     this.result = result
     this.#with.onResult()
   }

@@ -1,4 +1,4 @@
-import { parseName, type Reading } from '../../../discovery/dns/name.ts'
+import { type NameInterpretation, parseName } from '../../../discovery/dns/name.ts'
 import { suggest } from '../../../runtime/suggest.ts'
 import { abridged } from '../../../runtime/text.ts'
 import type { ApiClient } from '../api-client.ts'
@@ -10,7 +10,7 @@ const NAMED_MAX = 3
 const OUTPUT_CHARS = 80
 const TIMEOUT_MS = 3_000
 
-type ServiceReading = Extract<Reading, { kind: 'service' | 'onNode' }>
+type ServiceReading = Extract<NameInterpretation, { kind: 'service' | 'onNode' }>
 
 /**
  * Explains in one line why a name does not exist, by the catalog of the agent; null if the name does not have the form of a

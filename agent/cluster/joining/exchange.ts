@@ -5,7 +5,13 @@
 
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { payVisit } from '../../../discovery/mesh/guests/pay-visit.ts'
-import { base64, bytesOf, type Message, textOf, type Visit } from '../../../discovery/mesh/guests/visit.ts'
+import {
+  base64,
+  bytesOf,
+  type GuestMessage,
+  textOf,
+  type Visit,
+} from '../../../discovery/mesh/guests/visit.ts'
 import { Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { JoinError } from './errors.ts'
 
@@ -43,7 +49,7 @@ export function call<Result>(target: Call, question: object): Promise<Result | n
 export async function answerCall(
   visit: Visit,
   keysOf: (id: string) => readonly Uint8Array[] | Promise<readonly Uint8Array[]>,
-  answer: (question: Message, id: string) => Promise<object>,
+  answer: (question: GuestMessage, id: string) => Promise<object>,
 ): Promise<void> {
   const first = await visit.receive()
   const id = textOf(first.id)

@@ -3,7 +3,7 @@ import { wishesOf, wishOf } from '../../../discovery/catalog/wishes.ts'
 import { claims, livingClaims } from '../../../providers/reach/any/claims.ts'
 import { type AnyName, NAMES_MAX, TAGS_MAX } from '../../../providers/reach/any/names.ts'
 import type { AnyProxy } from '../../../providers/reach/any/proxy.ts'
-import { asks, copiesOf, type Services } from '../../../providers/reach/any/services.ts'
+import { asks, copiesOf, type ServiceCatalog } from '../../../providers/reach/any/services.ts'
 import type { LocalListeners } from '../../../providers/reach/listeners.ts'
 import { REACH_LABELS, reachWishes } from '../../../providers/reach/wishes.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
@@ -14,7 +14,9 @@ import type { FindingSource } from '../../findings/source.ts'
 import { finding } from './codes.ts'
 
 /** What is wrong with services as every node sees them: two primaries, and wishes that cannot be met. */
-export function serviceSource(catalog: Services & MappedCatalog & Pick<Catalog, 'onChange'>): FindingSource {
+export function serviceSource(
+  catalog: ServiceCatalog & MappedCatalog & Pick<Catalog, 'onChange'>,
+): FindingSource {
   const concerned = new Collector((copies: readonly CatalogInstance[], name) =>
     copies.some((copy) => claims(copy) || asks(copy) || hasWishTags(copy.service))
       ? [name.toLowerCase()]

@@ -31,7 +31,7 @@ export function anyProxy(host: Host, { listeners, dialer }: Reach, options: () =
     askVersion: (id) => askVersion(reports, id),
     clock,
   })
-  const knowledge = () => ({
+  const progress = () => ({
     isSynced: catalog.synced,
     hasCaughtUp: readiness.caughtUpIndex !== null,
     peers: client.status().peers.map(({ id }) => id),
@@ -43,7 +43,7 @@ export function anyProxy(host: Host, { listeners, dialer }: Reach, options: () =
     ...{ options, catalog, guard, listeners, dialer },
     self: { id: mesh.id, name: host.node },
     isBeyondNat: (id) => isBeyondNat(host, id),
-    isComplete: completeness(knowledge, clock),
+    isComplete: completeness(progress, clock),
     file: new KeptFile({ path: join(host.config().dataDir, 'any.json'), throttleMs: 50 }, host),
   })
 }

@@ -1,5 +1,5 @@
 import type { Catalog, CatalogInstance, MappedCatalog } from '../../../discovery/catalog/types.ts'
-import type { Traffic } from '../../../providers/reach/traffic.ts'
+import type { CarriedTraffic } from '../../../providers/reach/traffic.ts'
 import { mayConnect, reachWishes } from '../../../providers/reach/wishes.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
@@ -10,7 +10,7 @@ import { finding } from './codes.ts'
 
 interface LimitCollaborators {
   readonly catalog: MappedCatalog & Pick<Catalog, 'instancesOn'>
-  readonly traffic: Pick<Traffic, 'latelyBusy'>
+  readonly traffic: Pick<CarriedTraffic, 'latelyBusy'>
   /** Whether a Traefik on this host sends visitors into the tunnels. */
   readonly hasVisitors: () => boolean
 }

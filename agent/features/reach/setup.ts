@@ -7,7 +7,13 @@ import { refusal } from '../../cluster/joining/errors.ts'
 import { requireUnit, type Unit } from '../../cluster/joining/host/unit.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
-import { isLocalRange, isLoopbackRange, type Route, rivalRoute, routeWords } from './bridge/local-route.ts'
+import {
+  isLocalRange,
+  isLoopbackRange,
+  type KernelRoute,
+  rivalRoute,
+  routeWords,
+} from './bridge/local-route.ts'
 import type { BridgeSurvey } from './bridge/survey.ts'
 import { REACH_SETTINGS } from './settings.ts'
 
@@ -27,7 +33,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
   const { unit } = host
   if (unit === null) return { prepare: async () => host.say(`For ${RANGE}, ${byHand}.`) }
   const former = /\blocal (\S+)/.exec(/^ExecStartPre=.*/m.exec(readOrEmpty(DROP_IN_FILE))?.[0] ?? '')?.[1]
-  const routes: Route[] = JSON.parse(await ip('-4', '-json', 'route', 'show', 'table', 'all'))
+  const routes: KernelRoute[] = JSON.parse(await ip('-4', '-json', 'route', 'show', 'table', 'all'))
   const rival = rivalRoute(range, routes, [range, former ?? range])
   if (rival !== undefined)
     throw refusal(

@@ -1,5 +1,5 @@
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
-import type { Dialer } from '../../../providers/reach/dialer.ts'
+import type { CopyDialer } from '../../../providers/reach/dialer.ts'
 import { codeOf } from '../../../providers/reach/errors.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
@@ -8,7 +8,7 @@ import { finding } from './codes.ts'
 
 interface ProbeCollaborators {
   readonly catalog: Pick<Catalog, 'nodes' | 'instancesOn'>
-  readonly dialer: Pick<Dialer, 'dial'>
+  readonly dialer: Pick<CopyDialer, 'dial'>
   /** Whether a Traefik on this host sends visitors into the tunnels. */
   readonly hasVisitors: () => boolean
 }

@@ -1,6 +1,6 @@
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { RoleChecks } from '../../../providers/roles/checks.ts'
-import type { Access } from '../../../providers/roles/places.ts'
+import type { InstanceAccess } from '../../../providers/roles/places.ts'
 import { OwnCopies } from '../../../providers/roles/replication/own-copies.ts'
 import { SetRecords } from '../../../providers/roles/replication/records.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
@@ -20,7 +20,7 @@ const reportModule = onFirstUse<typeof import('./report.ts')>(import.meta, './re
 export function setUp(host: Host<RolesOptions>): void {
   const { node, views, clock: timers } = host
   const { local, store: catalog } = host.catalog
-  const access: Access = {
+  const access: InstanceAccess = {
     nodeAddress: () => local.record().address,
     isBehindNat: () => host.mesh.behindNat,
     containerPlace: (id, port) => views.containerPlace?.(id, port) ?? null,

@@ -2,7 +2,7 @@ import type { LeaseInfo } from '../../../consensus/client.ts'
 import { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
 import { REPLICATE_LEASES, type SetRecords } from '../../../providers/roles/replication/records.ts'
 import type { Replicator } from '../../../providers/roles/replication/replicator.ts'
-import type { Problem } from '../../../providers/roles/replication/types.ts'
+import type { ReplicationProblem } from '../../../providers/roles/replication/types.ts'
 import { roleWishOf } from '../../../providers/roles/wish.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
@@ -84,7 +84,7 @@ export class Replication {
   }
 
   /** The problems of the services whose lease this node holds. */
-  problems(): readonly (Problem & { readonly service: string })[] {
+  problems(): readonly (ReplicationProblem & { readonly service: string })[] {
     return [...this.#replicators].flatMap(([service, { problems }]) =>
       problems.map((each) => ({ ...each, service })),
     )

@@ -1,8 +1,8 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { leaseKey, type SetRecords } from '../../../providers/roles/replication/records.ts'
-import { jointWish, survey } from '../../../providers/roles/replication/survey.ts'
-import type { Problem } from '../../../providers/roles/replication/types.ts'
+import { jointWish, surveyAndPlan } from '../../../providers/roles/replication/survey.ts'
+import type { ReplicationProblem } from '../../../providers/roles/replication/types.ts'
 import { ROLE_CHECK } from '../../../providers/roles/verdict.ts'
 import { roleWishOf } from '../../../providers/roles/wish.ts'
 import type { Host } from '../../contract/host.ts'
@@ -25,7 +25,7 @@ export interface ServiceRoles {
     readonly holder: string | null
     readonly steps: readonly string[]
     readonly waitingFor: string | null
-    readonly problems: readonly Problem[]
+    readonly problems: readonly ReplicationProblem[]
   } | null
 }
 
@@ -67,7 +67,7 @@ async function replicationOf(
   const wish = jointWish(catalog.store.instances(service))
   if (wish === null) return null
   const record = records.get(service) ?? null
-  const plan = await survey({ service, wish, record }, { catalog: catalog.store, reports }, signal)
+  const plan = await surveyAndPlan({ service, wish, record }, { catalog: catalog.store, reports }, signal)
   const { view, knownLeader } = await client.read('stale')
   const session = view.kvGet(leaseKey(service))?.session
   return {

@@ -27,7 +27,7 @@ interface NameLookupCollaborators {
 }
 
 /** Turns names into addresses for probes. */
-export interface Names {
+export interface NameResolver {
   /** Returns all addresses of a host, at least one. @throws the reason of the signal, or the error of the system */
   addresses(host: string, signal: AbortSignal): Promise<readonly LookupAddress[]>
 }
@@ -48,7 +48,7 @@ interface Name {
  * need no lookup. For other names the system is asked, with one lookup at a time per name and a limit for names that were slow.
  * If an answer is slow or the servers fail, the last good answer is used for a while. "No such name" counts at once.
  */
-export class NameLookup implements Names {
+export class NameLookup implements NameResolver {
   readonly #lookupsMax: number
   readonly #slowMax: number
   readonly #slowAfterMs: number
@@ -176,7 +176,7 @@ function isServerFailure(error: unknown): boolean {
 }
 
 /** Adapts `names` to the `lookup` option of Node's sockets. */
-export function socketLookup(names: Names, signal: AbortSignal): LookupFunction {
+export function socketLookup(names: NameResolver, signal: AbortSignal): LookupFunction {
   return (host, options, callback) => {
     names.addresses(host, signal).then(
       (addresses) => {

@@ -1,6 +1,6 @@
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import type { CheckStatus } from '../../catalog/types.ts'
-import type { Names } from './name-lookup.ts'
+import type { NameResolver } from './name-lookup.ts'
 
 /** The result of one run of a check. */
 export interface ProbeResult {
@@ -23,7 +23,7 @@ export interface ProbeLimits {
 /** Bounds of a run that uses the network. */
 export interface NetworkLimits extends ProbeLimits {
   /** Resolves the name of the target. */
-  readonly names: Names
+  readonly names: NameResolver
 }
 
 /** Most characters of an output that are kept (Consul's default `OutputMaxSize`). */

@@ -3,7 +3,7 @@ import type { PolledKind } from '../types.ts'
 import { probeDocker } from './docker-probe.ts'
 import { probeGrpc, splitGrpcTarget } from './grpc-probe.ts'
 import { probeHttp } from './http-probe.ts'
-import { NameLookup, type Names } from './name-lookup.ts'
+import { NameLookup, type NameResolver } from './name-lookup.ts'
 import type { ProbeLimits, ProbeResult } from './probe.ts'
 import { probeScript } from './script-probe.ts'
 import { probeTcp } from './tcp-probe.ts'
@@ -18,7 +18,7 @@ export interface ProberOptions {
   /** Socket of the Docker engine. Default `/var/run/docker.sock`. */
   readonly dockerSocket?: string
   /** Resolves the names of targets. Default: this machine's resolver. */
-  readonly names?: Names
+  readonly names?: NameResolver
 }
 
 /** Runs a check once. Never rejects. */

@@ -10,21 +10,21 @@ import type { NodeId, SyncEntry } from './types.ts'
 const PLACES_MAX = 32
 
 /** The coordinate a member had `ageMs` ago. */
-export interface PlaceNews extends NonNullable<SyncEntry['place']> {
+export interface CoordinateUpdate extends NonNullable<SyncEntry['place']> {
   readonly id: NodeId
 }
 
 /** Begins an exchange: a digest of everything the sender knows. */
 export interface SyncOffer {
   readonly digest: StateDigest
-  readonly places: readonly PlaceNews[]
+  readonly places: readonly CoordinateUpdate[]
 }
 
 /** Answers an offer: the buckets in which the two differ, and every member the sender knows in those. */
 export interface SyncAnswer {
   readonly buckets: readonly number[]
   readonly entries: readonly SyncEntry[]
-  readonly places: readonly PlaceNews[]
+  readonly places: readonly CoordinateUpdate[]
 }
 
 /**
@@ -72,7 +72,7 @@ export class Exchange {
   }
 
   /** Takes in coordinates of members; the newest of each is kept. */
-  hear(places: readonly PlaceNews[], now: number): void {
+  hear(places: readonly CoordinateUpdate[], now: number): void {
     for (const { id, coordinate, ageMs } of places)
       if (this.#table.get(id)) this.#places.heard(id, coordinate, ageMs, now)
   }
@@ -86,7 +86,7 @@ export class Exchange {
       .map((entry) => this.withPlace(entry, now))
   }
 
-  #somePlaces(now: number): PlaceNews[] {
+  #somePlaces(now: number): CoordinateUpdate[] {
     const isFullMesh = this.#table.all().length - 1 <= this.#connectionsMax
     const ids = isFullMesh ? [] : this.#table.pick(PLACES_MAX, () => true).map(({ id }) => id)
     return [this.#table.self.id, ...ids].flatMap((id) => {

@@ -1,7 +1,7 @@
 import type { BroadcastQueue } from './broadcast-queue.ts'
 import { Departed, leftOf } from './departed.ts'
 import { NameConflicts } from './name-conflicts.ts'
-import { type Accept, isLive, Roster } from './roster.ts'
+import { isLive, type MemberFilter, Roster } from './roster.ts'
 import { Suspicions } from './suspicions.ts'
 import type {
   AccusationUpdate,
@@ -66,17 +66,17 @@ export class MemberTable {
   }
 
   /** The other members that pass `accept`. */
-  others(accept: Accept): MemberRecord[] {
+  others(accept: MemberFilter): MemberRecord[] {
     return this.#roster.others(accept)
   }
 
   /** The members of `ids` that pass `accept`. Unknown ids are left out. */
-  among(ids: Iterable<NodeId>, accept: Accept): MemberRecord[] {
+  among(ids: Iterable<NodeId>, accept: MemberFilter): MemberRecord[] {
     return this.#roster.among(ids, accept)
   }
 
   /** Up to `count` random other members that pass `accept`. */
-  pick(count: number, accept: Accept): MemberRecord[] {
+  pick(count: number, accept: MemberFilter): MemberRecord[] {
     return this.#roster.pick(count, accept)
   }
 

@@ -5,7 +5,7 @@ import { ProbeList } from './probe-list.ts'
 import { sample } from './random.ts'
 import { isLive } from './roster.ts'
 import { STALLS_FORGIVEN_MAX } from './suspicion.ts'
-import type { Tally } from './tally.ts'
+import type { ProbeTally } from './tally.ts'
 import type { CoreContext, MemberRecord, NodeId } from './types.ts'
 
 /** A helper sends its nack before the asker's own deadline (Lifeguard: after 80 % of the timeout). */
@@ -66,7 +66,7 @@ export class Prober {
   readonly #table: MemberTable
   readonly #links: Links
   readonly #awareness: Awareness
-  readonly #tally: Tally
+  readonly #tally: ProbeTally
   readonly #send: ProbeSender
   readonly #verdicts: ProbeVerdicts
   readonly #list: ProbeList
@@ -83,7 +83,7 @@ export class Prober {
       table: MemberTable
       links: Links
       awareness: Awareness
-      tally: Tally
+      tally: ProbeTally
       send: ProbeSender
       verdicts: ProbeVerdicts
     },

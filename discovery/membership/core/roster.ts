@@ -9,7 +9,7 @@ const TRIES_PER_PICK = 6
 const SELF_AT = 0
 
 /** Decides whether a member is wanted. `since`: when it reached its status. */
-export type Accept = (member: MemberRecord, since: number) => boolean
+export type MemberFilter = (member: MemberRecord, since: number) => boolean
 
 /**
  * The records of all members, with the time each reached its status. Records are stored as given and never changed, so callers
@@ -70,12 +70,12 @@ export class Roster {
   }
 
   /** The other members that pass `accept`. */
-  others(accept: Accept): MemberRecord[] {
+  others(accept: MemberFilter): MemberRecord[] {
     return this.#filter(this.#index.values(), accept)
   }
 
   /** The members of `ids` that pass `accept`. This node and unknown ids are left out. */
-  among(ids: Iterable<NodeId>, accept: Accept): MemberRecord[] {
+  among(ids: Iterable<NodeId>, accept: MemberFilter): MemberRecord[] {
     return this.#filter(
       Iterator.from(ids).map((id) => this.#index.get(id) ?? SELF_AT),
       accept,
@@ -83,7 +83,7 @@ export class Roster {
   }
 
   /** Up to `count` random other members that pass `accept`. */
-  pick(count: number, accept: Accept): MemberRecord[] {
+  pick(count: number, accept: MemberFilter): MemberRecord[] {
     if (this.#members.length <= SCANNED_MAX) return sample(this.others(accept), count, this.#random)
     const picked: MemberRecord[] = []
     for (let tries = count * TRIES_PER_PICK; tries > 0 && picked.length < count; tries--) {
@@ -127,7 +127,7 @@ export class Roster {
     this.#since[at] = since
   }
 
-  #filter(places: Iterable<number>, accept: Accept): MemberRecord[] {
+  #filter(places: Iterable<number>, accept: MemberFilter): MemberRecord[] {
     const out: MemberRecord[] = []
     for (const at of places) {
       const member = this.#members[at] as MemberRecord

@@ -8,7 +8,7 @@ import { Links } from './links.ts'
 import { MemberTable } from './member-table.ts'
 import { Prober } from './prober.ts'
 import { isLive } from './roster.ts'
-import { Tally, type TallyCounts } from './tally.ts'
+import { ProbeTally, type TallyCounts } from './tally.ts'
 import type {
   AccusationUpdate,
   CoreContext,
@@ -51,7 +51,7 @@ export class SwimCore {
   readonly #random: () => number
   readonly #queue = new BroadcastQueue()
   readonly #awareness = new Awareness()
-  readonly #tally = new Tally()
+  readonly #tally = new ProbeTally()
   readonly #table: MemberTable
   readonly #links: Links
   readonly #prober: Prober

@@ -17,7 +17,7 @@ export interface TallyCounts {
 }
 
 /** Counts probes and suspicions. Holds the ids of members that this node accuses. */
-export class Tally {
+export class ProbeTally {
   readonly #accused = new Set<NodeId>()
   readonly #counts = {
     answered: 0,

@@ -32,7 +32,7 @@ interface GuestDoorCollaborators {
  * Receives guests on the mesh port. To libp2p a visit is a handshake that always fails. So the bounds of unfinished handshakes
  * hold for guests too, and no guest is ever connected.
  */
-export class GuestDoor implements ConnectionEncrypter {
+export class GuestAcceptor implements ConnectionEncrypter {
   readonly protocol = GUEST_PROTOCOL
   readonly #options: GuestDoorOptions
   readonly #with: GuestDoorCollaborators

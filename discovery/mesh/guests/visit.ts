@@ -14,7 +14,7 @@ export const STRANGER_BYTES_MAX = 4_096
 const TRUSTED_BYTES_MAX = 512 * 1024
 
 /** One message of a visit. Nobody has checked its fields. */
-export type Message = Readonly<Record<string, unknown>>
+export type GuestMessage = Readonly<Record<string, unknown>>
 /** The guest dials, the host answers. */
 type Role = 'guest' | 'host'
 
@@ -78,7 +78,7 @@ export class Visit {
   }
 
   /** @throws MeshError `MSH_TIMEOUT`, or `MSH_CLOSED` when the other end hangs up or sends something else than a message. */
-  async receive(timeoutMs: number = this.#timeoutMs): Promise<Message> {
+  async receive(timeoutMs: number = this.#timeoutMs): Promise<GuestMessage> {
     const signal = AbortSignal.timeout(timeoutMs)
     try {
       return { ...JSON.parse(Buffer.from((await this.#wire.read({ signal })).subarray()).toString()) }

@@ -18,7 +18,7 @@ interface IdentityGuardOptions {
 }
 
 /** A connection whose peer has proved its membership. */
-export interface Candidate {
+export interface RunCandidate {
   readonly peer: PeerId
   /** Undefined: an older agent, which sends none. */
   readonly note: RunNote | undefined
@@ -27,7 +27,7 @@ export interface Candidate {
 }
 
 /** Why a run may not connect, and the address where the identity is in use. */
-export interface InUse {
+export interface IdentityInUse {
   /** `here`: this node is connected to another run of the peer. `back`: this node was recently refused because its own identity is in use. */
   readonly seen: 'here' | 'back'
   readonly at: string
@@ -109,7 +109,7 @@ export class IdentityGuard {
   }
 
   /** Admits this connection, or returns the address where the identity of its peer, or of this node, is in use. */
-  async admit(candidate: Candidate): Promise<InUse | undefined> {
+  async admit(candidate: RunCandidate): Promise<IdentityInUse | undefined> {
     const { peer, note, raw } = candidate
     const back = this.inUseAt
     if (back !== null) return { seen: 'back', at: back }
@@ -205,7 +205,7 @@ export class IdentityGuard {
 }
 
 /** The address a candidate gives, and the host it connects from if that is another one. */
-export function describe({ note, raw }: Candidate): string {
+export function describe({ note, raw }: RunCandidate): string {
   const from = multiaddrToAddress((raw as MultiaddrConnection).remoteAddr)
   if (note === undefined || note.address === '') return from
   const { host } = parseAddress(from)

@@ -16,7 +16,13 @@ import type { Refusals } from '../refusals.ts'
 import { allowBytes } from './byte-allowance.ts'
 import type { Keyring } from './cluster-key.ts'
 import type { HandshakeTurns } from './handshake-turns.ts'
-import { type Candidate, describe, type InUse, readAddress, TWIN_ADVICE } from './identity-guard.ts'
+import {
+  describe,
+  type IdentityInUse,
+  type RunCandidate,
+  readAddress,
+  TWIN_ADVICE,
+} from './identity-guard.ts'
 import {
   decodeHello,
   drawNonce,
@@ -36,7 +42,7 @@ export interface ProofRuns {
   /** The note this node sends about its own run. */
   readonly note: () => RunNote
   /** Whether this run of a member may connect: undefined if it may. */
-  readonly admit: (candidate: Candidate) => Promise<InUse | undefined>
+  readonly admit: (candidate: RunCandidate) => Promise<IdentityInUse | undefined>
   /** A member refuses this node because its identity is in use there. */
   readonly refused: (at: string) => void
   /** The level that this node tells; null for none. */
@@ -68,7 +74,7 @@ interface Reason {
   /** An error to log instead, once a minute for each key. */
   readonly line?: { readonly key: string; readonly sentence: string }
 }
-type Verdict = (Reason & { readonly answer?: Uint8Array }) | undefined
+type HandshakeVerdict = (Reason & { readonly answer?: Uint8Array }) | undefined
 
 const PROTOCOL = '/constellation/noise'
 // Enough for a proof with eight signatures, and some room.
@@ -164,7 +170,7 @@ export class MembershipProof implements ConnectionEncrypter {
       maxDataLength: MESSAGE_BYTES_MAX,
       maxBufferSize: BUFFER_BYTES_MAX,
     })
-    let verdict: Verdict
+    let verdict: HandshakeVerdict
     try {
       verdict = await this.#exchange(wire, { raw, remote, role }, signal)
     } catch (error) {
@@ -188,7 +194,7 @@ export class MembershipProof implements ConnectionEncrypter {
     })
   }
 
-  async #exchange(wire: Wire, side: Side, signal: AbortSignal): Promise<Verdict> {
+  async #exchange(wire: Wire, side: Side, signal: AbortSignal): Promise<HandshakeVerdict> {
     const { raw, remote, role } = side
     const nonce = drawNonce(this.#options.runs.level)
     await wire.write(encodeHello(nonce, this.#options.clusterName), { signal })
@@ -245,7 +251,7 @@ export class MembershipProof implements ConnectionEncrypter {
   }
 
   /** Refuses a second run of a peer while its first run is alive, and refuses every peer while this node is such a second run. */
-  async #judgeRun(candidate: Candidate): Promise<Verdict> {
+  async #judgeRun(candidate: RunCandidate): Promise<HandshakeVerdict> {
     const { runs } = this.#options
     const { peer, note } = candidate
     const second = describe(candidate)
@@ -318,7 +324,12 @@ export class MembershipProof implements ConnectionEncrypter {
   }
 
   /** Sends our verdict to a member and reads its verdict, even if we refuse it: it may tell this node to stand back. */
-  async #conclude(wire: Wire, side: Side, verdict: Verdict, signal: AbortSignal): Promise<Verdict> {
+  async #conclude(
+    wire: Wire,
+    side: Side,
+    verdict: HandshakeVerdict,
+    signal: AbortSignal,
+  ): Promise<HandshakeVerdict> {
     try {
       const code = verdict === undefined ? ACCEPTED : verdict.reason === 'full' ? FULL : REFUSED
       await wire.write(verdict?.answer ?? Uint8Array.of(code), { signal })

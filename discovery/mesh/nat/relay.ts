@@ -14,7 +14,7 @@ import type { NatDirectory } from './directory.ts'
 import { splice } from './splice.ts'
 
 /** A connection that a third member has joined to the mesh port of a peer. */
-export interface Relayed {
+export interface RelayedSocket {
   readonly socket: Socket
   readonly via: PeerId
 }
@@ -71,7 +71,7 @@ export class Relay {
   }
 
   /** Asks one member after the other for a connection to this peer. @throws MeshError `MSH_UNREACHABLE`, or the signal's reason */
-  async open(peer: PeerId, signal: AbortSignal): Promise<Relayed> {
+  async open(peer: PeerId, signal: AbortSignal): Promise<RelayedSocket> {
     const { rendezvous, connections } = this.#with
     let problem = 'no member is connected that could relay'
     for (const via of this.#candidates(peer)) {
@@ -132,7 +132,7 @@ export class Relay {
 }
 
 /** The address of a relayed peer in the notation of libp2p, which then demands that identity and knows the connection as indirect. */
-export function circuitAddress({ socket, via }: Relayed, peer: PeerId): Multiaddr {
+export function circuitAddress({ socket, via }: RelayedSocket, peer: PeerId): Multiaddr {
   const relay = toMultiaddr(socket.remoteAddress ?? '0.0.0.0', socket.remotePort ?? 0, via)
   return multiaddr(`${relay}/p2p-circuit/p2p/${peer}`)
 }

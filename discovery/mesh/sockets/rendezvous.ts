@@ -10,7 +10,7 @@ import type { Mesh, PeerId } from '../types.ts'
 import type { Tickets } from './tickets.ts'
 
 /** What a TCP connection is for. Its other fields belong to the kind, and come from another node. */
-export interface Use {
+export interface SocketUse {
   readonly kind: string
   readonly [field: string]: unknown
 }
@@ -18,7 +18,7 @@ export interface Use {
 /** Takes the connection, which is paused. The signal aborts when the time for setting it up is over. */
 type Take = (socket: Socket, signal: AbortSignal) => void | Promise<void>
 /** Agrees to a connection by answering who takes it, or refuses it by throwing. */
-type Agree = (from: PeerId, use: Use, signal: AbortSignal) => Take | Promise<Take>
+type Agree = (from: PeerId, use: SocketUse, signal: AbortSignal) => Take | Promise<Take>
 
 interface RendezvousCollaborators {
   readonly mesh: Pick<Mesh, 'request' | 'onRequest'>
@@ -53,7 +53,7 @@ export class Rendezvous {
   }
 
   /** A new connection to this peer, which is paused. @throws MeshError, an error of the socket, or the reason of the signal */
-  async open(peer: PeerId, use: Use, signal: AbortSignal): Promise<Socket> {
+  async open(peer: PeerId, use: SocketUse, signal: AbortSignal): Promise<Socket> {
     const connections = this.#with.connections().direct(peer)
     if (connections.length === 0) throw new MeshError('MSH_UNREACHABLE', `${peer} has no direct connection`)
     if (connections.some(({ direction }) => direction === 'outbound'))
@@ -72,7 +72,7 @@ export class Rendezvous {
   }
 
   /** Makes a peer expect a connection at its mesh port, and answers the ticket for it. @throws MeshError */
-  async announce(peer: PeerId, use: Use, signal: AbortSignal): Promise<string> {
+  async announce(peer: PeerId, use: SocketUse, signal: AbortSignal): Promise<string> {
     const ticket = drawTicket()
     await this.#ask(peer, { use, ticket, youDial: false }, signal)
     return ticket
@@ -123,7 +123,7 @@ export function connectTimeout(ms: number): AbortSignal {
 }
 
 function decode(payload: Uint8Array): {
-  readonly use: Use
+  readonly use: SocketUse
   readonly ticket: string
   readonly youDial: boolean
 } {

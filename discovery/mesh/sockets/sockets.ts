@@ -10,7 +10,7 @@ import { encodeTicket } from '../transport/ticket.ts'
 import type { MeshSocket, MeshSockets, PeerId } from '../types.ts'
 import type { PeerSockets } from './peer-sockets.ts'
 import { drawKey, isKey, secure } from './psk.ts'
-import { connectTimeout, type Rendezvous, SETUP_MS, type Use } from './rendezvous.ts'
+import { connectTimeout, type Rendezvous, SETUP_MS, type SocketUse } from './rendezvous.ts'
 
 type Handler = Parameters<MeshSockets['accept']>[1]
 
@@ -72,7 +72,7 @@ export class Sockets implements MeshSockets {
     this.#handlers.set(purpose, handler)
   }
 
-  #agree(from: PeerId, { purpose, key }: Use): { readonly handler: Handler; readonly key: string } {
+  #agree(from: PeerId, { purpose, key }: SocketUse): { readonly handler: Handler; readonly key: string } {
     if (typeof purpose !== 'string' || !isKey(key))
       throw new MeshError('MSH_PROTOCOL', 'the request for a socket is malformed')
     const handler = this.#handlers.get(purpose)

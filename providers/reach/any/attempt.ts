@@ -4,14 +4,14 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { within } from '../../../runtime/wait.ts'
 import { firstSign } from '../bytes/first-sign.ts'
 import type { Splice } from '../bytes/splice.ts'
-import type { Dialer } from '../dialer.ts'
+import type { CopyDialer } from '../dialer.ts'
 import { codeOf } from '../errors.ts'
-import type { Line } from '../traffic.ts'
-import type { Attempt } from './breaker.ts'
-import type { Candidate } from './picker.ts'
+import type { Upstream } from '../traffic.ts'
+import type { BreakerAttempt } from './breaker.ts'
+import type { CopyCandidate } from './picker.ts'
 
 /** What this node has learnt of the protocol of a service. Without it, silence would say nothing. */
-export interface Habits {
+export interface ProtocolTraits {
   /** A copy has sent a byte. A receiver of logs never does. */
   answers: boolean
   /** The last copy that sent a byte did so unasked, as MySQL or SSH do. */
@@ -19,7 +19,7 @@ export interface Habits {
 }
 
 /** The connection of a client, as an attempt sees it. */
-export class Caller {
+export class WaitingClient {
   readonly socket: Duplex
   /** Settles when it has sent a byte or closed its side. */
   readonly stirred: Promise<unknown>
@@ -41,9 +41,9 @@ export class Caller {
 
 /** What one attempt works with. */
 export interface AttemptCollaborators {
-  readonly dialer: Pick<Dialer, 'dial'>
+  readonly dialer: Pick<CopyDialer, 'dial'>
   readonly clock: Timers
-  readonly habits: Habits
+  readonly traits: ProtocolTraits
   /** Called if this attempt opens the breaker. */
   onTrip(): void
 }
@@ -61,18 +61,18 @@ const PROBATION_MS = 100
  * @param isLast there is no other copy to try, so it waits longer
  */
 export async function attempt(
-  caller: Caller,
-  { copy, load }: Candidate,
+  caller: WaitingClient,
+  { copy, load }: CopyCandidate,
   { isLast, signal }: { readonly isLast: boolean; readonly signal: AbortSignal },
-  { dialer, clock, habits, onTrip }: AttemptCollaborators,
+  { dialer, clock, traits, onTrip }: AttemptCollaborators,
 ): Promise<Splice | 'failed' | 'declined'> {
   const verdict = load.breaker.begin(onTrip)
   const startMs = clock.now()
   const late = new AbortController()
   const timer = clock.after(isLast ? LAST_CONNECT_MS : STALL_MS, () => late.abort())
-  let line: Line
+  let upstream: Upstream
   try {
-    line = await dialer.dial(copy, AbortSignal.any([signal, late.signal]))
+    upstream = await dialer.dial(copy, AbortSignal.any([signal, late.signal]))
   } catch (error) {
     const isDeclined = ['RCH_BUSY', 'RCH_FORBIDDEN'].includes(codeOf(error))
     if (isDeclined || signal.aborted) verdict.undecided()
@@ -85,47 +85,47 @@ export async function attempt(
     timer.cancel()
   }
   load.measured(clock.now() - startMs)
-  const opening = new Opening(caller, line, verdict, { clock, habits, signal })
+  const opening = new Opening(caller, upstream, verdict, { clock, traits, signal })
   if ((await opening.isSound(isLast)) && !signal.aborted) return opening.join()
   verdict.undecided()
-  line.abort()
+  upstream.abort()
   return 'failed'
 }
 
 /** A line from the moment it is connected until the copy's first byte. */
 class Opening {
-  readonly #caller: Caller
-  readonly #line: Line
-  readonly #verdict: Attempt
-  readonly #with: Pick<AttemptCollaborators, 'clock' | 'habits'> & { readonly signal: AbortSignal }
+  readonly #caller: WaitingClient
+  readonly #upstream: Upstream
+  readonly #verdict: BreakerAttempt
+  readonly #with: Pick<AttemptCollaborators, 'clock' | 'traits'> & { readonly signal: AbortSignal }
   readonly #heard: Promise<'data' | 'ended'>
 
   constructor(
-    caller: Caller,
-    line: Line,
-    verdict: Attempt,
-    collaborators: Pick<AttemptCollaborators, 'clock' | 'habits'> & { readonly signal: AbortSignal },
+    caller: WaitingClient,
+    upstream: Upstream,
+    verdict: BreakerAttempt,
+    collaborators: Pick<AttemptCollaborators, 'clock' | 'traits'> & { readonly signal: AbortSignal },
   ) {
     this.#caller = caller
-    this.#line = line
+    this.#upstream = upstream
     this.#verdict = verdict
     this.#with = collaborators
-    this.#heard = line.heard()
+    this.#heard = upstream.heard()
   }
 
   /** Waits until one side has a byte, for `STALL_MS` at most. False if the copy has failed before that. */
   async isSound(isLast: boolean): Promise<boolean> {
-    const { clock, habits } = this.#with
+    const { clock, traits } = this.#with
     const stirred = this.#verdict.followsFailure
       ? within(clock, PROBATION_MS, this.#heard, () => 'stirred').then(() => this.#caller.stirred)
       : this.#caller.stirred
     const first = await this.#until(Promise.race([this.#heard, stirred.then(() => 'stirred' as const)]))
-    if (first === 'data') habits.greets = !this.#caller.hasSpoken
-    else if (first === 'stirred' && this.#caller.hasSpoken) habits.greets = false
+    if (first === 'data') traits.greets = !this.#caller.hasSpoken
+    else if (first === 'stirred' && this.#caller.hasSpoken) traits.greets = false
     else if (first === 'ended') {
       this.#verdict.failed('accepted a connection and closed it')
       return false
-    } else if (first === 'late' && habits.greets) {
+    } else if (first === 'late' && traits.greets) {
       this.#verdict.failed('accepted a connection and did not greet')
       return isLast
     } else if (first === 'late') this.#verdict.undecided()
@@ -134,22 +134,22 @@ class Opening {
 
   /** From here on the connection stays with this copy, but the breaker still learns whether the copy answers. */
   join(): Splice {
-    const splice = this.#line.join(this.#caller.socket)
+    const splice = this.#upstream.join(this.#caller.socket)
     void this.#judge()
     return splice
   }
 
   async #judge(): Promise<void> {
-    const { habits, signal } = this.#with
+    const { traits, signal } = this.#with
     const first = await this.#until(this.#heard)
     const { hasSpoken, hasLeft } = this.#caller
     if (first === 'data' || !hasSpoken || signal.aborted) this.#verdict.undecided()
     else if (first === 'ended' && !hasLeft) this.#verdict.failed('closed a connection without an answer')
-    else if (!habits.answers) this.#verdict.succeeded()
+    else if (!traits.answers) this.#verdict.succeeded()
     else if (first === 'late') this.#verdict.failed('did not answer the first bytes in time')
     else this.#verdict.undecided()
     if ((await this.#heard) !== 'data') return
-    habits.answers = true
+    traits.answers = true
     this.#verdict.succeeded()
   }
 

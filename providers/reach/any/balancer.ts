@@ -6,18 +6,18 @@ import { Buckets } from '../../../runtime/buckets.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { resetStream } from '../../../runtime/reset.ts'
-import type { Dialer } from '../dialer.ts'
-import type { Habits } from './attempt.ts'
+import type { CopyDialer } from '../dialer.ts'
+import type { ProtocolTraits } from './attempt.ts'
 import { isExclusive } from './claims.ts'
-import { Connection } from './connection.ts'
+import { ProxiedConnection } from './connection.ts'
 import type { AnyMetrics, ServiceFigures } from './metrics.ts'
-import { type Candidate, CopyLoad } from './picker.ts'
-import { type Route, routeOf, type Standpoint } from './route.ts'
+import { type CopyCandidate, CopyLoad } from './picker.ts'
+import { type NameRoute, type RoutingContext, routeOf } from './route.ts'
 import { copyKey } from './services.ts'
 
 /** What a {@link Balancer} works with. */
 export interface BalancerCollaborators {
-  readonly dialer: Pick<Dialer, 'dial'>
+  readonly dialer: Pick<CopyDialer, 'dial'>
   /** The round trip to a host in milliseconds: -Infinity for this one, Infinity if unknown. */
   distanceMs(host: PeerId): number
   readonly clock: Timers
@@ -26,10 +26,10 @@ export interface BalancerCollaborators {
 }
 
 /** The state of a service and of this node, from which the routes follow. */
-export interface Situation {
+export interface BalancerInput {
   readonly copies: readonly CatalogInstance[]
   readonly isNearest: boolean
-  readonly standpoint: Standpoint
+  readonly context: RoutingContext
 }
 
 /** While a service has no copy, its clients may take this many of the agent's connections. */
@@ -41,17 +41,17 @@ export const RETRIES = { perSecond: 50, burst: 256 } as const
 export class Balancer {
   readonly #with: BalancerCollaborators
   /** With their tags. */
-  readonly #connections = new Map<Connection, string>()
+  readonly #connections = new Map<ProxiedConnection, string>()
   readonly #loads = new Map<string, CopyLoad>()
-  readonly #routes = new Map<string, Route>()
-  readonly #habits: Habits = { answers: false, greets: false }
+  readonly #routes = new Map<string, NameRoute>()
+  readonly #traits: ProtocolTraits = { answers: false, greets: false }
   readonly #retries = new Buckets(RETRIES)
   readonly #changes = new Listeners()
-  #situation: Situation
+  #input: BalancerInput
   #waiting = 0
 
-  constructor(situation: Situation, collaborators: BalancerCollaborators) {
-    this.#situation = situation
+  constructor(input: BalancerInput, collaborators: BalancerCollaborators) {
+    this.#input = input
     this.#with = collaborators
   }
 
@@ -65,10 +65,10 @@ export class Balancer {
   }
 
   /** Takes a new situation, ends the connections that it forbids, and wakes those that wait. */
-  update(situation: Situation): void {
-    this.#situation = situation
+  update(input: BalancerInput): void {
+    this.#input = input
     this.#routes.clear()
-    const present = new Set(situation.copies.map(copyKey))
+    const present = new Set(input.copies.map(copyKey))
     for (const key of this.#loads.keys()) if (!present.has(key)) this.#loads.delete(key)
     for (const [connection, tag] of this.#connections) {
       if (connection.copy === null || this.route(tag).keeps(connection.copy)) continue
@@ -78,9 +78,9 @@ export class Balancer {
     this.#changes.notify()
   }
 
-  route(tag: string): Route {
-    const { copies, standpoint } = this.#situation
-    return this.#routes.getOrInsertComputed(tag, () => routeOf(copies, tag, standpoint))
+  route(tag: string): NameRoute {
+    const { copies, context } = this.#input
+    return this.#routes.getOrInsertComputed(tag, () => routeOf(copies, tag, context))
   }
 
   /** What this node has seen of a copy; undefined if it has never considered it. */
@@ -101,12 +101,12 @@ export class Balancer {
       resetStream(client)
       return
     }
-    const connection = new Connection(client, {
+    const connection = new ProxiedConnection(client, {
       ...this.#with,
       candidates: () => this.#candidates(tag),
       changes: this.#changes,
       retries: this.#retries,
-      habits: this.#habits,
+      traits: this.#traits,
       onRetry: () => metrics.retries.inc(),
       onTrip: ({ copy: { node, service }, load }) => {
         metrics.trips.inc()
@@ -133,12 +133,12 @@ export class Balancer {
       if (!connection.isJoined || isExclusive(tag)) connection.reset()
   }
 
-  #candidates(tag: string): readonly Candidate[] {
+  #candidates(tag: string): readonly CopyCandidate[] {
     const { clock, distanceMs } = this.#with
     return this.route(tag).copies.map((copy) => ({
       copy,
       load: this.#loads.getOrInsertComputed(copyKey(copy), () => new CopyLoad(clock)),
-      distanceMs: this.#situation.isNearest ? distanceMs(copy.node.record.id) : 0,
+      distanceMs: this.#input.isNearest ? distanceMs(copy.node.record.id) : 0,
     }))
   }
 }

@@ -5,7 +5,7 @@ import type { Timers } from '../../../runtime/clock.ts'
 export type BreakerState = 'closed' | 'open' | 'half-open'
 
 /** One connection to a copy, as its breaker sees it. A success may follow the other two. */
-export interface Attempt {
+export interface BreakerAttempt {
   /** True if the copy has failed, and has not succeeded since. */
   readonly followsFailure: boolean
   succeeded(): void
@@ -23,7 +23,7 @@ export class Breaker {
   #failures = 0
   #successes = 0
   #openUntil = 0
-  #trial: Attempt | null = null
+  #trial: BreakerAttempt | null = null
   #why: string | null = null
 
   constructor(clock: Pick<Timers, 'now'>) {
@@ -46,14 +46,14 @@ export class Breaker {
   }
 
   /** Notes a new connection, also one that it does not admit. `onTrip` is called if that connection opens the breaker. */
-  begin(onTrip: () => void): Attempt {
+  begin(onTrip: () => void): BreakerAttempt {
     const successes = this.#successes
     let isDecided = false
     const decide = (): void => {
       isDecided = true
       if (this.#trial === attempt) this.#trial = null
     }
-    const attempt: Attempt = {
+    const attempt: BreakerAttempt = {
       followsFailure: this.#failures > 0,
       succeeded: () => {
         decide()

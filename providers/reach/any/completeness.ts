@@ -3,7 +3,7 @@ import type { PeerId } from '../../../discovery/mesh/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 
 /** What an agent has learnt since its start. */
-export interface Knowledge {
+export interface SyncProgress {
   /** It has compared its catalog with that of a peer, or has given up looking for one. */
   readonly isSynced: boolean
   /** A leader has confirmed that it has the whole log. */
@@ -22,12 +22,12 @@ const RECORDS_MS = 10_000
  * compared its catalog is not enough: it may be alone, or its peer may have just started too. With a leader it needs the records of
  * the living nodes, and without one those of all.
  */
-export function completeness(knowledge: () => Knowledge, clock: Pick<Timers, 'now'>): () => boolean {
+export function completeness(progress: () => SyncProgress, clock: Pick<Timers, 'now'>): () => boolean {
   let isComplete = false
   let caughtUpAt: number | null = null
   return () => {
     if (isComplete) return true
-    const { isSynced, hasCaughtUp, peers, members, hasRecord } = knowledge()
+    const { isSynced, hasCaughtUp, peers, members, hasRecord } = progress()
     if (!isSynced || peers.length === 0) return false
     if (hasCaughtUp) caughtUpAt ??= clock.now()
     const statuses = new Map(members.map(({ id, status }) => [id, status]))

@@ -4,24 +4,24 @@ import type { Timers } from '../../../runtime/clock.ts'
 import type { Listeners } from '../../../runtime/listeners.ts'
 import { resetStream } from '../../../runtime/reset.ts'
 import type { Splice } from '../bytes/splice.ts'
-import { type AttemptCollaborators, attempt, Caller } from './attempt.ts'
-import { type Candidate, pick } from './picker.ts'
+import { type AttemptCollaborators, attempt, WaitingClient } from './attempt.ts'
+import { type CopyCandidate, pick } from './picker.ts'
 import { copyKey } from './services.ts'
 
 /** What became of a new connection. */
-export type Outcome = 'ok' | 'no_copy' | 'failed' | 'busy' | 'gone'
+export type ConnectionOutcome = 'ok' | 'no_copy' | 'failed' | 'busy' | 'gone'
 
 /** What the connections of one name work with. */
 export interface ConnectionCollaborators extends Omit<AttemptCollaborators, 'onTrip'> {
   /** The copies that may get a connection at this moment. */
-  candidates(): readonly Candidate[]
+  candidates(): readonly CopyCandidate[]
   /** Fires when they may be others. */
   readonly changes: Listeners
   /** The budget of the service for retries. */
   readonly retries: Buckets
   readonly clock: Timers
   onRetry(): void
-  onTrip(candidate: Candidate): void
+  onTrip(candidate: CopyCandidate): void
 }
 
 /** No attempt begins later than this after the client has connected. */
@@ -31,10 +31,10 @@ const AGAIN_MS = 500
 const LOOK_MS = 100
 
 /** The connection of one client: it waits for a copy, tries others while it has carried no byte, and then stays with one. */
-export class Connection {
+export class ProxiedConnection {
   /** The {@link copyKey} of the copy that it tries or has; null in between. */
   copy: string | null = null
-  readonly #caller: Caller
+  readonly #caller: WaitingClient
   readonly #with: ConnectionCollaborators
   readonly #over = new AbortController()
   /** When each copy may be tried again. */
@@ -43,7 +43,7 @@ export class Connection {
   #splice: Splice | null = null
 
   constructor(client: Duplex, collaborators: ConnectionCollaborators) {
-    this.#caller = new Caller(client)
+    this.#caller = new WaitingClient(client)
     this.#with = collaborators
     client.once('close', () => {
       if (this.#splice === null) this.#over.abort()
@@ -55,7 +55,7 @@ export class Connection {
   }
 
   /** Resolves once it has a copy, or has been reset. Never rejects. */
-  async open(): Promise<Outcome> {
+  async open(): Promise<ConnectionOutcome> {
     const outcome = await this.#find()
     if (outcome !== 'ok') this.reset()
     return outcome
@@ -74,7 +74,7 @@ export class Connection {
     else resetStream(this.#caller.socket)
   }
 
-  async #find(): Promise<Outcome> {
+  async #find(): Promise<ConnectionOutcome> {
     const { clock, candidates } = this.#with
     const endMs = clock.now() + DEADLINE_MS
     while (!this.#over.signal.aborted) {
@@ -89,7 +89,7 @@ export class Connection {
     return 'gone'
   }
 
-  #choose(candidates: readonly Candidate[]): Candidate | undefined {
+  #choose(candidates: readonly CopyCandidate[]): CopyCandidate | undefined {
     const { clock, retries, onRetry } = this.#with
     if (this.#tried.size === 0) return pick(candidates)
     const fresh = candidates.filter(({ copy }) => !this.#tried.has(copyKey(copy)))
@@ -101,7 +101,7 @@ export class Connection {
     return pick(choice)
   }
 
-  async #try(candidate: Candidate, isLast: boolean): Promise<boolean> {
+  async #try(candidate: CopyCandidate, isLast: boolean): Promise<boolean> {
     const { copy, load } = candidate
     const key = copyKey(copy)
     this.copy = key

@@ -18,7 +18,7 @@ export interface GuardCollaborators {
 
 interface Host {
   /** When this node last had reason to think that it misses news of the host; null once that is settled. */
-  doubtedAt: number | null
+  staleAt: number | null
   /** Since when the membership has not called it alive. */
   lostAt: number | null
   /** Since when questions have gone without an answer. */
@@ -65,20 +65,20 @@ export class PartitionGuard {
     for (const id of this.#hosts.keys()) if (!hosts.has(id)) this.#hosts.delete(id)
     for (const id of hosts) {
       const known = this.#hosts.get(id)
-      const host = known ?? { doubtedAt: null, lostAt: null, unansweredAt: null, asksAt: now, answer: null }
+      const host = known ?? { staleAt: null, lostAt: null, unansweredAt: null, asksAt: now, answer: null }
       this.#hosts.set(id, host)
       host.lostAt = this.#with.statusOf(id) === 'alive' ? null : (host.lostAt ?? now)
       const isSilent = host.lostAt !== null || now - (host.unansweredAt ?? now) >= SILENT_MS
-      if (known ? stoodStill || (isLeaderless && isSilent) : isLeaderless) host.doubtedAt = now
-      else if (this.#isSettled(id, host, isLeaderless ? null : now)) host.doubtedAt = null
-      if (host.doubtedAt !== null || now - this.#leaderAt >= ASKS_AFTER_MS) this.#ask(id, host, now)
+      if (known ? stoodStill || (isLeaderless && isSilent) : isLeaderless) host.staleAt = now
+      else if (this.#isSettled(id, host, isLeaderless ? null : now)) host.staleAt = null
+      if (host.staleAt !== null || now - this.#leaderAt >= ASKS_AFTER_MS) this.#ask(id, host, now)
       else host.unansweredAt = null
     }
   }
 
   /** Whether the copies of a host may have other tags than this node thinks. */
-  doubts(host: PeerId): boolean {
-    return (this.#hosts.get(host)?.doubtedAt ?? null) !== null
+  mayBeStale(host: PeerId): boolean {
+    return (this.#hosts.get(host)?.staleAt ?? null) !== null
   }
 
   /** Whether a host was lost so recently that nodes on its side may still use its copies. */
@@ -88,9 +88,9 @@ export class PartitionGuard {
   }
 
   /** A leader is not enough: after a partition it is back before the catalog is. `ledAt` is null without one. */
-  #isSettled(id: PeerId, { doubtedAt, answer }: Host, ledAt: number | null): boolean {
-    if (doubtedAt === null || (ledAt !== null && ledAt - doubtedAt >= SETTLES_MS)) return true
-    if (answer === null || answer.askedAt < doubtedAt) return false
+  #isSettled(id: PeerId, { staleAt, answer }: Host, ledAt: number | null): boolean {
+    if (staleAt === null || (ledAt !== null && ledAt - staleAt >= SETTLES_MS)) return true
+    if (answer === null || answer.askedAt < staleAt) return false
     const held = this.#with.heldVersion(id)
     return answer.version === null || (held !== undefined && compareVersions(held, answer.version) >= 0)
   }

@@ -40,7 +40,7 @@ export class CopyLoad {
 }
 
 /** A copy that may be picked. */
-export interface Candidate {
+export interface CopyCandidate {
   readonly copy: CatalogInstance
   readonly load: CopyLoad
   /** The round trip to its host: -Infinity for this host, Infinity if unknown. The same for all unless the nearest is wanted. */
@@ -51,7 +51,7 @@ export interface Candidate {
  * Picks among the candidates whose breaker admits them, or else among all. Of the nearest it takes the one with the lowest product
  * of connections and connect time; equal ones take turns. Undefined without candidates.
  */
-export function pick(candidates: readonly Candidate[]): Candidate | undefined {
+export function pick(candidates: readonly CopyCandidate[]): CopyCandidate | undefined {
   const admitted = candidates.filter(({ load }) => load.breaker.admits)
   const usable = admitted.length > 0 ? admitted : candidates
   const nearestMs = Math.min(...usable.map(({ distanceMs }) => distanceMs))

@@ -8,8 +8,8 @@ import type { Timer, Timers } from '../../../runtime/clock.ts'
 import type { KeptFile } from '../../../runtime/kept-file.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { addressFor, isIn } from '../addresses.ts'
-import type { Dialer } from '../dialer.ts'
-import type { LocalListeners, Receiver } from '../listeners.ts'
+import type { CopyDialer } from '../dialer.ts'
+import type { ClientHandler, LocalListeners } from '../listeners.ts'
 import type { ReachOptions } from '../options.ts'
 import { AddressBook, type AddressRange } from './address-book.ts'
 import type { Balancer, BalancerCollaborators } from './balancer.ts'
@@ -17,8 +17,8 @@ import { claims } from './claims.ts'
 import { AnyMetrics } from './metrics.ts'
 import { type AnyName, AnyNames, nameId } from './names.ts'
 import type { PartitionGuard } from './partition-guard.ts'
-import type { Standpoint } from './route.ts'
-import { anyWishes, copiesOf, type Services } from './services.ts'
+import type { RoutingContext } from './route.ts'
+import { anyWishes, copiesOf, type ServiceCatalog } from './services.ts'
 
 const balancerModule = onFirstUse<typeof import('./balancer.ts')>(import.meta, './balancer.ts')
 
@@ -26,14 +26,14 @@ const balancerModule = onFirstUse<typeof import('./balancer.ts')>(import.meta, '
 export interface AnyCollaborators {
   readonly self: { readonly id: PeerId; readonly name: string }
   readonly options: () => Pick<ReachOptions, 'range' | 'port'>
-  readonly catalog: Services & Pick<Catalog, 'nodes' | 'onChange' | 'indexOf'>
+  readonly catalog: ServiceCatalog & Pick<Catalog, 'nodes' | 'onChange' | 'indexOf'>
   readonly membership: Pick<Membership, 'rttMs' | 'onChange'>
   /** Whether this node has heard of all copies since its start. */
   readonly isComplete: () => boolean
-  readonly isBeyondNat: Standpoint['isBeyondNat']
-  readonly guard: Pick<PartitionGuard, 'look' | 'doubts' | 'isJustLost'>
+  readonly isBeyondNat: RoutingContext['isBeyondNat']
+  readonly guard: Pick<PartitionGuard, 'look' | 'mayBeStale' | 'isJustLost'>
   readonly listeners: Pick<LocalListeners, 'set' | 'isListening'>
-  readonly dialer: Pick<Dialer, 'dial'>
+  readonly dialer: Pick<CopyDialer, 'dial'>
   /** Keeps the addresses over a restart. */
   readonly file: Pick<KeptFile, 'load' | 'save' | 'flush'>
   readonly clock: Timers
@@ -151,7 +151,7 @@ export class AnyProxy implements ProxyNames {
       includes: (address) => isIn(range, address, 'any'),
     }
     this.names.update(anyWishes(catalog), addresses, port)
-    const wanted = new Map<string, Receiver>()
+    const wanted = new Map<string, ClientHandler>()
     for (const name of this.names.all.values()) {
       const balancer = this.#balancerFor(name)
       if (name.address !== null)
@@ -161,7 +161,7 @@ export class AnyProxy implements ProxyNames {
   }
 
   #balancerFor({ key }: AnyName): Balancer {
-    const blank = { copies: [], isNearest: false, standpoint: this.#standpoint(false) }
+    const blank = { copies: [], isNearest: false, context: this.#context(false) }
     const make = () => ({ balancer: new (balancerModule().Balancer)(blank, this.#forBalancers), seen: [] })
     return this.#balancers.getOrInsertComputed(key, make).balancer
   }
@@ -172,24 +172,24 @@ export class AnyProxy implements ProxyNames {
     for (const [key, { balancer }] of this.#balancers)
       if (!named.has(key) && balancer.isIdle) this.#balancers.delete(key)
     const all = [...this.#balancers].map(([key, entry]) => ({ key, entry, copies: copiesOf(catalog, key) }))
-    const standpoint = this.#standpoint(all.length > 0 && isComplete())
-    const watched = all.flatMap(({ copies }) => (standpoint.isComplete && copies.some(claims) ? copies : []))
+    const context = this.#context(all.length > 0 && isComplete())
+    const watched = all.flatMap(({ copies }) => (context.isComplete && copies.some(claims) ? copies : []))
     guard.look(new Set(watched.flatMap((copy) => this.#otherHostOf(copy))))
     for (const { key, entry, copies } of all) {
       const verdicts = copies.flatMap(({ node: { record } }) => [
-        standpoint.isBeyondNat(record.id),
-        guard.doubts(record.id),
+        context.isBeyondNat(record.id),
+        guard.mayBeStale(record.id),
         guard.isJustLost(record.id),
       ])
-      const seen = [standpoint.isComplete, ...copies, ...verdicts]
+      const seen = [context.isComplete, ...copies, ...verdicts]
       // Most looks find nothing new, and a service may have thousands of connections to go through.
       if (seen.length === entry.seen.length && seen.every((each, at) => each === entry.seen[at])) continue
       entry.seen = seen
-      entry.balancer.update({ copies, isNearest: named.get(key)?.isNearest ?? false, standpoint })
+      entry.balancer.update({ copies, isNearest: named.get(key)?.isNearest ?? false, context })
     }
   }
 
-  #standpoint(isComplete: boolean): Standpoint {
+  #context(isComplete: boolean): RoutingContext {
     const { self, guard, isBeyondNat } = this.#with
     return { node: self.name, isComplete, guard, isBeyondNat }
   }

@@ -8,7 +8,7 @@ import type { PartitionGuard } from './partition-guard.ts'
 import { asks, copyKey } from './services.ts'
 
 /** Where the connections of one name may go at this moment. */
-export interface Route {
+export interface NameRoute {
   /** The copies that may get a new connection. */
   readonly copies: readonly CatalogInstance[]
   /** Why there is none; else null. It names no node, since a reader may lack the right to know them. */
@@ -18,30 +18,30 @@ export interface Route {
 }
 
 /** What this node knows besides the copies. */
-export interface Standpoint {
+export interface RoutingContext {
   /** Name of this node. */
   readonly node: string
   /** Whether it has heard of all copies since its start. */
   readonly isComplete: boolean
-  readonly guard: Pick<PartitionGuard, 'doubts' | 'isJustLost'>
+  readonly guard: Pick<PartitionGuard, 'mayBeStale' | 'isJustLost'>
   /** Whether another host is behind NAT, and not in the network of this one. */
   isBeyondNat(host: PeerId): boolean
 }
 
 /** The route of a tag, which is in lower case or "", among all copies of a service. */
-export function routeOf(copies: readonly CatalogInstance[], tag: string, standpoint: Standpoint): Route {
-  if (isExclusive(tag)) return exclusiveRoute(copies, standpoint)
+export function routeOf(copies: readonly CatalogInstance[], tag: string, context: RoutingContext): NameRoute {
+  if (isExclusive(tag)) return exclusiveRoute(copies, context)
   const hasTag = ({ service }: CatalogInstance): boolean =>
     tag === '' || service.tags.some((each) => each.toLowerCase() === tag)
   // A copy that has left the catalog may still be finishing its requests, so it ends its connections itself.
   const lost = new Set(copies.filter((copy) => !hasTag(copy)).map(copyKey))
-  return { ...usable(copies.filter(hasTag), tag, standpoint), keeps: (copy) => !lost.has(copy) }
+  return { ...usable(copies.filter(hasTag), tag, context), keeps: (copy) => !lost.has(copy) }
 }
 
 /** Why a copy gets no new connection from this node, whatever its tags are; null if it may. It completes "the copy …". */
 export function whyUnusable(
   copy: CatalogInstance,
-  { node, isBeyondNat }: Pick<Standpoint, 'node' | 'isBeyondNat'>,
+  { node, isBeyondNat }: Pick<RoutingContext, 'node' | 'isBeyondNat'>,
 ): string | null {
   if (!asks(copy)) return 'lacks constellation.any'
   if (!copy.node.alive) return 'is on a failed node'
@@ -57,11 +57,11 @@ export function whyUnusable(
   return isBeyondNat(id) && isHiddenByNat(copy, way.host) ? 'is behind NAT without a tunnel' : null
 }
 
-function exclusiveRoute(copies: readonly CatalogInstance[], standpoint: Standpoint): Route {
-  const { isComplete, guard } = standpoint
-  const closed = (why: string): Route => ({ copies: [], why, keeps: () => false })
+function exclusiveRoute(copies: readonly CatalogInstance[], context: RoutingContext): NameRoute {
+  const { isComplete, guard } = context
+  const closed = (why: string): NameRoute => ({ copies: [], why, keeps: () => false })
   if (!isComplete) return closed('this agent has not heard of all copies since its start')
-  if (copies.some(({ node }) => guard.doubts(node.record.id)))
+  if (copies.some(({ node }) => guard.mayBeStale(node.record.id)))
     return closed(
       'this node is or was just cut off from the leader and from a copy, which may have been promoted',
     )
@@ -71,22 +71,22 @@ function exclusiveRoute(copies: readonly CatalogInstance[], standpoint: Standpoi
   if (holder === undefined) {
     // A check that fails for a moment ends nothing, as long as no other copy takes over.
     const kept = new Set(claimants.filter(({ node }) => node.alive).map(copyKey))
-    return { ...usable(claimants, PRIMARY, standpoint), keeps: (copy) => kept.has(copy) }
+    return { ...usable(claimants, PRIMARY, context), keeps: (copy) => kept.has(copy) }
   }
   if (claimants.some(({ node }) => !node.alive && guard.isJustLost(node.record.id)))
     return closed('the host of the former primary was lost seconds ago, and its side may still use it')
   const held = copyKey(holder)
-  return { ...usable([holder], PRIMARY, standpoint), keeps: (copy) => copy === held }
+  return { ...usable([holder], PRIMARY, context), keeps: (copy) => copy === held }
 }
 
 function usable(
   tagged: readonly CatalogInstance[],
   tag: string,
-  standpoint: Standpoint,
-): Omit<Route, 'keeps'> {
-  const copies = tagged.filter((copy) => whyUnusable(copy, standpoint) === null)
+  context: RoutingContext,
+): Omit<NameRoute, 'keeps'> {
+  const copies = tagged.filter((copy) => whyUnusable(copy, context) === null)
   if (copies.length > 0) return { copies, why: null }
   if (tagged.length === 0) return { copies, why: tag === '' ? 'there is no copy' : 'no copy has the tag' }
-  const reasons = [...new Set(tagged.map((copy) => whyUnusable(copy, standpoint)))].join(', or ')
+  const reasons = [...new Set(tagged.map((copy) => whyUnusable(copy, context)))].join(', or ')
   return { copies, why: `${tagged.length === 1 ? 'its copy' : 'each copy'} ${reasons}` }
 }

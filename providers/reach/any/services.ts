@@ -3,7 +3,7 @@ import { compareText } from '../../../runtime/text.ts'
 import { reachWishes } from '../wishes.ts'
 
 /** What is read of the catalog. */
-export type Services = Pick<Catalog, 'services' | 'spellings' | 'instances'>
+export type ServiceCatalog = Pick<Catalog, 'services' | 'spellings' | 'instances'>
 
 /** What the copies of a service ask of its one address. */
 export interface AnyWish {
@@ -32,7 +32,7 @@ export function copyKey({ node, service }: Pick<CatalogInstance, 'node' | 'servi
 }
 
 /** All copies of a service. Services that differ only in case count as one, as they do in DNS. */
-export function copiesOf(catalog: Services, service: string): readonly CatalogInstance[] {
+export function copiesOf(catalog: ServiceCatalog, service: string): readonly CatalogInstance[] {
   return catalog.spellings('service', service).flatMap((name) => catalog.instances(name))
 }
 

@@ -6,17 +6,17 @@ import type { TrafficUsage } from '../usage.ts'
 import { FRAME, FrameReader, frameHeader } from './frames.ts'
 import { InFlight } from './in-flight.ts'
 import { CarriedStream, type StreamCarrier } from './stream.ts'
-import { Turns } from './turns.ts'
+import { FairQueue } from './turns.ts'
 
 /** Answers a request for a stream. It resolves with what takes the stream once the caller has been told, or rejects with a ReachError. */
-export type Opener = (request: unknown, stream: CarriedStream) => Promise<() => void>
+export type StreamOpener = (request: unknown, stream: CarriedStream) => Promise<() => void>
 
 interface CarrierCollaborators {
   readonly clock: Timers
   readonly usage: TrafficUsage
   readonly metrics: ReachMetrics
   /** Only the owner's end has one. */
-  readonly onOpen?: Opener
+  readonly onOpen?: StreamOpener
 }
 
 /** Each end pings at this interval while it hears nothing, which also keeps the mapping of a NAT router. */
@@ -41,7 +41,7 @@ export class Carrier implements StreamCarrier {
   readonly #with: CarrierCollaborators
   readonly #streams = new Map<number, CarriedStream>()
   readonly #answers = new Map<number, (answer: number) => void>()
-  readonly #turns = new Turns()
+  readonly #turns = new FairQueue()
   readonly #inFlight: InFlight
   #lastId = 0
   #hasHeard = false

@@ -5,7 +5,7 @@ const HEAD_START_BYTES = 16 * 1024
  * The order in which streams send when the line is full: the one that has had least goes first. So downloads share the line
  * evenly, and a short answer waits for none of them. This is start-time fair queueing, with bytes as the virtual time.
  */
-export class Turns {
+export class FairQueue {
   /** The next one is the last. */
   readonly #waiting: { readonly stream: number; readonly start: number; readonly send: () => void }[] = []
   /** By stream: where its last frame ended. */

@@ -4,7 +4,7 @@ import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable, deadline } from '../../../runtime/wait.ts'
-import type { Carrier, Opener } from '../bytes/carrier.ts'
+import type { Carrier, StreamOpener } from '../bytes/carrier.ts'
 import type { CarriedStream } from '../bytes/stream.ts'
 import { ReachError } from '../errors.ts'
 import type { ReachMetrics } from '../metrics.ts'
@@ -15,7 +15,7 @@ const carrierModule = onFirstUse<typeof import('../bytes/carrier.ts')>(import.me
 interface CarriersCollaborators {
   readonly mesh: Pick<Mesh, 'sockets'>
   readonly membership: Pick<Membership, 'onChange'>
-  readonly openerFor: (from: PeerId) => Opener
+  readonly openerFor: (from: PeerId) => StreamOpener
   readonly clock: Timers
   readonly usage: TrafficUsage
   readonly metrics: ReachMetrics

@@ -2,7 +2,7 @@ import type { Catalog, CatalogNode, ServiceInstance, Tunnel } from '../../../dis
 import type { Clock } from '../../../runtime/clock.ts'
 
 /** A tunnel as its owner announces it. */
-export interface Claim {
+export interface TunnelClaim {
   /** See {@link tunnelKey}. */
   readonly key: string
   readonly node: CatalogNode
@@ -20,11 +20,11 @@ export function tunnelKey(node: string, service: Pick<ServiceInstance, 'id'>, co
 }
 
 /** Which tunnels the nodes of the catalog announce at which address, and which did so lately. */
-export class Claims {
+export class TunnelClaims {
   readonly #catalog: Pick<Catalog, 'indexOf' | 'nodes'>
   readonly #clock: Pick<Clock, 'now'>
-  readonly #byNode = new Map<CatalogNode, readonly Claim[]>()
-  readonly #byAddress = new Map<string, readonly Claim[]>()
+  readonly #byNode = new Map<CatalogNode, readonly TunnelClaim[]>()
+  readonly #byAddress = new Map<string, readonly TunnelClaim[]>()
   #index = 0
   /** By address, the oldest first. */
   readonly #gone = new Map<string, { readonly key: string; readonly untilMs: number }>()
@@ -38,7 +38,7 @@ export class Claims {
   }
 
   /** The claims by address. An address has several only until their owners have heard of each other. */
-  current(): ReadonlyMap<string, readonly Claim[]> {
+  current(): ReadonlyMap<string, readonly TunnelClaim[]> {
     const index = this.#catalog.indexOf({ kind: 'services' })
     if (index === this.#index) return this.#byAddress
     this.#index = index
@@ -89,7 +89,7 @@ export class Claims {
     }
   }
 
-  #remove(node: CatalogNode, claims: readonly Claim[]): void {
+  #remove(node: CatalogNode, claims: readonly TunnelClaim[]): void {
     this.#byNode.delete(node)
     for (const claim of claims) {
       const { address } = claim.tunnel

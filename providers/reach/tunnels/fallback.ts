@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { firstSign } from '../bytes/first-sign.ts'
-import type { Line } from '../traffic.ts'
+import type { Upstream } from '../traffic.ts'
 
 const REQUEST_LINE = /^[A-Z-]+ \S+ HTTP\/1\.1\r\n/
 
@@ -9,11 +9,11 @@ const REQUEST_LINE = /^[A-Z-]+ \S+ HTTP\/1\.1\r\n/
  * keep it for as long as visitors come, and the other copy would get none of them when it is back. Anything but a plain request of
  * HTTP/1.1 passes unchanged. Never rejects.
  */
-export async function joinStandIn(client: Duplex, line: Line): Promise<void> {
-  await Promise.race([firstSign(client), line.heard()])
+export async function joinFallback(client: Duplex, upstream: Upstream): Promise<void> {
+  await Promise.race([firstSign(client), upstream.heard()])
   const first: Buffer | null = client.read()
   if (first !== null) client.unshift(withClose(first))
-  line.join(client)
+  upstream.join(client)
 }
 
 function withClose(bytes: Buffer): Buffer {

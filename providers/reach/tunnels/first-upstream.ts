@@ -1,8 +1,8 @@
 import type { Timer, Timers } from '../../../runtime/clock.ts'
-import type { Line } from '../traffic.ts'
+import type { Upstream } from '../traffic.ts'
 
 interface Race<Copy> {
-  readonly dial: (copy: Copy, signal: AbortSignal) => Promise<Line>
+  readonly dial: (copy: Copy, signal: AbortSignal) => Promise<Upstream>
   readonly clock: Timers
   /** How long an attempt runs alone. It goes on beside the next one. */
   readonly patienceMs: number
@@ -13,20 +13,20 @@ interface Race<Copy> {
  * Dials a copy, and the next of the spares whenever an attempt fails or is late, as Happy Eyeballs does with addresses (RFC 8305).
  * Answers the first line that is made, and ends the others. Null if none is made within the limit. Never rejects.
  */
-export function firstLine<Copy>(
+export function firstUpstream<Copy>(
   first: Copy,
   spares: Iterable<Copy>,
   { dial, clock, patienceMs, limitMs }: Race<Copy>,
-): Promise<{ readonly copy: Copy; readonly line: Line } | null> {
+): Promise<{ readonly copy: Copy; readonly upstream: Upstream } | null> {
   return new Promise((resolve) => {
     const waiting = spares[Symbol.iterator]()
     const running = new Set<AbortController>()
     const limit = clock.after(limitMs, () => end(null))
     let patience: Timer | undefined
     let isOver = false
-    const end = (won: { readonly copy: Copy; readonly line: Line } | null): void => {
+    const end = (won: { readonly copy: Copy; readonly upstream: Upstream } | null): void => {
       if (isOver) {
-        won?.line.abort()
+        won?.upstream.abort()
         return
       }
       isOver = true
@@ -48,7 +48,7 @@ export function firstLine<Copy>(
       patience = clock.after(patienceMs, next)
       dial(copy, attempt.signal)
         .finally(() => running.delete(attempt))
-        .then((line) => end({ copy, line }), next)
+        .then((upstream) => end({ copy, upstream }), next)
     }
     begin(first)
   })

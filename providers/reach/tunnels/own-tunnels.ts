@@ -3,20 +3,20 @@ import type { NodeRecord, ServiceInstance, Tunnel } from '../../../discovery/cat
 import { isLoopback } from '../../../discovery/host-port.ts'
 import { addressFor, isIn } from '../addresses.ts'
 import type { ReachOptions } from '../options.ts'
-import { type Claims, tunnelKey } from './claims.ts'
+import { type TunnelClaims, tunnelKey } from './claims.ts'
 import { openPorts } from './ports.ts'
 
 /** This node, as others see it. */
-export interface Owner {
+export interface TunnelOwner {
   readonly name: string
   readonly address: string
   readonly isBehindNat: boolean
 }
 
 interface OwnTunnelsCollaborators {
-  readonly owner: () => Owner
+  readonly owner: () => TunnelOwner
   readonly options: () => Pick<ReachOptions, 'tunnels' | 'range' | 'port'>
-  readonly claims: Pick<Claims, 'isTaken' | 'hasLost'>
+  readonly claims: Pick<TunnelClaims, 'isTaken' | 'hasLost'>
 }
 
 type Need = Pick<Tunnel, 'containerPort' | 'why'> & { readonly isHttp: boolean }
@@ -86,7 +86,7 @@ export class OwnTunnels {
 }
 
 /** The ports that may have a tunnel, and that others cannot reach. */
-function needsOf(service: ServiceInstance, owner: Owner, isOn: boolean): readonly Need[] {
+function needsOf(service: ServiceInstance, owner: TunnelOwner, isOn: boolean): readonly Need[] {
   const { endpoints } = service
   const [first] = endpoints ?? []
   const main =
@@ -111,7 +111,11 @@ function needsOf(service: ServiceInstance, owner: Owner, isOn: boolean): readonl
  * Why others cannot use an address; null if they can, or if a tunnel must not lead there. Any other address than the node's own was
  * chosen by somebody who knows the network. Only a service file may open a port on loopback, since the API is open to more people.
  */
-function whyHidden({ source, labels }: ServiceInstance, address: string, owner: Owner): Need['why'] | null {
+function whyHidden(
+  { source, labels }: ServiceInstance,
+  address: string,
+  owner: TunnelOwner,
+): Need['why'] | null {
   if (labels?.['constellation.address'] !== undefined) return null
   if (address === '' || address === owner.address) return owner.isBehindNat ? 'nat' : null
   return source?.kind === 'file' && isLoopback(address) && !isLoopback(owner.address) ? 'unpublished' : null

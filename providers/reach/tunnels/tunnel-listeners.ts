@@ -7,22 +7,22 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { resetStream } from '../../../runtime/reset.ts'
 import { isIn, LOOPBACK_RANGE, parseRange } from '../addresses.ts'
-import type { Copy, Dialer } from '../dialer.ts'
-import type { LocalListeners, Receiver } from '../listeners.ts'
+import type { CopyDialer, ServiceCopy } from '../dialer.ts'
+import type { ClientHandler, LocalListeners } from '../listeners.ts'
 import type { ReachMetrics } from '../metrics.ts'
 import type { ReachOptions } from '../options.ts'
-import type { Line } from '../traffic.ts'
-import type { Claim, Claims } from './claims.ts'
-import { joinStandIn } from './fallback.ts'
-import { firstLine } from './first-upstream.ts'
+import type { Upstream } from '../traffic.ts'
+import type { TunnelClaim, TunnelClaims } from './claims.ts'
+import { joinFallback } from './fallback.ts'
+import { firstUpstream } from './first-upstream.ts'
 
-interface EntrancesCollaborators {
+interface TunnelListenersCollaborators {
   readonly options: () => ReachOptions
   readonly catalog: Pick<Catalog, 'instances'>
   readonly membership: Pick<Membership, 'get' | 'local' | 'rttMs'>
-  readonly claims: Pick<Claims, 'current'>
+  readonly claims: Pick<TunnelClaims, 'current'>
   readonly listeners: Pick<LocalListeners, 'set'>
-  readonly dialer: Pick<Dialer, 'dial'>
+  readonly dialer: Pick<CopyDialer, 'dial'>
   readonly clock: Timers
   readonly metrics: ReachMetrics
 }
@@ -39,15 +39,15 @@ const DISPUTED_MS = 5_000
 const LINGER_MS = 5_000
 
 /** The caller's end of tunnels: a listener for each tunnel of each living node. */
-export class Entrances {
-  readonly #with: EntrancesCollaborators
+export class TunnelListeners {
+  readonly #with: TunnelListenersCollaborators
   /** Until when an address stays closed. */
   readonly #disputed = new Map<string, number>()
   /** By `ip:port`, the ports for retries. `untilMs` is set once the tunnel has gone. */
-  #retryPorts = new Map<string, { readonly claim: Claim; readonly untilMs?: number }>()
+  #retryPorts = new Map<string, { readonly claim: TunnelClaim; readonly untilMs?: number }>()
   #timer: Timer | null = null
 
-  constructor(collaborators: EntrancesCollaborators) {
+  constructor(collaborators: TunnelListenersCollaborators) {
     this.#with = collaborators
   }
 
@@ -58,7 +58,7 @@ export class Entrances {
     const ranges = [options().range, parseRange(LOOPBACK_RANGE)]
     const nowMs = clock.now()
     for (const [address, untilMs] of this.#disputed) if (untilMs <= nowMs) this.#disputed.delete(address)
-    const wanted = new Map<string, Receiver>()
+    const wanted = new Map<string, ClientHandler>()
     const lingering = this.#lingering(nowMs)
     this.#retryPorts = new Map(lingering)
     for (const [address, all] of claims.current()) {
@@ -73,7 +73,7 @@ export class Entrances {
       this.#retryPorts.set(at, { claim })
       wanted.set(at, (client) => this.#connect(client, claim, claim, this.#spares(claim)))
     }
-    for (const [at, { claim }] of lingering) wanted.set(at, (client) => this.#standIn(client, claim))
+    for (const [at, { claim }] of lingering) wanted.set(at, (client) => this.#connectFallback(client, claim))
     listeners.set(TUNNEL_LISTENERS, wanted)
     this.#timer?.cancel()
     const ends = [...this.#disputed.values(), ...lingering.map(([, { untilMs }]) => untilMs)]
@@ -89,7 +89,9 @@ export class Entrances {
    * The ports for retries whose tunnel has just gone, and which another copy can serve. Closing a listener resets the connections
    * that the kernel has accepted for it, and Traefik does not repeat a request that it has sent there.
    */
-  #lingering(nowMs: number): (readonly [string, { readonly claim: Claim; readonly untilMs: number }])[] {
+  #lingering(
+    nowMs: number,
+  ): (readonly [string, { readonly claim: TunnelClaim; readonly untilMs: number }])[] {
     const claims = this.#with.claims.current()
     return [...this.#retryPorts].flatMap(([at, { claim, untilMs = nowMs + LINGER_MS }]) => {
       if (untilMs <= nowMs || claims.get(claim.tunnel.address)?.some(({ node }) => node.alive)) return []
@@ -98,25 +100,26 @@ export class Entrances {
     })
   }
 
-  #standIn(client: Socket, claim: Claim): void {
+  #connectFallback(client: Socket, claim: TunnelClaim): void {
     const [first, ...more] = this.#spares(claim)
     if (first === undefined) resetStream(client)
     else this.#connect(client, claim, first, more)
   }
 
-  #connect(client: Socket, claim: Claim, first: Copy, spares: Iterable<Copy>): void {
+  #connect(client: Socket, claim: TunnelClaim, first: ServiceCopy, spares: Iterable<ServiceCopy>): void {
     const { dialer, membership, clock, metrics } = this.#with
     const rttMs = membership.rttMs(membership.local().id, first.node.record.id) ?? 0
     const { containerPort } = claim.tunnel
     // Copies outside containers each have a port of their own.
     const port = containerPort === mainPort(claim.service) ? undefined : containerPort
-    const dial = (copy: Copy, signal: AbortSignal): Promise<Line> => dialer.dial(copy, signal, port)
+    const dial = (copy: ServiceCopy, signal: AbortSignal): Promise<Upstream> =>
+      dialer.dial(copy, signal, port)
     const times = { patienceMs: PATIENCE_MS + rttMs, limitMs: CONNECT_MS }
-    void firstLine(first, spares, { dial, clock, ...times }).then((won) => {
+    void firstUpstream(first, spares, { dial, clock, ...times }).then((won) => {
       if (won === null) return resetStream(client)
-      if (won.copy === claim) return void won.line.join(client)
+      if (won.copy === claim) return void won.upstream.join(client)
       metrics.retries.inc()
-      return joinStandIn(client, won.line)
+      return joinFallback(client, won.upstream)
     })
   }
 
@@ -124,7 +127,7 @@ export class Entrances {
    * The copies that Traefik would try if it knew that this one cannot be connected. It does not, because the listener has accepted.
    * Equal labels put them into the same load balancer. They are looked up only when one is needed.
    */
-  *#spares({ node, service }: Claim): Iterable<Copy> {
+  *#spares({ node, service }: TunnelClaim): Iterable<ServiceCopy> {
     const { catalog, membership } = this.#with
     const routing = routingOf(service)
     const others = catalog
@@ -137,15 +140,15 @@ export class Entrances {
           isDeepStrictEqual(routingOf(copy.service), routing),
       )
     const ranked = others.map((copy) => {
-      const isDoubtful =
+      const isSuspect =
         copy.node.record.id === node.record.id || membership.get(copy.node.record.id)?.status === 'suspect'
-      return { copy, rank: Number(isDoubtful) + Math.random() }
+      return { copy, rank: Number(isSuspect) + Math.random() }
     })
     for (const { copy } of ranked.sort((a, b) => a.rank - b.rank).slice(0, SPARES_MAX)) yield copy
   }
 }
 
-function routingOf(service: Copy['service']): ReadonlyMap<string, string> {
+function routingOf(service: ServiceCopy['service']): ReadonlyMap<string, string> {
   return new Map(
     wishesOf(service)
       .entries()

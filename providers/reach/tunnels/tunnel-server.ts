@@ -2,11 +2,11 @@ import type { LocalCatalog, ServiceInstance } from '../../../discovery/catalog/t
 import type { HostPort } from '../../../discovery/host-port.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
-import type { Opener } from '../bytes/carrier.ts'
+import type { StreamOpener } from '../bytes/carrier.ts'
 import type { Connector } from '../connector.ts'
 import { ReachError } from '../errors.ts'
 import type { ReachMetrics } from '../metrics.ts'
-import type { Line, Traffic } from '../traffic.ts'
+import type { CarriedTraffic, Upstream } from '../traffic.ts'
 import { mayConnect } from '../wishes.ts'
 
 /** Names a tunnel that the owner announces. The owner only compares these fields with its own record. */
@@ -17,35 +17,40 @@ export interface TunnelRequest {
   readonly port: number
 }
 
-interface ExitsCollaborators {
+interface TunnelServerCollaborators {
   readonly local: Pick<LocalCatalog, 'record'>
   readonly membership: Pick<Membership, 'get'>
   /** Where this host reaches a port of a running container; else null. */
   readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
   readonly connector: Connector
-  readonly traffic: Traffic
+  readonly traffic: CarriedTraffic
   readonly metrics: ReachMetrics
 }
 
 /** The owner's end of tunnels. It decides who may connect, and where to. */
-export class Exits {
-  readonly #with: ExitsCollaborators
+export class TunnelServer {
+  readonly #with: TunnelServerCollaborators
   /** The open connections, with what admitted them. */
   readonly #open = new Map<() => void, { readonly request: TunnelRequest; readonly from: PeerId }>()
 
-  constructor(collaborators: ExitsCollaborators) {
+  constructor(collaborators: TunnelServerCollaborators) {
     this.#with = collaborators
   }
 
   /** Connects a node, which may be this one, to an announced port. @throws ReachError, or the reason of the signal */
-  async connect(request: TunnelRequest, from: PeerId, signal: AbortSignal): Promise<Line> {
+  async connect(request: TunnelRequest, from: PeerId, signal: AbortSignal): Promise<Upstream> {
     const service = this.#admitted(request, from)
     const { connector, local } = this.#with
-    const line = await connector.connect(service, this.#target(service, request.port), local.record(), signal)
+    const upstream = await connector.connect(
+      service,
+      this.#target(service, request.port),
+      local.record(),
+      signal,
+    )
     return {
-      ...line,
+      ...upstream,
       join: (client) => {
-        const splice = line.join(client)
+        const splice = upstream.join(client)
         const reset = (): void => splice.reset()
         this.#open.set(reset, { request, from })
         void splice.ended.then(() => this.#open.delete(reset))
@@ -57,7 +62,7 @@ export class Exits {
   }
 
   /** Answers the requests that another node sends over a carrier. The caller sets the time limit, by resetting its stream. */
-  openerFor(from: PeerId): Opener {
+  openerFor(from: PeerId): StreamOpener {
     const { traffic, metrics } = this.#with
     return async (request, stream) => {
       const gone = new AbortController()
@@ -65,9 +70,9 @@ export class Exits {
       stream.once('close', abort)
       try {
         traffic.admit(stream)
-        const line = await this.connect(Object(request), from, gone.signal)
+        const upstream = await this.connect(Object(request), from, gone.signal)
         metrics.connected('owner')
-        return () => void line.join(stream)
+        return () => void upstream.join(stream)
       } catch (error) {
         metrics.failed('owner', error)
         throw error

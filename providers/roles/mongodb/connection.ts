@@ -1,7 +1,7 @@
 import { addAbortListener } from 'node:events'
 import { type Document, MongoClient, MongoServerError } from 'mongodb'
 import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
-import type { Target } from '../driver.ts'
+import type { DatabaseTarget } from '../driver.ts'
 import { RoleError } from '../errors.ts'
 import { loginError } from '../login.ts'
 import { GuardedConnection } from './guarded.ts'
@@ -10,10 +10,13 @@ import { GuardedConnection } from './guarded.ts'
 const NOT_LET_IN: readonly unknown[] = [13, 18]
 
 /** Runs a command in the database `admin`. @throws RoleError `ROL_LOGIN`, or what the library throws */
-export type Command = (command: Document) => Promise<Document>
+export type MongoCommand = (command: Document) => Promise<Document>
 
 /** Connects to this one server, never to others of its set, until the signal aborts. It logs in if there is a password. */
-export async function connectMongo({ host, port, login }: Target, signal: AbortSignal): Promise<Command> {
+export async function connectMongo(
+  { host, port, login }: DatabaseTarget,
+  signal: AbortSignal,
+): Promise<MongoCommand> {
   signal.throwIfAborted()
   // The address comes from a registration, and must not add options or hosts to the URL.
   if (hostOf(host) === null) throw new RoleError('ROL_FAILED', 'its address is no IP address or host name')

@@ -1,14 +1,14 @@
-import type { Answer, Driver } from '../driver.ts'
+import type { RoleAnswer, RoleDriver } from '../driver.ts'
 import { connectMongo } from './connection.ts'
 
 /** Asks `hello`, which needs no login. */
-export const driver: Driver = () => async (target, signal) => {
+export const driver: RoleDriver = () => async (target, signal) => {
   const command = await connectMongo({ ...target, login: { ...target.login, password: '' } }, signal)
   return async () => judgeHello(await command({ hello: 1 }))
 }
 
 /** The role in an answer to `hello`. */
-export function judgeHello(hello: Readonly<Record<string, unknown>>): Answer {
+export function judgeHello(hello: Readonly<Record<string, unknown>>): RoleAnswer {
   const { setName, isWritablePrimary, secondary, hidden, arbiterOnly } = hello
   if (typeof setName !== 'string') {
     return isWritablePrimary === true

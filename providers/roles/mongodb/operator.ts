@@ -1,7 +1,7 @@
 import { type Document, MongoServerError } from 'mongodb'
 import { RoleError } from '../errors.ts'
-import type { Operator } from '../replication/types.ts'
-import { type Command, connectMongo } from './connection.ts'
+import type { DatabaseOperator } from '../replication/types.ts'
+import { connectMongo, type MongoCommand } from './connection.ts'
 import type { MongoOrder, MongoState } from './plan.ts'
 
 const NO_REPLICATION_ENABLED = 76
@@ -13,7 +13,7 @@ const RECONFIG_MS = 10_000
 const JOINING = 'constellation-joining'
 
 /** Looks at one mongod, and initiates or extends its replica set. */
-export const operator: Operator<MongoState, MongoOrder> = {
+export const operator: DatabaseOperator<MongoState, MongoOrder> = {
   async observe({ main, signal }) {
     return { state: await stateOf(await connectMongo(main, signal)), hasLogin: main.login.password !== '' }
   },
@@ -51,7 +51,7 @@ function withVote(members: readonly Document[], host: string): readonly Document
   })
 }
 
-async function stateOf(command: Command): Promise<MongoState> {
+async function stateOf(command: MongoCommand): Promise<MongoState> {
   const hello = await command({ hello: 1 })
   const { catalogStats, uptime } = await command({ serverStatus: 1, metrics: 0, wiredTiger: 0, tcmalloc: 0 })
   const answer = await configOf(command, hello.isWritablePrimary === true)
@@ -88,7 +88,7 @@ function kindOf(hello: Document, later: Document): MongoState['kind'] {
   return hello.secondary === true ? 'secondary' : 'syncing'
 }
 
-async function configOf(command: Command, isPrimary: boolean): Promise<Document | 'standalone' | 'new'> {
+async function configOf(command: MongoCommand, isPrimary: boolean): Promise<Document | 'standalone' | 'new'> {
   try {
     return await command({ replSetGetConfig: 1, commitmentStatus: isPrimary })
   } catch (error) {
@@ -101,7 +101,7 @@ async function configOf(command: Command, isPrimary: boolean): Promise<Document 
 }
 
 /** `--replSet` may have hosts after a slash. */
-async function setNameOf(command: Command): Promise<string> {
+async function setNameOf(command: MongoCommand): Promise<string> {
   const { replSet, replSetName } = (await command({ getCmdLineOpts: 1 })).parsed?.replication ?? {}
   return String(replSet ?? replSetName ?? '').replace(/\/.*/, '')
 }

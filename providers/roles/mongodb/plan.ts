@@ -2,7 +2,13 @@ import { abridged } from '../../../runtime/text.ts'
 import { isLocal, whyApart } from '../replication/addresses.ts'
 import { founding, halted, named, noteFormed } from '../replication/founders.ts'
 import { movedText } from '../replication/moved.ts'
-import type { Copy, Plan, Problem, Scene, Step } from '../replication/types.ts'
+import type {
+  ObservedCopy,
+  ReplicationInput,
+  ReplicationPlan,
+  ReplicationProblem,
+  ReplicationStep,
+} from '../replication/types.ts'
 import { COPIES_MAX } from '../wish.ts'
 
 /** MongoDB's limit. */
@@ -45,26 +51,26 @@ export type MongoOrder =
       readonly version: number
     }
 
-type MongoCopy = Copy<MongoState>
+type MongoCopy = ObservedCopy<MongoState>
 
 /** The steps to one replica set of all copies. Pure. It never removes a member, forces a configuration, or elects. */
-export function planMongo(scene: Scene<MongoState>): Plan<MongoOrder> {
-  const configured = scene.copies.filter(({ state }) => state.setId !== '')
+export function planMongo(input: ReplicationInput<MongoState>): ReplicationPlan<MongoOrder> {
+  const configured = input.copies.filter(({ state }) => state.setId !== '')
   const ids = new Set(configured.map(({ state }) => state.setId))
   const [found] = ids
-  if (found === undefined) return form(scene)
-  const id = scene.record?.id || found
-  if (!ids.has(id) || (ids.size > 1 && !scene.record?.id)) {
-    const text = `${named(configured)} do not belong to the one set of the service. Keep the copies of one set, then run: constellation roles ${scene.service} --forget`
+  if (found === undefined) return form(input)
+  const id = input.record?.id || found
+  if (!ids.has(id) || (ids.size > 1 && !input.record?.id)) {
+    const text = `${named(configured)} do not belong to the one set of the service. Keep the copies of one set, then run: constellation roles ${input.service} --forget`
     return halted('the copies of one set', [{ copy: null, text }])
   }
   const members = configured.filter(({ state }) => state.setId === id && state.kind !== 'removed')
-  const noted = noteFormed(scene, members, id)
+  const noted = noteFormed(input, members, id)
   const primaries = members.filter(({ state }) => state.kind === 'primary')
   const [primary] = primaries
-  const outside = scene.copies.filter((copy) => !members.includes(copy))
-  const problems = outside.flatMap((copy): Problem[] => {
-    const moved = whyMoved(copy, scene)
+  const outside = input.copies.filter((copy) => !members.includes(copy))
+  const problems = outside.flatMap((copy): ReplicationProblem[] => {
+    const moved = whyMoved(copy, input)
     if (moved !== null) return [{ copy: copy.key, text: moved, hasMoved: true }]
     const text = whyNotAdded(copy, members)
     return text === null ? [] : [{ copy: copy.key, text }]
@@ -75,14 +81,14 @@ export function planMongo(scene: Scene<MongoState>): Plan<MongoOrder> {
   return { ...grow(primary, members, fit), problems }
 }
 
-function form(scene: Scene<MongoState>): Plan<MongoOrder> {
-  const [some] = scene.copies
-  const problems = scene.copies.flatMap((copy): Problem[] => {
+function form(input: ReplicationInput<MongoState>): ReplicationPlan<MongoOrder> {
+  const [some] = input.copies
+  const problems = input.copies.flatMap((copy): ReplicationProblem[] => {
     const text = whyUnfit(copy, some?.state.setName ?? '', some?.address ?? '')
     return text === null ? [] : [{ copy: copy.key, text }]
   })
   if (problems.length > 0) return halted('copies that fit together', problems)
-  const start = founding(scene, whyUsed, VOTERS_MAX)
+  const start = founding(input, whyUsed, VOTERS_MAX)
   if ('plan' in start) return start.plan
   const hosts = start.founders.map(({ address }) => address)
   const words = `initiate the replica set "${start.first.state.setName}" on ${start.first.key} with ${hosts.join(', ')}`
@@ -95,9 +101,9 @@ function grow(
   primary: MongoCopy,
   members: readonly MongoCopy[],
   fresh: readonly MongoCopy[],
-): Omit<Plan<MongoOrder>, 'problems'> {
+): Omit<ReplicationPlan<MongoOrder>, 'problems'> {
   const { setId, version, members: listed, isCommitted } = primary.state
-  const step = (action: 'add' | 'vote', host: string, words: string): Step<MongoOrder> => ({
+  const step = (action: 'add' | 'vote', host: string, words: string): ReplicationStep<MongoOrder> => ({
     words,
     copy: primary.key,
     order: { action, host, setId, version },
@@ -124,7 +130,10 @@ function grow(
 }
 
 /** A mongod that starts at another address does not know which member it was. It is one of those that no copy accounts for. */
-function whyMoved({ state, address }: MongoCopy, { copies, unseen }: Scene<MongoState>): string | null {
+function whyMoved(
+  { state, address }: MongoCopy,
+  { copies, unseen }: ReplicationInput<MongoState>,
+): string | null {
   const hosts = state.members.map(({ host }) => host)
   if (state.kind !== 'removed' || hosts.includes(address)) return null
   const left = hosts.filter((host) => !copies.some((copy) => host === (copy.state.me || copy.address)))

@@ -1,23 +1,23 @@
 import { addAbortListener } from 'node:events'
 import { Redis } from 'ioredis'
 import { messageOf } from '../../../runtime/errors.ts'
-import type { Target } from '../driver.ts'
+import type { DatabaseTarget } from '../driver.ts'
 import { RoleError } from '../errors.ts'
 import { guard } from '../guard.ts'
 import { loginError } from '../login.ts'
 
 /** The lines of `INFO`, or the pairs of an answer such as that of `CONFIG GET`. */
-export type Fields = ReadonlyMap<string, string>
+export type RedisFields = ReadonlyMap<string, string>
 
 /** One connection to a Redis or a Sentinel. It does not connect again. Its calls reject with `ROL_LOGIN` or `ROL_BUSY` where that fits. */
 export class RedisConnection {
   readonly #client: Redis
-  readonly #target: Target
+  readonly #target: DatabaseTarget
   #answered = (): void => {}
   #failure: unknown
   #hasLogin = false
 
-  private constructor(target: Target) {
+  private constructor(target: DatabaseTarget) {
     this.#target = target
     this.#client = new Redis({
       host: target.host,
@@ -37,7 +37,7 @@ export class RedisConnection {
   }
 
   /** Opens a connection that lasts until the signal aborts. */
-  static async open(target: Target, signal: AbortSignal): Promise<RedisConnection> {
+  static async open(target: DatabaseTarget, signal: AbortSignal): Promise<RedisConnection> {
     signal.throwIfAborted()
     const connection = new RedisConnection(target)
     const client = connection.#client
@@ -76,7 +76,7 @@ export class RedisConnection {
   }
 
   /** The fields of `INFO`. */
-  async info(): Promise<Fields> {
+  async info(): Promise<RedisFields> {
     const lines = String(await this.call('info')).matchAll(/^(\w+):(.*?)\r?$/gm)
     return new Map([...lines].map(([, key = '', value = '']) => [key, value]))
   }
@@ -97,7 +97,7 @@ export class RedisConnection {
 }
 
 /** Reads a list of names and values. */
-export function pairsOf(answer: unknown): Fields {
+export function pairsOf(answer: unknown): RedisFields {
   const list = Array.isArray(answer) ? answer.map(String) : []
   return new Map(list.flatMap((name, at) => (at % 2 === 0 ? [[name, list[at + 1] ?? '']] : [])))
 }

@@ -1,11 +1,11 @@
-import type { Driver } from '../driver.ts'
+import type { RoleDriver } from '../driver.ts'
 import { RoleError } from '../errors.ts'
 import { RedisConnection } from './connection.ts'
 import { HELLO_CHANNEL, RedisJudge } from './judge.ts'
 
 /** Asks `INFO` over one connection, and listens to the Sentinels over another. */
-export const driver: Driver = (surroundings) => {
-  const judge = new RedisJudge(surroundings)
+export const driver: RoleDriver = (context) => {
+  const judge = new RedisJudge(context)
   return async (target, signal) => {
     const asking = await RedisConnection.open(target, signal)
     const listening = await RedisConnection.open(target, signal)
@@ -13,7 +13,7 @@ export const driver: Driver = (surroundings) => {
     listening.onEnd(() => {
       isDeaf = true
       // A Sentinel ends all connections when it changes the role.
-      if (!signal.aborted) surroundings.wake()
+      if (!signal.aborted) context.wake()
     })
     await listening
       .subscribe(HELLO_CHANNEL, (message) => judge.hear(message))

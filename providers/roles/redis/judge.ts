@@ -1,7 +1,7 @@
 import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
-import type { Answer, Surroundings } from '../driver.ts'
+import type { DriverContext, RoleAnswer } from '../driver.ts'
 import { RoleError } from '../errors.ts'
-import type { Fields } from './connection.ts'
+import type { RedisFields } from './connection.ts'
 
 /** Each Sentinel publishes here every two seconds, on every Redis that it watches, and at once after a failover. */
 export const HELLO_CHANNEL = '__sentinel__:hello'
@@ -35,11 +35,11 @@ interface Run {
  * Sentinels reconfigure it, which they put off for about ten seconds. Their greetings name the new master at once.
  */
 export class RedisJudge {
-  readonly #with: Surroundings
+  readonly #with: DriverContext
   #run: Run | null = null
 
-  constructor(surroundings: Surroundings) {
-    this.#with = surroundings
+  constructor(context: DriverContext) {
+    this.#with = context
   }
 
   /** Takes a message of {@link HELLO_CHANNEL}. */
@@ -57,7 +57,7 @@ export class RedisJudge {
   }
 
   /** @throws RoleError if the fields are not those of a Redis */
-  judge(info: Fields): Answer {
+  judge(info: RedisFields): RoleAnswer {
     const role = info.get('role')
     if (role !== 'master' && role !== 'slave') {
       const what = info.get('redis_mode') === 'sentinel' ? 'it is a Sentinel' : 'it does not answer as Redis'
@@ -67,7 +67,7 @@ export class RedisJudge {
     if (run.wasReplica && role === 'master') run.promotedAtMs = this.#with.now()
     run.wasReplica = role === 'slave'
     run.isInSet ||= run.wasReplica || run.hello !== null || Number(info.get('connected_slaves')) > 0
-    let answer: Answer = { role: null, words: 'Redis loads its data' }
+    let answer: RoleAnswer = { role: null, words: 'Redis loads its data' }
     if (info.get('loading') !== '1') answer = role === 'slave' ? asReplica(info) : this.#asMaster(run, info)
     run.isPrimary = answer.role === 'primary'
     return answer
@@ -81,7 +81,7 @@ export class RedisJudge {
     return this.#run
   }
 
-  #asMaster(run: Run, info: Fields): Answer {
+  #asMaster(run: Run, info: RedisFields): RoleAnswer {
     const now = this.#with.now()
     const primary = { role: 'primary', words: 'primary: Redis is a master' } as const
     // The Sentinels still name the former master until they have seen the promotion.
@@ -102,19 +102,19 @@ export class RedisJudge {
 }
 
 /** The number of keys in all databases. */
-export function keysOf(info: Fields): number {
+export function keysOf(info: RedisFields): number {
   const counts = [...info].map(([name, value]) => (/^db\d+$/.test(name) ? /keys=(\d+)/.exec(value)?.[1] : 0))
   return counts.reduce((sum: number, count) => sum + Number(count), 0)
 }
 
 /** The `HOST:PORT` of the master that a replica follows; "" on a master. */
-export function masterOf(info: Fields): string {
+export function masterOf(info: RedisFields): string {
   const host = info.get('master_host')
   return host === undefined ? '' : formatHostPort({ host, port: Number(info.get('master_port')) })
 }
 
 /** A replica that has lost its master keeps its role: it has data, and readers need it most during a failover. */
-function asReplica(info: Fields): Answer {
+function asReplica(info: RedisFields): RoleAnswer {
   const master = masterOf(info)
   if (info.get('master_link_status') === 'up') return { role: 'replica', words: `replica of ${master}` }
   if (info.get('master_sync_in_progress') === '1' || info.get('master_link_down_since_seconds') === '-1')

@@ -4,8 +4,8 @@ import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { RoleError } from '../errors.ts'
 import type { Login } from '../login.ts'
-import type { Operator, Reach } from '../replication/types.ts'
-import { type Fields, pairsOf, RedisConnection } from './connection.ts'
+import type { CopyAccess, DatabaseOperator } from '../replication/types.ts'
+import { pairsOf, RedisConnection, type RedisFields } from './connection.ts'
 import { keysOf, masterOf } from './judge.ts'
 import type { RedisOrder, RedisState } from './plan.ts'
 
@@ -15,7 +15,7 @@ const SENTINEL_TIMES = ['down-after-milliseconds', 5000, 'failover-timeout', 15_
 const PAUSE_MS = 30_000
 
 /** Looks at one Redis and its Sentinel, and brings them into the set. Both need version 6.2. */
-export const operator: Operator<RedisState, RedisOrder> = {
+export const operator: DatabaseOperator<RedisState, RedisOrder> = {
   async observe(reach) {
     const { redis, sentinel } = await open(reach)
     const info = await redis.info()
@@ -67,7 +67,7 @@ async function open({
   main,
   sentinel,
   signal,
-}: Reach): Promise<Record<'redis' | 'sentinel', RedisConnection>> {
+}: CopyAccess): Promise<Record<'redis' | 'sentinel', RedisConnection>> {
   const redis = await RedisConnection.open(main, signal)
   try {
     if (sentinel === null) throw new Error('this host does not reach its port')
@@ -123,31 +123,31 @@ async function rewrite(redis: RedisConnection): Promise<void> {
 }
 
 /** A Redis that a Sentinel has just promoted may have no keys either, so it must also never have replicated. */
-function whyUsed(info: Fields): string {
+function whyUsed(info: RedisFields): string {
   if (info.get('role') !== 'master') return `it follows ${masterOf(info)}`
   if (info.get('loading') === '1' || keysOf(info) > 0) return 'it has data'
   const isNew = info.get('connected_slaves') === '0' && info.get('master_repl_offset') === '0'
   return isNew && info.get('second_repl_offset') === '-1' ? '' : 'it has been in a set'
 }
 
-async function watchedMaster(sentinel: RedisConnection, service: string): Promise<Fields | null> {
+async function watchedMaster(sentinel: RedisConnection, service: string): Promise<RedisFields | null> {
   const masters = await sentinel.call('sentinel', 'masters')
   return (
     (Array.isArray(masters) ? masters : []).map(pairsOf).find((each) => each.get('name') === service) ?? null
   )
 }
 
-async function configOf(redis: RedisConnection): Promise<Fields> {
+async function configOf(redis: RedisConnection): Promise<RedisFields> {
   const announced = pairsOf(await redis.call('config', 'get', 'replica-announce-*'))
   return new Map([...announced, ...pairsOf(await redis.call('config', 'get', 'masterauth'))])
 }
 
-async function sentinelConfigOf(sentinel: RedisConnection): Promise<Fields> {
+async function sentinelConfigOf(sentinel: RedisConnection): Promise<RedisFields> {
   return pairsOf(await sentinel.call('sentinel', 'config', 'get', 'announce-*'))
 }
 
 /** The fields `ip` and `port` behind a prefix; "" unless both are set. */
-function addressIn(fields: Fields, prefix: string): string {
+function addressIn(fields: RedisFields, prefix: string): string {
   const [host, port] = [fields.get(`${prefix}ip`), Number(fields.get(`${prefix}port`))]
   return host && port > 0 ? formatHostPort({ host, port }) : ''
 }

@@ -1,6 +1,12 @@
 import { whyApart } from '../replication/addresses.ts'
 import { founding, halted, named, noteFormed, setIsMissing } from '../replication/founders.ts'
-import type { Copy, Plan, Problem, Scene, Step } from '../replication/types.ts'
+import type {
+  ObservedCopy,
+  ReplicationInput,
+  ReplicationPlan,
+  ReplicationProblem,
+  ReplicationStep,
+} from '../replication/types.ts'
 import { COPIES_MAX } from '../wish.ts'
 
 /** What one Redis and the Sentinel beside it say. Addresses are `HOST:PORT`, or "" for none. */
@@ -31,64 +37,70 @@ export type RedisOrder =
   | { readonly action: 'follow'; readonly master: string }
   | { readonly action: 'monitor'; readonly master: string; readonly quorum: number }
 
-type RedisCopy = Copy<RedisState>
+type RedisCopy = ObservedCopy<RedisState>
 
 /**
  * The steps to one master that all copies follow and all their Sentinels watch. Pure. From the first `monitor` on, only the Sentinels
  * say who the master is, and nothing is done while they disagree.
  */
-export function planRedis(seen: Scene<RedisState>): Plan<RedisOrder> {
+export function planRedis(seen: ReplicationInput<RedisState>): ReplicationPlan<RedisOrder> {
   // The others know a copy by what it announces, also if an operator has set that or its address has changed since.
   const copies = seen.copies.map((copy) => ({ ...copy, address: copy.state.announces || copy.address }))
-  const scene = { ...seen, copies }
-  const { record } = scene
+  const input = { ...seen, copies }
+  const { record } = input
   const watching = copies.filter(({ state }) => state.master !== '')
-  if (watching.length > 0) return underSentinels(scene, watching)
-  if (scene.unseen.length === 0 && copies.some(({ state }) => state.isWatchedByOthers)) {
+  if (watching.length > 0) return underSentinels(input, watching)
+  if (input.unseen.length === 0 && copies.some(({ state }) => state.isWatchedByOthers)) {
     const text =
       'other Sentinels, or Sentinels with another name for it, watch it already; use constellation.role alone'
     return halted('a service that no other Sentinels watch', [{ copy: null, text }])
   }
   const followed = new Set(copies.map(({ state }) => state.follows).filter((address) => address !== ''))
   if (followed.size === 0) {
-    const start = founding(scene, ({ state }) => state.used || null, COPIES_MAX)
+    const start = founding(input, ({ state }) => state.used || null, COPIES_MAX)
     if ('plan' in start) return start.plan
-    const rest = around(scene, start.first)
+    const rest = around(input, start.first)
     return start.steps.length === 0
       ? rest
       : { ...rest, steps: [...start.steps, ...rest.steps], waiting: null }
   }
   // The forming is under way, or there is replication without Sentinels.
-  if (scene.unseen.length > 0) return halted(`${named(scene.unseen)}, whose Sentinel may know more`)
+  if (input.unseen.length > 0) return halted(`${named(input.unseen)}, whose Sentinel may know more`)
   const master = copies.find(({ address, state }) => followed.has(address) && state.follows === '')
   if (master === undefined || followed.size > 1) {
     const text = `no Sentinel watches it, and its copies follow ${[...followed].join(' and ')}; make them follow one copy, at its address in the catalog`
     return halted('copies that follow one master', [{ copy: null, text }])
   }
-  if (record?.stage === 'forming' && record.founders[0] !== master.key) return setIsMissing(scene)
-  const rest = around(scene, master)
+  if (record?.stage === 'forming' && record.founders[0] !== master.key) return setIsMissing(input)
+  const rest = around(input, master)
   return record === null
-    ? { ...rest, steps: [...noteFormed(scene, copies, ''), ...rest.steps], waiting: null }
+    ? { ...rest, steps: [...noteFormed(input, copies, ''), ...rest.steps], waiting: null }
     : rest
 }
 
-function underSentinels(scene: Scene<RedisState>, watching: readonly RedisCopy[]): Plan<RedisOrder> {
-  const noted = noteFormed(scene, watching, '')
+function underSentinels(
+  input: ReplicationInput<RedisState>,
+  watching: readonly RedisCopy[],
+): ReplicationPlan<RedisOrder> {
+  const noted = noteFormed(input, watching, '')
   if (noted.length > 0) return { steps: noted, waiting: null, problems: [] }
   const masters = [...new Set(watching.map(({ state }) => state.master))]
   if (masters.length > 1) return halted(`the Sentinels to agree on one of ${masters.join(' and ')}`)
   if (watching.some(({ state }) => state.isUnsettled))
     return halted('the Sentinels to have a master that answers')
-  const master = scene.copies.find(({ address, state }) => address === masters[0] && state.follows === '')
+  const master = input.copies.find(({ address, state }) => address === masters[0] && state.follows === '')
   return master === undefined
     ? halted(`the copy at ${masters[0]} to answer as master`)
-    : around(scene, master)
+    : around(input, master)
 }
 
-function around({ copies, wish }: Scene<RedisState>, master: RedisCopy): Plan<RedisOrder> {
+function around(
+  { copies, wish }: ReplicationInput<RedisState>,
+  master: RedisCopy,
+): ReplicationPlan<RedisOrder> {
   const known = new Set(copies.flatMap(({ state }) => state.replicas))
   const inSet = copies.filter((copy) => copy === master || copy.state.follows === master.address)
-  const problems: Problem[] = []
+  const problems: ReplicationProblem[] = []
   const fresh: RedisCopy[] = []
   for (const copy of copies.filter((each) => !inSet.includes(each))) {
     const isTaken = copy.state.isWatchedByOthers && !known.has(copy.address)
@@ -109,7 +121,7 @@ function around({ copies, wish }: Scene<RedisState>, master: RedisCopy): Plan<Re
   const before = [
     ...members.flatMap(announce),
     ...fresh.map(
-      ({ key }): Step<RedisOrder> => ({
+      ({ key }): ReplicationStep<RedisOrder> => ({
         words: `make ${key} follow ${master.address}`,
         copy: key,
         order: { action: 'follow', master: master.address },
@@ -117,7 +129,7 @@ function around({ copies, wish }: Scene<RedisState>, master: RedisCopy): Plan<Re
     ),
   ]
   const monitors = unwatched.map(
-    ({ key }): Step<RedisOrder> => ({
+    ({ key }): ReplicationStep<RedisOrder> => ({
       words: `make the Sentinel of ${key} watch ${master.address}, with a quorum of ${quorum}`,
       copy: key,
       order: { action: 'monitor', master: master.address, quorum },
@@ -138,7 +150,12 @@ function around({ copies, wish }: Scene<RedisState>, master: RedisCopy): Plan<Re
 }
 
 /** Behind a published port or a tunnel, Redis and Sentinel would give others an address that leads nowhere. */
-function announce({ key, address, sentinelAddress, state }: RedisCopy): readonly Step<RedisOrder>[] {
+function announce({
+  key,
+  address,
+  sentinelAddress,
+  state,
+}: RedisCopy): readonly ReplicationStep<RedisOrder>[] {
   if (state.announces !== '' && state.sentinelAnnounces !== '' && !state.lacksMasterLogin) return []
   const words = `make ${key} announce ${address}, and its Sentinel ${sentinelAddress}`
   return [{ words, copy: key, order: { action: 'announce', address, sentinelAddress } }]

@@ -2,8 +2,8 @@ import { networkInterfaces } from 'node:os'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { formatHostPort, isLoopback } from '../../../discovery/host-port.ts'
 import { RoleError } from '../errors.ts'
-import type { Access } from '../places.ts'
-import type { Copy } from './types.ts'
+import type { InstanceAccess } from '../places.ts'
+import type { ObservedCopy } from './types.ts'
 
 /** An instance has no address under which it can be a member of a set. */
 export class NoMemberAddressError extends RoleError {
@@ -20,7 +20,7 @@ export class NoMemberAddressError extends RoleError {
  * The `HOST:PORT` under which a port of an own instance becomes a member. A port has a tunnel only if others cannot connect directly.
  * @throws NoMemberAddressError if it has no address that others reach and that survives a restart
  */
-export function memberAddress(service: ServiceInstance, port: number, access: Access): string {
+export function memberAddress(service: ServiceInstance, port: number, access: InstanceAccess): string {
   const host = service.address || access.nodeAddress()
   // Otherwise whoever may register a service could have the agent reconfigure any database that it reaches.
   if (service.source === undefined && !isOwn(host, access))
@@ -53,7 +53,10 @@ export function isLocal(address: string): boolean {
 }
 
 /** Why a copy cannot be in one set with these others; null if it can. */
-export function whyApart(copy: Copy<unknown>, others: readonly Copy<unknown>[]): string | null {
+export function whyApart(
+  copy: ObservedCopy<unknown>,
+  others: readonly ObservedCopy<unknown>[],
+): string | null {
   for (const other of others) {
     if (other === copy) continue
     if (other.address === copy.address) return `it has the same address as ${other.key}, ${copy.address}`
@@ -68,7 +71,7 @@ export function whyApart(copy: Copy<unknown>, others: readonly Copy<unknown>[]):
   return null
 }
 
-function whyUnreached(from: Copy<unknown>, to: Copy<unknown>, cannot: string): string | null {
+function whyUnreached(from: ObservedCopy<unknown>, to: ObservedCopy<unknown>, cannot: string): string | null {
   // Two hosts behind NAT may share a network, so that is left to the attempt.
   if (to.nat === 'hidden' && from.nat === 'none')
     return `${cannot} behind NAT; list the ports of the copy behind NAT in constellation.tunnel`
@@ -82,7 +85,7 @@ function whyUnreached(from: Copy<unknown>, to: Copy<unknown>, cannot: string): s
     : `${what} from another host; register an address that all reach`
 }
 
-function isOwn(host: string, access: Access): boolean {
+function isOwn(host: string, access: InstanceAccess): boolean {
   const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address))
   return isLoopback(host) || host === access.nodeAddress() || own.includes(host)
 }

@@ -1,9 +1,19 @@
 import { abridged } from '../../../runtime/text.ts'
 import { whyApart } from './addresses.ts'
-import type { Copy, Plan, Problem, Scene, SetRecord, Step } from './types.ts'
+import type {
+  ObservedCopy,
+  ReplicationInput,
+  ReplicationPlan,
+  ReplicationProblem,
+  ReplicationStep,
+  SetRecord,
+} from './types.ts'
 
 /** A plan without steps. */
-export function halted(waiting: string, problems: readonly Problem[] = []): Plan<never> {
+export function halted(
+  waiting: string,
+  problems: readonly ReplicationProblem[] = [],
+): ReplicationPlan<never> {
   return { steps: [], waiting, problems }
 }
 
@@ -17,31 +27,31 @@ export function named(copies: readonly { readonly key: string }[]): string {
 
 /** The step that writes down that the set exists; none if the store says so. */
 export function noteFormed(
-  scene: Scene<unknown>,
-  members: readonly Copy<unknown>[],
+  input: ReplicationInput<unknown>,
+  members: readonly ObservedCopy<unknown>[],
   id: string,
-): readonly Step<never>[] {
-  if (scene.record?.stage === 'formed') return []
-  const founders = scene.record?.founders ?? members.map(({ key }) => key)
-  const record: SetRecord = { database: scene.wish.database, stage: 'formed', founders, id }
+): readonly ReplicationStep<never>[] {
+  if (input.record?.stage === 'formed') return []
+  const founders = input.record?.founders ?? members.map(({ key }) => key)
+  const record: SetRecord = { database: input.wish.database, stage: 'formed', founders, id }
   return [{ words: 'record that the set exists', record }]
 }
 
 /** The plan of a service whose set was formed, and shows on no copy that answers. */
-export function setIsMissing({ service, record, unseen }: Scene<unknown>): Plan<never> {
+export function setIsMissing({ service, record, unseen }: ReplicationInput<unknown>): ReplicationPlan<never> {
   const founders = abridged(record?.founders ?? [], 5)
   const text = `its set began on ${founders}, and no copy that answers shows it. Start a member or restore its data; if it is lost for good, run: constellation roles ${service} --forget`
   return halted('a member of the set', unseen.length > 0 ? [] : [{ copy: null, text }])
 }
 
 /** The copies that a set begins with, and the step that records them; else the plan that says why none is formed now. */
-export type Founding<State> =
+export type FoundingDecision<State> =
   | {
-      readonly first: Copy<State>
-      readonly founders: readonly Copy<State>[]
-      readonly steps: readonly Step<never>[]
+      readonly first: ObservedCopy<State>
+      readonly founders: readonly ObservedCopy<State>[]
+      readonly steps: readonly ReplicationStep<never>[]
     }
-  | { readonly plan: Plan<never> }
+  | { readonly plan: ReplicationPlan<never> }
 
 /**
  * Decides whether a set may be formed, for a service of which no copy shows one. Every copy has to answer, because one that is away
@@ -49,12 +59,12 @@ export type Founding<State> =
  * @param whyUsed why a copy must not follow another; null if it is fresh
  */
 export function founding<State>(
-  scene: Scene<State>,
-  whyUsed: (copy: Copy<State>) => string | null,
+  input: ReplicationInput<State>,
+  whyUsed: (copy: ObservedCopy<State>) => string | null,
   foundersMax: number,
-): Founding<State> {
-  const { service, wish, record, copies, unseen } = scene
-  if (record?.stage === 'formed') return { plan: setIsMissing(scene) }
+): FoundingDecision<State> {
+  const { service, wish, record, copies, unseen } = input
+  if (record?.stage === 'formed') return { plan: setIsMissing(input) }
   if (unseen.length > 0) return { plan: halted(`${named(unseen)}, which may belong to a set already`) }
   const used = copies.filter((copy) => whyUsed(copy) !== null)
   const first =
@@ -64,7 +74,7 @@ export function founding<State>(
     const text = `the forming began with ${abridged(gone, 5)}. Start that again; if it is gone for good, run: constellation roles ${service} --forget`
     return { plan: halted('the copies that the forming began with', [{ copy: null, text }]) }
   }
-  const problems = copies.flatMap((copy, at): Problem[] => {
+  const problems = copies.flatMap((copy, at): ReplicationProblem[] => {
     const text =
       copy !== first && used.includes(copy)
         ? `${whyUsed(copy)}, and the set would be made on ${first?.key}; empty or remove the copy that you do not need`

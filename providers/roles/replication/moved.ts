@@ -5,7 +5,7 @@ import type { HostPort } from '../../../discovery/host-port.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { takesConnections } from '../../../runtime/takes-connections.ts'
 import { RoleError } from '../errors.ts'
-import type { Access } from '../places.ts'
+import type { InstanceAccess } from '../places.ts'
 import { memberAddress, NoMemberAddressError } from './addresses.ts'
 
 const CONNECT_MS = 2000
@@ -29,7 +29,7 @@ export function movedText(old: string, now: string): string {
 export async function requireUnmoved(
   service: ServiceInstance,
   ports: readonly Named[],
-  access: Access,
+  access: InstanceAccess,
   isOpen: (place: HostPort) => Promise<boolean> = (place) => takesConnections(place, CONNECT_MS),
 ): Promise<void> {
   for (const { port, name } of ports) {

@@ -8,12 +8,12 @@ import type { Timers } from '../../../runtime/clock.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
 import { within } from '../../../runtime/wait.ts'
 import { RoleError, withoutSecret } from '../errors.ts'
-import { type Access, targetOf } from '../places.ts'
+import { type InstanceAccess, targetOf } from '../places.ts'
 import { type ReplicateWish, roleWishOf } from '../wish.ts'
 import { memberAddress } from './addresses.ts'
 import { requireUnmoved } from './moved.ts'
 import { leaseKey } from './records.ts'
-import type { Observation, Operator, Reach } from './types.ts'
+import type { CopyAccess, CopyObservation, DatabaseOperator } from './types.ts'
 
 /** The names of the two reports, and how long the agent of a copy works on each. */
 export const OBSERVE = { name: 'roles.observe', ms: 8000 } as const
@@ -22,13 +22,13 @@ export const APPLY = { name: 'roles.apply', ms: 20_000 } as const
 const FAILURE_MS = 60_000
 
 /** The answer to either report if it could not be made. */
-export interface Refusal {
+export interface CopyRefusal {
   readonly why: string
   readonly code: RoleError['code']
 }
 
 const OPERATORS: Readonly<
-  Record<ReplicateWish['database'], () => Promise<{ operator: Operator<unknown, never> }>>
+  Record<ReplicateWish['database'], () => Promise<{ operator: DatabaseOperator<unknown, never> }>>
 > = {
   redis: () => import('../redis/operator.ts'),
   mongodb: () => import('../mongodb/operator.ts'),
@@ -38,7 +38,7 @@ interface OwnCopiesCollaborators {
   readonly local: Pick<LocalCatalog, 'record'>
   readonly reports: Pick<NodeReports, 'offer'>
   readonly client: Pick<ConsensusClient, 'read'>
-  readonly access: Access
+  readonly access: InstanceAccess
   readonly timers: Timers
 }
 
@@ -50,7 +50,7 @@ export class OwnCopies {
   readonly #with: OwnCopiesCollaborators
   /** By instance id. */
   readonly #failures = new Map<string, { readonly text: string; readonly atMs: number }>()
-  readonly #looks = new Map<string, Promise<Observation<unknown> | Refusal>>()
+  readonly #looks = new Map<string, Promise<CopyObservation<unknown> | CopyRefusal>>()
 
   constructor(collaborators: OwnCopiesCollaborators) {
     this.#with = collaborators
@@ -59,13 +59,13 @@ export class OwnCopies {
   }
 
   /** Those who ask at the same time share the answer, so requests to the API cannot use up the connections of a database. */
-  #observeOnce(id: string): Promise<Observation<unknown> | Refusal> {
+  #observeOnce(id: string): Promise<CopyObservation<unknown> | CopyRefusal> {
     const look = this.#looks.get(id) ?? this.#observe(id).finally(() => this.#looks.delete(id))
     this.#looks.set(id, look)
     return look
   }
 
-  #observe(id: string): Promise<Observation<unknown> | Refusal> {
+  #observe(id: string): Promise<CopyObservation<unknown> | CopyRefusal> {
     const { access, timers } = this.#with
     for (const [key, { atMs }] of this.#failures)
       if (timers.now() - atMs > FAILURE_MS) this.#failures.delete(key)
@@ -94,7 +94,7 @@ export class OwnCopies {
     })
   }
 
-  async #apply({ id, fencingToken, order }: Readonly<Record<string, unknown>>): Promise<Refusal | null> {
+  async #apply({ id, fencingToken, order }: Readonly<Record<string, unknown>>): Promise<CopyRefusal | null> {
     const { client, access, timers } = this.#with
     const key = String(id)
     const refusal = await this.#using(key, APPLY.ms, async (operator, reach, service, wish) => {
@@ -121,12 +121,12 @@ export class OwnCopies {
     id: string,
     limitMs: number,
     work: (
-      operator: Operator<unknown, never>,
-      reach: Reach,
+      operator: DatabaseOperator<unknown, never>,
+      reach: CopyAccess,
       service: ServiceInstance,
       wish: ReplicateWish,
     ) => Promise<T>,
-  ): Promise<T | Refusal> {
+  ): Promise<T | CopyRefusal> {
     const { local, access, timers } = this.#with
     const abort = new AbortController()
     let password = ''
@@ -154,7 +154,7 @@ export class OwnCopies {
 function sentinelOf(
   service: ServiceInstance,
   { sentinelPort }: ReplicateWish,
-  access: Access,
-): Promise<Reach['sentinel']> {
+  access: InstanceAccess,
+): Promise<CopyAccess['sentinel']> {
   return targetOf(service, sentinelPort, access).catch(() => null)
 }

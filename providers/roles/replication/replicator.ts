@@ -8,8 +8,8 @@ import { Loop } from '../../../runtime/loop.ts'
 import { RoleError } from '../errors.ts'
 import { APPLY } from './own-copies.ts'
 import type { SetRecords } from './records.ts'
-import { copyKey, jointWish, survey, TRAVEL_MS } from './survey.ts'
-import type { Problem, Step } from './types.ts'
+import { copyKey, jointWish, surveyAndPlan, TRAVEL_MS } from './survey.ts'
+import type { ReplicationProblem, ReplicationStep } from './types.ts'
 
 /** The pause between two looks doubles from the first to the second while nothing happens. */
 const PAUSE_MS = { firstMs: 250, maxMs: 30_000 }
@@ -30,7 +30,7 @@ export interface ReplicatorCollaborators {
 /** Forms and extends the set of one service while this node holds its lease: it asks, plans, takes one step, and asks again. */
 export class Replicator {
   /** Those of the last plan. */
-  problems: readonly Problem[] = []
+  problems: readonly ReplicationProblem[] = []
   readonly #service: string
   readonly #with: ReplicatorCollaborators
   readonly #loop: Loop
@@ -85,13 +85,13 @@ export class Replicator {
     if (token === null || wish === null) return this.#nextPauseMs()
     await records.refresh(signal)
     const record = records.get(service) ?? null
-    const { steps, waiting, problems } = await survey({ service, wish, record }, this.#with, signal)
+    const { steps, waiting, problems } = await surveyAndPlan({ service, wish, record }, this.#with, signal)
     this.problems = problems
     const isDryRun = wish.isDryRun || jointWish(catalog.instances(service))?.isDryRun !== false
     if (isDryRun || signal.aborted || tokenOf(service) !== token) return this.#nextPauseMs()
     if (record !== null && !records.isWhole(service)) await records.write(service, record, token, signal)
     // A copy on which a step keeps failing must not hold up the others.
-    const isSound = (step: Step<unknown>): boolean =>
+    const isSound = (step: ReplicationStep<unknown>): boolean =>
       !problems.some(({ copy }) => 'copy' in step && copy === step.copy)
     const step = (record?.stage === 'formed' ? steps.find(isSound) : undefined) ?? steps[0]
     if (step === undefined || waiting !== null) return this.#nextPauseMs()
@@ -109,7 +109,7 @@ export class Replicator {
     return 0
   }
 
-  async #take(step: Step<unknown>, fencingToken: number, signal: AbortSignal): Promise<void> {
+  async #take(step: ReplicationStep<unknown>, fencingToken: number, signal: AbortSignal): Promise<void> {
     const { catalog, records, reports } = this.#with
     if ('record' in step) return records.write(this.#service, step.record, fencingToken, signal)
     const copy = catalog

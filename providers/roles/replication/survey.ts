@@ -8,12 +8,19 @@ import { planRedis, type RedisState } from '../redis/plan.ts'
 import { type ReplicateWish, roleWishOf } from '../wish.ts'
 import { halted } from './founders.ts'
 import { OBSERVE } from './own-copies.ts'
-import type { Copy, Observation, Plan, Scene, SetRecord, Unseen } from './types.ts'
+import type {
+  CopyObservation,
+  ObservedCopy,
+  ReplicationInput,
+  ReplicationPlan,
+  SetRecord,
+  UnobservedCopy,
+} from './types.ts'
 
 /** Time for a question and its answer to travel. */
 export const TRAVEL_MS = 3000
 
-const OBSERVATION: Omit<Observation<never>, 'state'> = {
+const OBSERVATION: Omit<CopyObservation<never>, 'state'> = {
   ...{ address: '', sentinelAddress: '', failure: '', nat: 'none' },
   ...{ isBridged: false, isOnEveryHost: false, hasLogin: false },
 }
@@ -48,7 +55,7 @@ export function jointWish(instances: readonly CatalogInstance[]): ReplicateWish 
 }
 
 /** Asks the agent of each copy, and plans. It changes nothing, so any node may call it. Never rejects. */
-export async function survey(
+export async function surveyAndPlan(
   {
     service,
     wish,
@@ -56,7 +63,7 @@ export async function survey(
   }: { readonly service: string; readonly wish: ReplicateWish; readonly record: SetRecord | null },
   { catalog, reports }: SurveyCollaborators,
   signal: AbortSignal,
-): Promise<Plan<unknown>> {
+): Promise<ReplicationPlan<unknown>> {
   if (!catalog.synced) return halted('this node to learn which copies there are')
   if (record !== null && record.database !== wish.database) {
     const text = `it has a set of ${record.database}; if that is gone for good, run: constellation roles ${service} --forget`
@@ -65,9 +72,11 @@ export async function survey(
   const all = await Promise.all(catalog.instances(service).map((each) => look(each, wish, reports, signal)))
   const unseen = all.filter((each) => 'why' in each)
   const copies = all.filter((each) => 'state' in each)
-  const scene = { service, wish, record, copies, unseen }
+  const input = { service, wish, record, copies, unseen }
   const plan =
-    wish.database === 'redis' ? planRedis(scene as Scene<RedisState>) : planMongo(scene as Scene<MongoState>)
+    wish.database === 'redis'
+      ? planRedis(input as ReplicationInput<RedisState>)
+      : planMongo(input as ReplicationInput<MongoState>)
   const isDue = (key: string): boolean => plan.steps.some((step) => 'copy' in step && step.copy === key)
   const problems = [
     ...plan.problems,
@@ -86,7 +95,7 @@ async function look(
   wish: ReplicateWish,
   reports: SurveyCollaborators['reports'],
   signal: AbortSignal,
-): Promise<Copy<unknown> | Unseen> {
+): Promise<ObservedCopy<unknown> | UnobservedCopy> {
   const name = { key: copyKey(node.record.name, service.id), node: node.record.name }
   if (roleWishOf(service).replicate?.database !== wish.database)
     return { ...name, why: `it lacks the label constellation.replicate=${wish.database}`, isAway: false }
@@ -96,7 +105,7 @@ async function look(
     const call = { timeoutMs: OBSERVE.ms + TRAVEL_MS, signal }
     const answer = await reports.ask(node.record.id, OBSERVE.name, { id: service.id }, call)
     if (isLike({ ...OBSERVATION, state: STATES[wish.database] }, answer))
-      return { ...(answer as Observation<unknown>), ...name }
+      return { ...(answer as CopyObservation<unknown>), ...name }
     const { why = 'its agent gives an answer of another release', code } = fieldsOf(answer)
     return {
       ...name,

@@ -1,8 +1,8 @@
-import type { Target } from '../driver.ts'
+import type { DatabaseTarget } from '../driver.ts'
 import type { ReplicateWish } from '../wish.ts'
 
 /** What the agent of a copy reports about it. An absent text is "". */
-export interface Observation<State> {
+export interface CopyObservation<State> {
   /** `HOST:PORT` at which the other copies reach it. */
   readonly address: string
   /** The same for its Sentinel. */
@@ -28,10 +28,10 @@ export interface CopyName {
 }
 
 /** A copy that could be asked. */
-export type Copy<State> = CopyName & Observation<State>
+export type ObservedCopy<State> = CopyName & CopyObservation<State>
 
 /** A copy that could not, or that has moved. `isAway`: its host or its program does not answer, of which other findings tell. */
-export interface Unseen extends CopyName {
+export interface UnobservedCopy extends CopyName {
   readonly why: string
   readonly isAway: boolean
   readonly hasMoved?: boolean
@@ -49,23 +49,23 @@ export interface SetRecord {
 }
 
 /** All that a plan is made from. */
-export interface Scene<State> {
+export interface ReplicationInput<State> {
   readonly service: string
   readonly wish: ReplicateWish
   readonly record: SetRecord | null
   /** By key. */
-  readonly copies: readonly Copy<State>[]
-  readonly unseen: readonly Unseen[]
+  readonly copies: readonly ObservedCopy<State>[]
+  readonly unseen: readonly UnobservedCopy[]
 }
 
 /** A write to the store, or an order that the agent of one copy carries out. */
-export type Step<Order> = { readonly words: string } & (
+export type ReplicationStep<Order> = { readonly words: string } & (
   | { readonly record: SetRecord }
   | { readonly copy: string; readonly order: Order }
 )
 
 /** Something that only an operator can solve. */
-export interface Problem {
+export interface ReplicationProblem {
   /** Key of the copy; null if it is about the whole service. */
   readonly copy: string | null
   readonly text: string
@@ -74,27 +74,27 @@ export interface Problem {
 }
 
 /** What is to be done. Only the first step is taken, and none while `waiting` is set; then the copies are asked again. */
-export interface Plan<Order> {
-  readonly steps: readonly Step<Order>[]
+export interface ReplicationPlan<Order> {
+  readonly steps: readonly ReplicationStep<Order>[]
   readonly waiting: string | null
-  readonly problems: readonly Problem[]
+  readonly problems: readonly ReplicationProblem[]
 }
 
 /** How the agent of a copy reaches it. */
-export interface Reach {
+export interface CopyAccess {
   readonly service: string
-  readonly main: Target
+  readonly main: DatabaseTarget
   /** Null for MongoDB. */
-  readonly sentinel: Target | null
+  readonly sentinel: DatabaseTarget | null
   /** Connections end when it aborts. */
   readonly signal: AbortSignal
 }
 
 /** What the agent of a copy does with one kind of database. Both promises may reject. */
-export interface Operator<State, Order> {
-  observe(reach: Reach): Promise<Pick<Observation<State>, 'state' | 'hasLogin'>>
+export interface DatabaseOperator<State, Order> {
+  observe(reach: CopyAccess): Promise<Pick<CopyObservation<State>, 'state' | 'hasLogin'>>
   /** The addresses under which the set knows the copy, and then its Sentinel; "" for none. */
   namesIn(state: State): readonly string[]
   /** Looks again first. @throws RoleError `ROL_REFUSED` if the order no longer fits */
-  apply(reach: Reach, order: Order): Promise<void>
+  apply(reach: CopyAccess, order: Order): Promise<void>
 }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { canonicalHost } from '../../../discovery/agent-listeners.ts'
-import { NameLookup, type Names } from '../../../discovery/health/probes/name-lookup.ts'
+import { NameLookup, type NameResolver } from '../../../discovery/health/probes/name-lookup.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { isPrivateLoopback } from './rules.ts'
 
@@ -23,11 +23,11 @@ interface Name {
  */
 export class LoopbackNames {
   readonly #clock: Clock
-  readonly #resolver: Names
+  readonly #resolver: NameResolver
   readonly #names = new Map<string, Name>()
   #onLoopback: readonly string[] = []
 
-  constructor({ clock, resolver }: { readonly clock: Clock; readonly resolver?: Names }) {
+  constructor({ clock, resolver }: { readonly clock: Clock; readonly resolver?: NameResolver }) {
     this.#clock = clock
     // Few at a time, because health checks need the same threads for their lookups.
     this.#resolver = resolver ?? new NameLookup({ lookupsMax: 2, slowMax: 1 })

@@ -7,7 +7,7 @@ import {
 } from '../../../agent/cluster/joining/member/join-server.ts'
 import { formatToken, parseToken, proofKey, secretOf } from '../../../agent/cluster/joining/token.ts'
 import { answerProbe } from '../../../discovery/mesh/guests/probe.ts'
-import { base64, type Message, type Visit } from '../../../discovery/mesh/guests/visit.ts'
+import { base64, type GuestMessage, type Visit } from '../../../discovery/mesh/guests/visit.ts'
 import { Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
 import { silent } from '../../consensus/cluster.ts'
@@ -42,14 +42,14 @@ const FALSE_PROOFS = [
 const falseProof = fc.record({ id: fc.constant(ID), proof: fc.constantFrom(...FALSE_PROOFS) })
 
 /** What the host answers to a guest that says these things. */
-async function answersOf(host: (visit: Visit) => Promise<void>, ...said: unknown[]): Promise<Message[]> {
-  const answers: Message[] = []
+async function answersOf(host: (visit: Visit) => Promise<void>, ...said: unknown[]): Promise<GuestMessage[]> {
+  const answers: GuestMessage[] = []
   const visit = {
     peer: 'guest',
     ip: '127.0.0.1',
     transcript: (role: string) => Buffer.from(role),
     receive: async () => ({ ...(said.shift() as object) }),
-    send: (message: Message) => answers.push(message),
+    send: (message: GuestMessage) => answers.push(message),
   }
   await host(visit as unknown as Visit)
   return answers

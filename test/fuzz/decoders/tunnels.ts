@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { Carrier, type Opener } from '../../../providers/reach/bytes/carrier.ts'
+import { Carrier, type StreamOpener } from '../../../providers/reach/bytes/carrier.ts'
 import { FRAME, FrameReader, frameHeader, PAYLOAD_BYTES_MAX } from '../../../providers/reach/bytes/frames.ts'
 import type { CarriedStream } from '../../../providers/reach/bytes/stream.ts'
 import { ReachError } from '../../../providers/reach/errors.ts'
@@ -88,7 +88,7 @@ async function survives(isOwner: boolean, chunks: readonly Buffer[]): Promise<bo
   const clock = new FakeTimers()
   const { usage, metrics } = counters()
   const streams: CarriedStream[] = []
-  const onOpen: Opener = async (request, stream) => {
+  const onOpen: StreamOpener = async (request, stream) => {
     streams.push(stream)
     if (request === null) throw new ReachError('RCH_UNKNOWN', 'no such tunnel')
     return () => void stream.end(Buffer.alloc(200_000))

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
-import { Dialer } from '../../../providers/reach/dialer.ts'
+import { CopyDialer } from '../../../providers/reach/dialer.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { instance } from '../traefik/fixtures.ts'
 import { counters } from './counters.ts'
@@ -16,7 +16,7 @@ function target({ source, ...spec }): Promise<unknown> {
     clock: new FakeTimers(),
     ...counters(),
   }
-  const dialer = new Dialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
+  const dialer = new CopyDialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
   const { node, service } = instance({ node: 'n2', ...spec })
   return dialer
     .dial({ node, service: { ...service, source } }, new AbortController().signal)
@@ -41,7 +41,7 @@ t.test('the signal ends a dial that waits for DNS', async (t) => {
   syncBuiltinESMExports()
   const collaborators = { connector: {}, clock: new FakeTimers(), ...counters() }
   const late = new AbortController()
-  const dial = new Dialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
+  const dial = new CopyDialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
     .dial(instance({ node: 'n2', address: 'db.invalid' }), late.signal)
     .catch(({ message }) => message)
   late.abort(new Error('late'))

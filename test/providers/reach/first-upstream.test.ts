@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
-import { firstLine } from '../../../providers/reach/tunnels/first-upstream.ts'
+import { firstUpstream } from '../../../providers/reach/tunnels/first-upstream.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 
 function race() {
@@ -16,7 +16,7 @@ function race() {
     clock,
     dials,
     aborted,
-    won: firstLine('a', ['b', 'c'], { dial, clock, patienceMs: 400, limitMs: 5000 }),
+    won: firstUpstream('a', ['b', 'c'], { dial, clock, patienceMs: 400, limitMs: 5000 }),
   }
 }
 

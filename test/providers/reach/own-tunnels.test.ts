@@ -11,7 +11,7 @@ import {
   LOOPBACK_RANGE,
   parseRange,
 } from '../../../providers/reach/addresses.ts'
-import { Claims } from '../../../providers/reach/tunnels/claims.ts'
+import { TunnelClaims } from '../../../providers/reach/tunnels/claims.ts'
 import { OwnTunnels } from '../../../providers/reach/tunnels/own-tunnels.ts'
 import { mayConnect } from '../../../providers/reach/wishes.ts'
 import { renderTraefik } from '../../../providers/traefik/document/render.ts'
@@ -33,7 +33,7 @@ async function owner(t, { isBehindNat = false, dataDir = mkdtempSync(join(BASE, 
   for (const name of ['n1', 'n3']) membership.set(name)
   const catalog = new CatalogStore({ membership, log })
   const options = { tunnels: true, range: parseRange(LOOPBACK_RANGE), port: 8513, connectionsMax: 1 }
-  const claims = new Claims({ catalog, clock })
+  const claims = new TunnelClaims({ catalog, clock })
   const own = new OwnTunnels({
     claims,
     options: () => options,

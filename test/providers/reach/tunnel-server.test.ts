@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { Exits } from '../../../providers/reach/tunnels/tunnel-server.ts'
+import { TunnelServer } from '../../../providers/reach/tunnels/tunnel-server.ts'
 import { record, service } from '../../discovery/catalog/fixtures.ts'
 
 t.test('a node that is taken off the list while its connection is being made gets a reset', async (t) => {
@@ -8,7 +8,7 @@ t.test('a node that is taken off the list while its connection is being made get
   let nodes = 'n2'
   let resets = 0
   const splice = { reset: () => resets++, ended: new Promise(() => {}) }
-  const exits = new Exits({
+  const tunnelServer = new TunnelServer({
     local: {
       record: () =>
         record('n1', 1, [service('db', { tunnels, tags: [`constellation.reach.nodes=${nodes}`] })]),
@@ -17,12 +17,16 @@ t.test('a node that is taken off the list while its connection is being made get
     connector: { connect: async () => ({ join: () => splice }) },
   } as never)
   const connect = () =>
-    exits.connect({ service: service('db').name, id: 'db', port: 80 }, 'n2', new AbortController().signal)
+    tunnelServer.connect(
+      { service: service('db').name, id: 'db', port: 80 },
+      'n2',
+      new AbortController().signal,
+    )
   const [early, late] = [await connect(), await connect()]
   early.join(new PassThrough())
   t.equal(resets, 0)
   nodes = 'n3'
-  exits.review()
+  tunnelServer.review()
   t.equal(resets, 1)
   late.join(new PassThrough())
   t.equal(resets, 2)

@@ -3,7 +3,7 @@ import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { RoleChecks } from '../../../providers/roles/checks.ts'
-import type { Answer, Driver } from '../../../providers/roles/driver.ts'
+import type { RoleAnswer, RoleDriver } from '../../../providers/roles/driver.ts'
 import { RoleError } from '../../../providers/roles/errors.ts'
 import { targetOf } from '../../../providers/roles/places.ts'
 import { service } from '../../discovery/catalog/fixtures.ts'
@@ -13,8 +13,8 @@ import { ACCESS } from './fixtures.ts'
 
 const log = pino({ level: 'silent' })
 const WISH = 'constellation.role=redis'
-const PRIMARY: Answer = { role: 'primary', words: 'primary' }
-const silence = (): Promise<Answer> => new Promise(() => {})
+const PRIMARY: RoleAnswer = { role: 'primary', words: 'primary' }
+const silence = (): Promise<RoleAnswer> => new Promise(() => {})
 
 /** Role checks of a database that gives the answers of `next`, and then that of `usual`. */
 async function checked(t: Test, dataDir = tempDir(t)) {
@@ -22,11 +22,11 @@ async function checked(t: Test, dataDir = tempDir(t)) {
   const local = new LocalRecord({ dataDir }, { log })
   const database = {
     usual: PRIMARY,
-    next: [] as (() => Promise<Answer>)[],
+    next: [] as (() => Promise<RoleAnswer>)[],
     connections: [] as AbortSignal[],
     hasSet: false,
   }
-  const driver: Driver = () => async (_target, signal) => {
+  const driver: RoleDriver = () => async (_target, signal) => {
     database.connections.push(signal)
     return async () => database.next.shift()?.() ?? database.usual
   }

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import t from 'tap'
-import type { Driver } from '../../../providers/roles/driver.ts'
+import type { RoleDriver } from '../../../providers/roles/driver.ts'
 import { driver as mongodb } from '../../../providers/roles/mongodb/driver.ts'
 import { driver as postgresql } from '../../../providers/roles/postgresql.ts'
 import { driver as redis } from '../../../providers/roles/redis/driver.ts'
@@ -13,7 +13,7 @@ import { until } from '../../until.ts'
 const login = { user: '', password: 'precious', database: '', advice: '' }
 
 /** The first result of a driver against a server that answers with `answer`, and all that the server has heard. */
-async function against(driver: Driver, answer: (socket: Socket) => void, timers: Timers = systemClock) {
+async function against(driver: RoleDriver, answer: (socket: Socket) => void, timers: Timers = systemClock) {
   const open = new Set<Socket>()
   let heard = ''
   const server = createServer((socket) => {

@@ -2,7 +2,7 @@ import t from 'tap'
 import { judgeHello } from '../../../providers/roles/mongodb/driver.ts'
 import { type MongoState, planMongo } from '../../../providers/roles/mongodb/plan.ts'
 import { fc } from '../../fast-check.ts'
-import { AWAY, at, copy, due, record, scene } from './fixtures.ts'
+import { AWAY, at, copy, due, input, record } from './fixtures.ts'
 
 const NEW: MongoState = {
   ...{ kind: 'new', setName: 'rs0', setId: '', version: 0, members: [], me: '' },
@@ -27,63 +27,63 @@ const set = (more: Partial<MongoState> = {}) => [1, 2, 3].map((n) => member(n, m
 
 t.test('three fresh copies are recorded, then initiated on the first', async (t) => {
   const copies = [fresh(1), fresh(2), fresh(3)]
-  t.same(due(planMongo(scene(copies))), ['record forming', 'initiate n1/db'])
-  t.match(planMongo(scene([...copies, fresh(4)], { record: record('forming') })).steps, [
+  t.same(due(planMongo(input(copies))), ['record forming', 'initiate n1/db'])
+  t.match(planMongo(input([...copies, fresh(4)], { record: record('forming') })).steps, [
     { order: { hosts: [at(1), at(2), at(3)] } },
   ])
-  t.match(planMongo(scene(copies.slice(1))), {
+  t.match(planMongo(input(copies.slice(1))), {
     steps: [],
     waiting: '3 copies, of which 2 are there',
     problems: [],
   })
-  const nine = planMongo(scene([1, 2, 3, 4, 5, 6, 7, 8, 9].map((n) => fresh(n))))
+  const nine = planMongo(input([1, 2, 3, 4, 5, 6, 7, 8, 9].map((n) => fresh(n))))
   t.match(nine.steps[1], { order: { hosts: voters(7).map(({ host }) => host) } }, 'at most seven vote')
 })
 
 t.test('the set is made on the one copy with data, and not at all beside a second', async (t) => {
-  t.same(due(planMongo(scene([fresh(1), fresh(2, { collections: 3 }), fresh(3)]))), [
+  t.same(due(planMongo(input([fresh(1), fresh(2, { collections: 3 }), fresh(3)]))), [
     'record forming',
     'initiate n2/db',
   ])
-  const two = planMongo(scene([fresh(1, { collections: 1 }), fresh(2, { collections: -1 }), fresh(3)]))
+  const two = planMongo(input([fresh(1, { collections: 1 }), fresh(2, { collections: -1 }), fresh(3)]))
   t.match(two, { steps: [], problems: [{ copy: 'n2/db', text: /may have data/ }] })
   const late = planMongo(
-    scene([fresh(1), fresh(2, { collections: 3 }), fresh(3)], { record: record('forming') }),
+    input([fresh(1), fresh(2, { collections: 3 }), fresh(3)], { record: record('forming') }),
   )
   t.match(late, { steps: [], problems: [{ copy: 'n2/db' }] }, 'a forming that has begun does not move')
 })
 
 t.test('no second set is formed', async (t) => {
   const copies = [fresh(4), fresh(5), fresh(6)]
-  t.match(planMongo(scene(copies, { unseen: AWAY })), {
+  t.match(planMongo(input(copies, { unseen: AWAY })), {
     steps: [],
     waiting: /n9\/db, which may belong to a set/,
   })
-  t.match(planMongo(scene(copies, FORMED)), { steps: [], problems: [{ text: /roles db --forget$/ }] })
-  t.match(planMongo(scene(copies, { record: record('forming') })), {
+  t.match(planMongo(input(copies, FORMED)), { steps: [], problems: [{ text: /roles db --forget$/ }] })
+  t.match(planMongo(input(copies, { record: record('forming') })), {
     steps: [],
     problems: [{ text: /forming began with n1/ }],
   })
   t.same(
-    due(planMongo(scene([member(3), ...copies]))),
+    due(planMongo(input([member(3), ...copies]))),
     ['record formed'],
     'a set without a record is recorded',
   )
-  t.match(planMongo(scene([member(1, { setId: 'B' }), fresh(4)], FORMED)), {
+  t.match(planMongo(input([member(1, { setId: 'B' }), fresh(4)], FORMED)), {
     steps: [],
     problems: [{ copy: null }],
   })
 })
 
 t.test('a later copy joins without a vote, and gets one when it has the data', async (t) => {
-  t.match(planMongo(scene([...set(), fresh(4)], FORMED)).steps, [
+  t.match(planMongo(input([...set(), fresh(4)], FORMED)).steps, [
     { copy: 'n1/db', order: { action: 'add', host: at(4), version: 4 } },
   ])
   const joining = (count: number, isJoining = true) => ({
     members: [...voters(count), { host: at(8), votes: 0, isJoining }],
   })
   const plan = (state: Partial<MongoState>, kind: MongoState['kind']) =>
-    planMongo(scene([...set(state), member(8, { ...state, kind })], FORMED))
+    planMongo(input([...set(state), member(8, { ...state, kind })], FORMED))
   t.match(plan(joining(3), 'syncing'), { steps: [], waiting: /to copy the data/ })
   t.same(due(plan(joining(3), 'secondary')), ['vote n1/db'])
   t.same(due(plan({ ...joining(3), isCommitted: false }, 'secondary')), [], 'one change at a time')
@@ -109,17 +109,17 @@ t.test('what is not added, and why', async (t) => {
     [copy(4, NEW, { nat: 'hidden' }), /n1\/db cannot reach it behind NAT/],
     [copy(4, NEW, { hasLogin: true }), /only one of it and n1\/db has the password/],
   ] as const)
-    t.match(planMongo(scene([...set(), odd], FORMED)), { steps: [], problems: [{ copy: 'n4/db', text }] })
+    t.match(planMongo(input([...set(), odd], FORMED)), { steps: [], problems: [{ copy: 'n4/db', text }] })
 })
 
 t.test('a member that has lost its data, or its primary, is left to MongoDB', async (t) => {
-  t.match(planMongo(scene([member(1), member(2), fresh(3)], FORMED)), { steps: [], problems: [] })
+  t.match(planMongo(input([member(1), member(2), fresh(3)], FORMED)), { steps: [], problems: [] })
   t.same(
-    due(planMongo(scene([member(1), member(2), fresh(4, { uptimeS: 1 })], FORMED))),
+    due(planMongo(input([member(1), member(2), fresh(4, { uptimeS: 1 })], FORMED))),
     [],
     'it may have another name',
   )
-  t.match(planMongo(scene([member(2), fresh(4)], FORMED)), {
+  t.match(planMongo(input([member(2), fresh(4)], FORMED)), {
     steps: [],
     waiting: 'the set to elect a primary',
   })
@@ -143,7 +143,7 @@ t.test('whatever the copies say, no step takes data away or begins a second set'
       )
       const isEmpty = (host: string) =>
         copies.some(({ address, state }) => address === host && state.collections === 0)
-      return planMongo(scene(copies, { record, unseen: isAway ? AWAY : [] })).steps.every((step) => {
+      return planMongo(input(copies, { record, unseen: isAway ? AWAY : [] })).steps.every((step) => {
         if ('record' in step) return true
         seen.add(step.order.action)
         if (step.order.action !== 'initiate') return isEmpty(step.order.host)
@@ -172,10 +172,10 @@ t.test('only members that serve clients have a role', async (t) => {
 
 t.test('a member that has started at another address is told from one that was removed', async (t) => {
   const lost = member(4, { kind: 'removed', me: '' })
-  t.match(planMongo(scene([member(1), member(2), lost], FORMED)).problems, [
+  t.match(planMongo(input([member(1), member(2), lost], FORMED)).problems, [
     { copy: 'n4/db', hasMoved: true, text: /knows it as 10.0.0.3:1, but it is at 10.0.0.4:1 now/ },
   ])
-  t.match(planMongo(scene([member(1), member(2), lost], { ...FORMED, unseen: AWAY })).problems, [
+  t.match(planMongo(input([member(1), member(2), lost], { ...FORMED, unseen: AWAY })).problems, [
     { hasMoved: undefined, text: /was removed/ },
   ])
 })

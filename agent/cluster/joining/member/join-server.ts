@@ -5,7 +5,7 @@ import type { RingStore } from '../../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
 import { isBehindNat } from '../../../../discovery/membership/nat.ts'
 import { type ProbeResult, probe } from '../../../../discovery/mesh/guests/probe.ts'
-import { bytesOf, type Message, textOf, type Visit } from '../../../../discovery/mesh/guests/visit.ts'
+import { bytesOf, type GuestMessage, textOf, type Visit } from '../../../../discovery/mesh/guests/visit.ts'
 import { CLUSTER_KEY_BYTES, Keyring } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { integer, name as nodeName, type ScalarKind } from '../../../config/values.ts'
 import type { AccessControl } from '../../../security/access/access-control.ts'
@@ -85,7 +85,7 @@ export class JoinServer {
     )
   }
 
-  async #obey(message: Message): Promise<OperatorResults[keyof OperatorResults]> {
+  async #obey(message: GuestMessage): Promise<OperatorResults[keyof OperatorResults]> {
     if (message.order === 'standing') return this.#status()
     if (message.order === 'list') return await this.#invitations.list()
     if (message.order === 'invite') return await this.#invite(message)
@@ -105,7 +105,7 @@ export class JoinServer {
   }
 
   async #invite(
-    message: Message,
+    message: GuestMessage,
     prepared?: Pick<Token, 'id' | 'secret'>,
   ): Promise<OperatorResults['invite']> {
     const terms = termsOf(message)
@@ -122,7 +122,7 @@ export class JoinServer {
   }
 
   /** A prepared token stays in the user data of hosts, so a repeated `init` does not prolong it, nor bring it back once a host has joined. */
-  async #adopt(message: Message): Promise<Invitation> {
+  async #adopt(message: GuestMessage): Promise<Invitation> {
     const prepared = { id: textOf(message.id), secret: bytesOf(message.secret) }
     if (!isInvitationId(prepared.id) || prepared.secret.length !== SECRET_BYTES)
       throw refusal('the agent cannot read this request: restart it after an upgrade')
@@ -135,7 +135,7 @@ export class JoinServer {
     return await this.#invite(message, prepared)
   }
 
-  async #consider({ peer, ip }: Visit, id: string, application: Message): Promise<Reply> {
+  async #consider({ peer, ip }: Visit, id: string, application: GuestMessage): Promise<Reply> {
     const introduction = {
       member: this.#options.node,
       clusterName: this.#options.clusterName,
@@ -207,7 +207,7 @@ export class JoinServer {
   }
 }
 
-async function dialBack(address: string, peer: string, application: Message): Promise<ProbeResult> {
+async function dialBack(address: string, peer: string, application: GuestMessage): Promise<ProbeResult> {
   const probeKey = bytesOf(application.probeKey)
   if (probeKey.length !== CLUSTER_KEY_BYTES)
     throw refusal('the member cannot read this request: run the same release on both hosts')
@@ -224,7 +224,7 @@ function addressesOf(hosts: readonly Host[], max: number): readonly string[] {
   return (dialable.length > 0 ? dialable : living).map(({ address }) => address).slice(0, max)
 }
 
-function termsOf(message: Message): Terms {
+function termsOf(message: GuestMessage): Terms {
   return {
     uses: field('the number of uses', integer(1, USES_MAX), message.uses),
     ttlMs: field('the time to live', integer(1000, TTL_HOURS_MAX * 3_600_000), message.ttlMs),

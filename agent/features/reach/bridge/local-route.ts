@@ -9,7 +9,7 @@ const SOURCE = '127.0.0.1'
 const WIDE_BITS = 2
 
 /** A route as `ip -json` prints it. */
-export interface Route {
+export interface KernelRoute {
   readonly type?: string
   readonly dst: string
   readonly dev?: string
@@ -44,9 +44,9 @@ export async function isLocalRange(range: string): Promise<boolean> {
 /** The first route that leads a part of the range elsewhere. `own`: the ranges whose local routes are ours. */
 export function rivalRoute(
   range: string,
-  routes: readonly Route[],
+  routes: readonly KernelRoute[],
   own: readonly string[],
-): Route | undefined {
+): KernelRoute | undefined {
   return routes.find(({ type, dst, dev }) => {
     if (dst === 'default' || Number(dst.split('/')[1]) <= WIDE_BITS) return false
     if (type === 'local' && dev === 'lo' && own.includes(dst)) return false

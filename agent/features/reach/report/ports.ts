@@ -7,7 +7,7 @@ import { openPorts } from '../../../../providers/reach/tunnels/ports.ts'
 import { mayConnect, reachWishes } from '../../../../providers/reach/wishes.ts'
 
 /** What the node that reports knows besides the catalog. */
-export interface Vantage {
+export interface ReportingNode {
   readonly node: string
   /** The setting `providers.reach.tunnels`. */
   readonly hasTunnels: boolean
@@ -22,14 +22,14 @@ export interface Vantage {
 type Port = Pick<PortReach, 'port' | 'protocol'>
 
 /** For each port of a copy: direct, tunnelled or not at all, and why. */
-export function portsOf(copy: CatalogInstance, vantage: Vantage): readonly PortReach[] {
+export function portsOf(copy: CatalogInstance, reporter: ReportingNode): readonly PortReach[] {
   const { endpoints, port, tunnels = [] } = copy.service
   if (endpoints !== undefined && endpoints.length > 0)
-    return endpoints.map((each) => ofEndpoint(copy, each, vantage))
+    return endpoints.map((each) => ofEndpoint(copy, each, reporter))
   const ports = new Set(
     [port, ...tunnels.map(({ containerPort }) => containerPort)].filter((each) => each > 0),
   )
-  if (ports.size > 0) return [...ports].map((each) => ofTcp(copy, each, vantage))
+  if (ports.size > 0) return [...ports].map((each) => ofTcp(copy, each, reporter))
   const how =
     copy.service.source?.kind === 'docker'
       ? 'name one with the label `constellation.port`'
@@ -37,28 +37,28 @@ export function portsOf(copy: CatalogInstance, vantage: Vantage): readonly PortR
   return [none({ port: 0, protocol: 'tcp' }, `it has no port: ${how}`)]
 }
 
-function ofEndpoint(copy: CatalogInstance, endpoint: Endpoint, vantage: Vantage): PortReach {
-  if (endpoint.protocol === 'tcp') return ofTcp(copy, endpoint.containerPort, vantage)
+function ofEndpoint(copy: CatalogInstance, endpoint: Endpoint, reporter: ReportingNode): PortReach {
+  if (endpoint.protocol === 'tcp') return ofTcp(copy, endpoint.containerPort, reporter)
   const port: Port = { port: endpoint.containerPort, protocol: 'udp' }
   if (endpoint.problem !== undefined) return none(port, `${endpoint.problem}; UDP has no tunnels`)
   const host = endpoint.address || copy.service.address || copy.node.record.address
-  if (vantage.isBeyondNat(copy.node.record.id) && isHiddenByNat(copy, host))
+  if (reporter.isBeyondNat(copy.node.record.id) && isHiddenByNat(copy, host))
     return none(port, 'its host is behind NAT, and UDP has no tunnels')
   return direct(copy, port, host, endpoint.port)
 }
 
-function ofTcp(copy: CatalogInstance, number: number, vantage: Vantage): PortReach {
+function ofTcp(copy: CatalogInstance, number: number, reporter: ReportingNode): PortReach {
   const { record } = copy.node
   const port: Port = { port: number, protocol: 'tcp' }
   const way = wayTo(copy, number)
-  if (way.kind === 'none') return none(port, `${way.why}, or ${howToTunnel(copy, number, vantage)}`)
+  if (way.kind === 'none') return none(port, `${way.why}, or ${howToTunnel(copy, number, reporter)}`)
   if (way.kind === 'direct') {
-    if (vantage.isBeyondNat(record.id) && isHiddenByNat(copy, way.host))
-      return none(port, `its host is behind NAT: ${howToTunnel(copy, number, vantage)}`)
+    if (reporter.isBeyondNat(record.id) && isHiddenByNat(copy, way.host))
+      return none(port, `its host is behind NAT: ${howToTunnel(copy, number, reporter)}`)
     if (isLoopback(way.host) && !isLoopback(record.address)) {
       const how =
         copy.service.source?.kind === 'file'
-          ? howToTunnel(copy, number, vantage)
+          ? howToTunnel(copy, number, reporter)
           : 'put it into a service file for a tunnel'
       return none(port, `${way.host} is for its own host only: register another address, or ${how}`)
     }
@@ -66,8 +66,8 @@ function ofTcp(copy: CatalogInstance, number: number, vantage: Vantage): PortRea
   }
   const address = formatHostPort({ host: way.tunnel.address, port: way.tunnel.port })
   const why = way.tunnel.why === 'nat' ? 'its host is behind NAT' : 'the port is not published to other hosts'
-  const problem = tunnelProblem(copy, vantage.listenCodes.get(address), vantage.node)
-  return { ...port, way: 'tunnel', address, via: vantage.via(record.id), why, problem }
+  const problem = tunnelProblem(copy, reporter.listenCodes.get(address), reporter.node)
+  return { ...port, way: 'tunnel', address, via: reporter.via(record.id), why, problem }
 }
 
 function direct({ node, service }: CatalogInstance, port: Port, host: string, number: number): PortReach {
@@ -99,7 +99,11 @@ function tunnelProblem(
     : `${self} cannot listen there (${listenCode}): run \`constellation doctor\``
 }
 
-function howToTunnel({ node, service }: CatalogInstance, port: number, { hasTunnels }: Vantage): string {
+function howToTunnel(
+  { node, service }: CatalogInstance,
+  port: number,
+  { hasTunnels }: ReportingNode,
+): string {
   if (node.record.declared !== undefined) return 'run an agent on its host'
   if (reachWishes(service).tunnel === false) return `change its label to \`constellation.tunnel=${port}\``
   const main = service.endpoints?.[0]?.containerPort ?? service.port

@@ -6,10 +6,10 @@ import { whyUnusable } from '../../../../providers/reach/any/route.ts'
 import type { CopyUse, NameReach, ReachReport } from '../../../../providers/reach/report.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import { listenProblem } from '../any-findings.ts'
-import { portsOf, type Vantage } from './ports.ts'
+import { portsOf, type ReportingNode } from './ports.ts'
 
 /** What a report is made of. */
-export interface ReportSources extends Vantage {
+export interface ReportSources extends ReportingNode {
   /** As the reader may see it. */
   readonly catalog: Pick<Catalog, 'services' | 'instances'>
   /** Whether a service belongs into the report. */
@@ -52,10 +52,10 @@ function useOf(
   copy: CatalogInstance,
   names: readonly AnyName[],
   balancer: Balancer,
-  vantage: Vantage,
+  reporter: ReportingNode,
 ): CopyUse {
   const load = balancer.loadOf(copy)
-  const why = whyUnusable(copy, vantage)
+  const why = whyUnusable(copy, reporter)
   const failure = load?.breaker.why ?? null
   return {
     tags: copy.service.tags.filter((tag) => names.some((name) => name.tag === tag.toLowerCase())),

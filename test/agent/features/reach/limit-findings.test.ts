@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import t from 'tap'
 import { limitSource } from '../../../../agent/features/reach/limit-findings.ts'
-import { Traffic } from '../../../../providers/reach/traffic.ts'
+import { CarriedTraffic } from '../../../../providers/reach/traffic.ts'
 import { service } from '../../../discovery/catalog/fixtures.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { counters } from '../../../providers/reach/counters.ts'
@@ -38,7 +38,7 @@ t.test('a limit that turns clients away is named, and so is one without effect',
 
 t.test('a refusal is remembered for a minute', async (t) => {
   const clock = new FakeTimers()
-  const traffic = new Traffic({ clock, ...counters(), options: () => ({ connectionsMax: 0 }) })
+  const traffic = new CarriedTraffic({ clock, ...counters(), options: () => ({ connectionsMax: 0 }) })
   t.throws(() => traffic.admit(null), { code: 'RCH_BUSY' })
   clock.advance(59_000)
   t.same(traffic.latelyBusy(), [null])

@@ -1,11 +1,15 @@
 import { spawnSync } from 'node:child_process'
 import t from 'tap'
-import { type Route, rivalRoute, routeWords } from '../../../../agent/features/reach/bridge/local-route.ts'
+import {
+  type KernelRoute,
+  rivalRoute,
+  routeWords,
+} from '../../../../agent/features/reach/bridge/local-route.ts'
 import { BRIDGE_RANGE } from '../../../../providers/reach/addresses.ts'
 import { unavailable } from '../../../real/docker/own-namespace.ts'
 
 t.test('a route is a rival if the local one would take addresses from it', async (t) => {
-  const isRival = (route: Route) => rivalRoute(BRIDGE_RANGE, [route], [BRIDGE_RANGE]) !== undefined
+  const isRival = (route: KernelRoute) => rivalRoute(BRIDGE_RANGE, [route], [BRIDGE_RANGE]) !== undefined
   for (const route of [
     { dst: '198.19.255.0/24', dev: 'eth0' },
     { dst: '198.18.0.1', type: 'local', dev: 'tun0' },

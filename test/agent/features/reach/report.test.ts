@@ -1,6 +1,6 @@
 import t from 'tap'
 import { reachText } from '../../../../agent/features/reach/report/command.ts'
-import { portsOf, type Vantage } from '../../../../agent/features/reach/report/ports.ts'
+import { portsOf, type ReportingNode } from '../../../../agent/features/reach/report/ports.ts'
 import { reachReport } from '../../../../agent/features/reach/report/report.ts'
 import type { Endpoint, ServiceInstance, Tunnel } from '../../../../discovery/catalog/types.ts'
 import { service } from '../../../discovery/catalog/fixtures.ts'
@@ -12,7 +12,7 @@ import {
   writtenCatalog,
 } from '../../../providers/reach/any/fixture.ts'
 
-const VANTAGE: Vantage = {
+const REPORTER: ReportingNode = {
   node: 'a',
   hasTunnels: false,
   listenCodes: new Map(),
@@ -31,10 +31,10 @@ const TUNNEL: Tunnel = { containerPort: 80, address: '127.64.0.9', port: 8513, w
 const ROUTED = { 'traefik.enable': 'true' }
 const BEHIND_NAT = { isBeyondNat: () => true }
 
-function ports(more: Partial<ServiceInstance>, vantage: Partial<Vantage> = {}) {
+function ports(more: Partial<ServiceInstance>, reporter: Partial<ReportingNode> = {}) {
   const { catalog, put } = writtenCatalog()
   put('b', [service('web', more)], [], '10.0.0.2')
-  return portsOf(catalog.instances('web')[0], { ...VANTAGE, ...vantage })
+  return portsOf(catalog.instances('web')[0], { ...REPORTER, ...reporter })
 }
 
 t.test('each port has its way', async (t) => {
@@ -49,7 +49,7 @@ t.test('each port has its way', async (t) => {
 })
 
 t.test('a port without a way says what would give it one', async (t) => {
-  const cases: [Partial<ServiceInstance>, Partial<Vantage>, RegExp][] = [
+  const cases: [Partial<ServiceInstance>, Partial<ReportingNode>, RegExp][] = [
     [{ endpoints: [CLOSED], labels: ROUTED }, {}, /^publish it, or turn tunnels on/],
     [{ endpoints: [CLOSED] }, { hasTunnels: true }, /or ask for a tunnel with `constellation.tunnel=80`/],
     [{ endpoints: [CLOSED], labels: { 'constellation.tunnel': 'false' } }, {}, /change its label/],
@@ -59,7 +59,7 @@ t.test('a port without a way says what would give it one', async (t) => {
     [{ address: 'http://web' }, {}, /no IP address and no host name/],
     [{ port: 0 }, {}, /no port: register it with one/],
   ]
-  for (const [more, vantage, why] of cases) t.match(ports(more, vantage), [{ way: 'none', why }])
+  for (const [more, reporter, why] of cases) t.match(ports(more, reporter), [{ way: 'none', why }])
 })
 
 t.test('a tunnel that this node cannot use says why', async (t) => {
@@ -77,7 +77,7 @@ t.test('the tables show names, connections and breakers', async (t) => {
   await copy('a', await closedPort(t), 'replica')
   await copy('b', (await answering(t, 'b')).port, 'replica')
   await next(await client('', 'x'))
-  const report = reachReport({ ...VANTAGE, catalog, proxy, domain: 'home', shows: () => true })
+  const report = reachReport({ ...REPORTER, catalog, proxy, domain: 'home', shows: () => true })
   const one = reachText(report, true).join('\n')
   t.match(one, /^db\.any\.home +127\.[\d.:]+ +2 +1 +-$/m)
   t.match(one, /^primary\.db\.any\.home +\S+ +0 +0 +no copy has the tag$/m)

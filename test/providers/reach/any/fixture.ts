@@ -7,9 +7,9 @@ import type { HealthCheck, ServiceInstance } from '../../../../discovery/catalog
 import { LOOPBACK_RANGE, parseRange } from '../../../../providers/reach/addresses.ts'
 import { AnyProxy } from '../../../../providers/reach/any/proxy.ts'
 import { Connector } from '../../../../providers/reach/connector.ts'
-import { Dialer } from '../../../../providers/reach/dialer.ts'
+import { CopyDialer } from '../../../../providers/reach/dialer.ts'
 import { LocalListeners } from '../../../../providers/reach/listeners.ts'
-import { Traffic } from '../../../../providers/reach/traffic.ts'
+import { CarriedTraffic } from '../../../../providers/reach/traffic.ts'
 import { FakeMembership, record, service } from '../../../discovery/catalog/fixtures.ts'
 import { capturedLog, metric } from '../../../discovery/mesh/cluster.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
@@ -55,17 +55,17 @@ export async function proxyOfA(t: Test) {
     connectionsMax: 4096,
   }
   const shared = { options: () => options, clock, log, ...counters() }
-  const traffic = new Traffic(shared)
+  const traffic = new CarriedTraffic(shared)
   const listeners = new LocalListeners({ ...shared, traffic, bridges: { isHere: () => false } })
   const connector = new Connector({ traffic, clock, agentListeners: () => [] })
-  const real = new Dialer(
+  const real = new CopyDialer(
     { id: 'a', name: 'a' },
-    { ...shared, traffic, connector, carriers: null, exits: null },
+    { ...shared, traffic, connector, carriers: null, tunnelServer: null },
   )
   /** The nodes that were dialled, and those whose hosts drop all packets. */
   const dials: string[] = []
   const silent = new Set<string>()
-  const dial: Dialer['dial'] = (copy, signal) => {
+  const dial: CopyDialer['dial'] = (copy, signal) => {
     dials.push(copy.node.record.name)
     if (!silent.has(copy.node.record.name)) return real.dial(copy, signal)
     return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
@@ -76,7 +76,7 @@ export async function proxyOfA(t: Test) {
     dialer: { dial },
     isComplete: () => true,
     isBeyondNat: () => false,
-    guard: { look: () => {}, doubts: () => false, isJustLost: () => false },
+    guard: { look: () => {}, mayBeStale: () => false, isJustLost: () => false },
     file: { load: async () => true, save: () => {}, flush: async () => {} },
   })
   await proxy.start()

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
 import type { MemberStatus } from '../../../../discovery/membership/types.ts'
-import { completeness, type Knowledge } from '../../../../providers/reach/any/completeness.ts'
+import { completeness, type SyncProgress } from '../../../../providers/reach/any/completeness.ts'
 import { OTHER_SIDE_STOPS_MS, PartitionGuard } from '../../../../providers/reach/any/partition-guard.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 
@@ -39,7 +39,7 @@ function watch(more: { hasLeader?: boolean } = {}) {
       await turn()
       clock.advance(LOOK_MS)
       guard.look(new Set('b'))
-      if (guard.doubts('b') === wanted) return passed
+      if (guard.mayBeStale('b') === wanted) return passed
     }
     return null
   }
@@ -106,7 +106,7 @@ t.test('after a partition it waits for the newest record, or for 7 s with a lead
 
 t.test('a host that is first seen without a leader, or after a standstill, must answer first', async (t) => {
   const started = watch({ hasLeader: false })
-  t.equal(started.guard.doubts('b'), true)
+  t.equal(started.guard.mayBeStale('b'), true)
   t.equal(await started.until(false), LOOK_MS)
   const frozen = watch()
   frozen.clock.stall(OTHER_SIDE_STOPS_MS)
@@ -118,7 +118,7 @@ t.test('a host that is first seen without a leader, or after a standstill, must 
 t.test(
   'a catalog is complete with the records of all nodes, or with a leader of the living ones',
   async (t) => {
-    const knowing = (records: string, more: Partial<Knowledge> = {}): Knowledge => ({
+    const knowing = (records: string, more: Partial<SyncProgress> = {}): SyncProgress => ({
       isSynced: true,
       hasCaughtUp: false,
       peers: ['a', 'b', 'c'],
@@ -131,9 +131,9 @@ t.test(
       hasRecord: (node) => records.includes(node),
       ...more,
     })
-    const after = (ms: number, knowledge: Knowledge): boolean => {
+    const after = (ms: number, progress: SyncProgress): boolean => {
       const clock = new FakeTimers()
-      const isComplete = completeness(() => knowledge, clock)
+      const isComplete = completeness(() => progress, clock)
       isComplete()
       clock.advance(ms)
       return isComplete()

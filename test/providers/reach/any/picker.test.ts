@@ -1,12 +1,12 @@
 import t from 'tap'
 import { Breaker } from '../../../../providers/reach/any/breaker.ts'
-import { type Candidate, CopyLoad, pick } from '../../../../providers/reach/any/picker.ts'
+import { type CopyCandidate, CopyLoad, pick } from '../../../../providers/reach/any/picker.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { fc } from '../../../fast-check.ts'
 
 const begin = (breaker: Breaker) => breaker.begin(() => {})
 
-function candidate(clock: FakeTimers, distanceMs = 0, connectMs = 1): Candidate {
+function candidate(clock: FakeTimers, distanceMs = 0, connectMs = 1): CopyCandidate {
   const load = new CopyLoad(clock)
   load.measured(connectMs)
   return { copy: null, load, distanceMs }

@@ -1,14 +1,14 @@
 import t from 'tap'
 import { serviceSource } from '../../../../agent/features/reach/any-findings.ts'
-import { routeOf, type Standpoint } from '../../../../providers/reach/any/route.ts'
+import { type RoutingContext, routeOf } from '../../../../providers/reach/any/route.ts'
 import { check, service } from '../../../discovery/catalog/fixtures.ts'
 import { fc } from '../../../fast-check.ts'
 import { ASKS, writtenCatalog } from './fixture.ts'
 
-const SURE: Standpoint = {
+const SURE: RoutingContext = {
   node: 'a',
   isComplete: true,
-  guard: { doubts: () => false, isJustLost: () => false },
+  guard: { mayBeStale: () => false, isJustLost: () => false },
   isBeyondNat: () => false,
 }
 const STATES = ['well', 'critical', 'maintenance', 'cordoned', 'failed'] as const
@@ -26,7 +26,7 @@ function cluster(copies: readonly Copy[], wish = ASKS) {
   catalog.setCordoned(
     new Map([...'abc'].filter((_, at) => copies[at]?.[1] === 'cordoned').map((id) => [id, []])),
   )
-  const route = (tag: string, more: Partial<Standpoint> = {}) => {
+  const route = (tag: string, more: Partial<RoutingContext> = {}) => {
     const { copies, keeps, why } = routeOf(catalog.instances('db'), tag, { ...SURE, ...more })
     const kept = [...'abc'].filter((node) => keeps(`${node} db`))
     return { new: copies.map(({ node }) => node.record.name).join(''), kept: kept.join(''), why }
@@ -84,12 +84,12 @@ t.test('a claim lives while its database may take writes', async (t) => {
 
 t.test('doubt closes the exclusive names, and no other', async (t) => {
   const { route } = cluster([['primary'], ['replica'], ['primary', 'failed']])
-  const doubts = [
+  const mayBeStale = [
     { isComplete: false },
-    { guard: { ...SURE.guard, doubts: (host: string) => host === 'b' } },
+    { guard: { ...SURE.guard, mayBeStale: (host: string) => host === 'b' } },
     { guard: { ...SURE.guard, isJustLost: (host: string) => host === 'c' } },
   ]
-  for (const doubt of doubts) {
+  for (const doubt of mayBeStale) {
     t.match(route('primary', doubt), { new: '', kept: '' })
     t.equal(route('replica', doubt).new, 'b')
   }
