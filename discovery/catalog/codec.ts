@@ -48,7 +48,7 @@ export type CatalogMessage =
   /** "Do you have the same records as I?" `own`: the version of the sender's own record. */
   | { readonly type: 'compare'; readonly digest: string; readonly own: RecordVersion }
   | { readonly type: 'same'; readonly yours?: PreviousIncarnation }
-  /** "I have these." `yours`: an older life of the receiver, see {@link PreviousIncarnation}. */
+  /** "I have these." `yours`: a previous incarnation of the receiver, see {@link PreviousIncarnation}. */
   | {
       readonly type: 'digest'
       readonly entries: readonly DigestEntry[]

@@ -68,7 +68,7 @@ export class Connector {
     const socket = new Socket({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE })
     use.connections++
     socket.once('close', () => this.#release(service.name, use))
-    // Until the line is joined, the close that follows an error says enough.
+    // Until the upstream is joined, the close that follows an error says enough.
     socket.on('error', () => {})
     try {
       await once(socket.connect(target), 'connect', { signal })

@@ -8,7 +8,7 @@ import type { HostBridges } from './host-bridges.ts'
 import type { ReachMetrics } from './metrics.ts'
 import type { CarriedTraffic } from './traffic.ts'
 
-/** Takes the connection of a client, which is paused. It must join it to a line, or end it. */
+/** Takes the connection of a client, which is paused. The handler must join it to an upstream, or end it. */
 export type ClientHandler = (client: Socket) => void
 
 /** A local address at which the agent cannot listen. */
@@ -131,7 +131,7 @@ export class LocalListeners {
 
   #accept(client: Socket, listener: Listener): void {
     const { traffic, bridges, metrics } = this.#with
-    // Until the client is joined to a line, the close that follows an error says enough.
+    // Until the client is joined to an upstream, the close that follows an error says enough.
     client.on('error', () => {})
     try {
       const from = client.remoteAddress ?? ''

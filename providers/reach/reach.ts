@@ -1,3 +1,44 @@
+/**
+ * Reach carries TCP connections from clients on this host to copies (instances) of services on any host. It offers two kinds of
+ * local address, each from one half of a configured range (`addresses.ts`):
+ *
+ * - A tunnel leads to one port of one copy that other hosts cannot connect to, because the port is not published or its host is
+ *   behind NAT. The agent of that copy is the owner, and the agent of the client is the caller.
+ * - An `any` address leads to a usable copy of a service, or to a copy with a given tag such as `primary`.
+ *
+ * Invariants
+ *
+ * - Nothing here needs a quorum. Routing follows the gossiped catalog and the labels in it (`wishes.ts`).
+ * - The owner alone chooses the address of a tunnel and publishes it in its record, so the address is the same on every host. No
+ *   agent listens at an address that two live tunnels claim.
+ * - A caller names a tunnel, never a target address. The owner connects only to ports that its own record announces.
+ * - The local listeners accept only this host and the containers on its bridges (`listeners.ts`, `host-bridges.ts`).
+ * - Another copy is tried only while no byte of the client has been forwarded, so the agent never repeats a request.
+ * - A FIN is forwarded after its data, and any other end resets the other side, so a truncated download never looks complete.
+ * - The `primary` address leads nowhere while two copies claim that role, or while a partition may hide a promotion.
+ *
+ * A connection through a tunnel
+ *
+ * 1. The owner adds tunnels to its instances (`tunnels/own-tunnels.ts`, `tunnels/ports.ts`). Every agent finds them in the catalog
+ *    (`tunnels/claims.ts`) and listens at their addresses (`tunnels/tunnel-listeners.ts`, which also explains retries).
+ * 2. A client connects, and the caller counts the connection against its limits (`traffic.ts`, `usage.ts`).
+ * 3. The dialer (`dialer.ts`) opens a stream on a carrier: a connection to the owner that many streams share, separate from the
+ *    connection that Raft uses (`tunnels/carriers.ts`). A copy on the same host needs no carrier.
+ * 4. The owner checks the request against its record (`tunnels/tunnel-server.ts`) and connects to the program, within the quotas
+ *    of the service (`connector.ts`).
+ * 5. Only then do both agents forward bytes (`bytes/splice.ts`). Framing and flow control are also in `bytes/`.
+ *
+ * A connection to an `any` address
+ *
+ * 1. `any/proxy.ts` listens at the addresses that `any/names.ts` assigns, and hands the client to the `any/balancer.ts` of the
+ *    service.
+ * 2. `any/route.ts` lists the usable copies, and `any/picker.ts` chooses one. `any/breaker.ts` tracks the copies that failed.
+ * 3. `any/connection.ts` tries copies until one accepts. The dialer uses the tunnel of a copy if there is one, and otherwise
+ *    connects directly.
+ *
+ * Settings, findings, the `reach` command and the wiring are in `agent/features/reach`.
+ */
+
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { AgentListener } from '../../discovery/agent-listeners.ts'
@@ -39,12 +80,7 @@ export interface ReachCollaborators {
   readonly metrics?: Registry
 }
 
-/**
- * The tunnels of one agent, and the means to carry connections. A connection travels like this: a client connects to a local address
- * (`listeners.ts`, `tunnels/entrances.ts`), the dialer opens a stream to the owner (`dialer.ts`, `tunnels/carriers.ts`), the owner
- * checks it against its own record (`tunnels/exits.ts`) and connects to the program (`connector.ts`). Only then do both agents
- * splice their ends (`bytes/`). Nothing here needs a quorum.
- */
+/** Creates and runs the tunnels of one agent. `AnyProxy` shares its listeners and its dialer. */
 export class Reach {
   readonly listeners: LocalListeners
   readonly dialer: CopyDialer
@@ -58,7 +94,7 @@ export class Reach {
   #subscriptions: readonly (() => void)[] = []
   #isDue = false
 
-  /** Call it before the catalog starts, so that the first record has its tunnels. */
+  /** Create this object before the catalog starts, so that the first published record already has its tunnels. */
   constructor(collaborators: ReachCollaborators) {
     const { mesh, local, clock, owner } = collaborators
     const usage = new TrafficUsage()
@@ -111,7 +147,7 @@ export class Reach {
     this.#updateSoon()
   }
 
-  /** Still in this turn of the event loop, so that a listener is there before Traefik has read its address. */
+  /** Updates the tunnels within this turn of the event loop, so that a listener exists before Traefik reads its address. */
   #updateSoon(): void {
     if (this.#isDue) return
     this.#isDue = true

@@ -64,14 +64,14 @@ export class CarriedTraffic {
     return new ReachError('RCH_BUSY', message)
   }
 
-  /** What has been `busy` in the last minute. It forgets the rest. */
+  /** Returns the services that refused a client in the last minute, with null for the agent itself, and drops older entries. */
   latelyBusy(): readonly (string | null)[] {
     const sinceMs = this.#with.clock.now() - BUSY_MS
     for (const [service, atMs] of this.#busyAtMs) if (atMs <= sinceMs) this.#busyAtMs.delete(service)
     return [...this.#busyAtMs.keys()]
   }
 
-  /** Makes a line of a connection to a copy. */
+  /** Wraps an established connection to a copy, so that a client can be joined to it. */
   upstream(service: Duplex, throttle?: Throttle): Upstream {
     return {
       heard: () => firstSign(service),
@@ -85,7 +85,7 @@ export class CarriedTraffic {
     }
   }
 
-  /** Admits no more. Waits until all requests seem answered, for three seconds at most, and resets what is still open. */
+  /** Refuses new connections, waits up to three seconds until all requests seem answered, and resets the remaining connections. */
   async stop(): Promise<void> {
     const { clock, usage } = this.#with
     this.#isStopping = true

@@ -1,3 +1,44 @@
+/**
+ * Roles does two jobs for databases, each requested by a label (`wish.ts`):
+ *
+ * - `constellation.role`: the agent asks each Redis, MongoDB or PostgreSQL instance of its node for its role, and tags it
+ *   `primary` or `replica` in the catalog.
+ * - `constellation.replicate`: in addition, the agents form a set from the copies (instances) of a service and add new copies to
+ *   it. A set is a MongoDB replica set, or a Redis master with replicas and Sentinels. Failover is left to MongoDB or the
+ *   Sentinels.
+ *
+ * Invariants
+ *
+ * - Only the agent of a copy logs in to that copy, so agents never send each other a password (`places.ts`, `login.ts`).
+ * - Role tags are removed when the agent starts or shuts down, and when the database stops answering.
+ * - An empty copy that waits for its set receives no tag, although it may call itself a primary. Clients would write to it.
+ * - Only the holder of the lease `replicate/SERVICE` takes steps, and every step is checked against its fencing token. Forming a
+ *   set therefore needs a quorum; role checks do not.
+ * - A set is formed only if every copy answers and at most one has data. That copy becomes the first member
+ *   (`replication/founders.ts`).
+ * - The set is recorded in the store before any database is changed (`replication/records.ts`). No second set is formed until an
+ *   operator deletes that record with `constellation roles SERVICE --forget`.
+ *
+ * A role check
+ *
+ * 1. `RoleChecks` starts a watch for each labelled instance of this node.
+ * 2. The watch (`watch.ts`) queries the database twice a second through a driver (`redis/driver.ts`, `mongodb/driver.ts`,
+ *    `postgresql.ts`). `guard.ts` protects the agent from malformed or endless answers.
+ * 3. `verdict.ts` turns the result into a tag and a check, which `RoleChecks` writes to the record of this node.
+ *
+ * A round of replication
+ *
+ * 1. The lease holder (`replication/replicator.ts`) reads the record of the set, and asks the agent of each copy for the state of
+ *    its database (`replication/survey.ts`).
+ * 2. A pure function (`redis/plan.ts`, `mongodb/plan.ts`) returns the next steps, what to wait for, and problems for the operator.
+ * 3. The holder takes one step: it writes the record, or sends an order to the agent of one copy.
+ * 4. That agent (`replication/own-copies.ts`) verifies the lease with a consistent read, checks that the order still fits the
+ *    database, and executes it (`redis/operator.ts`, `mongodb/operator.ts`).
+ *
+ * Each round plans from fresh observations, so a new lease holder needs nothing from its predecessor but the record. Lease claims,
+ * settings, routes, findings and the `roles` command are in `agent/features/roles`.
+ */
+
 import type { Logger } from 'pino'
 import { CatalogError } from '../../discovery/catalog/errors.ts'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
@@ -14,7 +55,7 @@ import { ROLE_CHECK, type RoleVerdict, roleCheck, roleVerdictOf } from './verdic
 import { RoleWatch } from './watch.ts'
 import { type Database, roleWishOf } from './wish.ts'
 
-/** Each has up to three connections. */
+/** Each watch has up to three connections. */
 const WATCHES_MAX = 128
 const TOO_MANY = new RoleError('ROL_BUSY', `one node asks at most ${WATCHES_MAX} databases`)
 
@@ -29,7 +70,7 @@ interface RoleChecksCollaborators {
   readonly local: Pick<LocalRecord, 'record' | 'amend' | 'putCheck' | 'removeCheck' | 'onChange'>
   readonly catalog: Pick<Catalog, 'instances' | 'synced'>
   readonly access: InstanceAccess
-  /** Whether a set of its service has been begun, or may have been, other than with this instance as the first. */
+  /** Whether the service has or may have a set, unless that set is still being formed on this instance. */
   hasSet(service: ServiceInstance): boolean
   readonly timers: Timers
   readonly log: Logger
@@ -37,8 +78,8 @@ interface RoleChecksCollaborators {
 }
 
 /**
- * Keeps a check and the tag `primary` or `replica` on each instance of this node that names its database. Make it before the catalog
- * opens: it then takes the tags of the last run off before anybody sees them.
+ * Maintains a check and the tag `primary` or `replica` on each instance of this node that names its database. Create this object
+ * before the catalog opens, so that the tags of the previous run are removed before they are published.
  */
 export class RoleChecks {
   readonly #with: RoleChecksCollaborators
@@ -66,7 +107,7 @@ export class RoleChecks {
     this.#loop.start()
   }
 
-  /** Takes the tags off, because nobody keeps them true from now on. */
+  /** Stops the watches and removes the role tags, which would otherwise become stale. */
   async stop(): Promise<void> {
     if (!this.#loop.isRunning) return
     await this.#loop.stop()
@@ -175,7 +216,7 @@ export class RoleChecks {
   }
 }
 
-/** A reason that differs only in its figures can wait, like the output of any check. */
+/** Strips the numbers from the output of a check, because a change in numbers alone need not be gossiped at once. */
 function kindOf(output: string): string {
   return output.replace(/\d+/g, '')
 }

@@ -90,7 +90,7 @@ export class Replication {
     )
   }
 
-  /** Sets `heldBySelf` in a lease of the cluster's list, which its keeper does not know. */
+  /** Sets `heldBySelf` in an entry of the cluster's list of leases, if this node holds that lease for replication. */
   annotate(lease: LeaseInfo): LeaseInfo {
     const isHeld = this.#claims
       .list()

@@ -92,7 +92,7 @@ export async function attempt(
   return 'failed'
 }
 
-/** A line from the moment it is connected until the copy's first byte. */
+/** An upstream from the moment it is connected until the copy's first byte. */
 class Opening {
   readonly #caller: WaitingClient
   readonly #upstream: Upstream

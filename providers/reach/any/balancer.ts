@@ -64,7 +64,7 @@ export class Balancer {
     return this.#connections.size === 0
   }
 
-  /** Takes a new situation, ends the connections that it forbids, and wakes those that wait. */
+  /** Applies a new state of the service: ends the connections that are no longer allowed, and wakes the waiting clients. */
   update(input: BalancerInput): void {
     this.#input = input
     this.#routes.clear()

@@ -53,7 +53,7 @@ export class Carriers {
     mesh.sockets.accept(PURPOSE, (from, socket) =>
       this.#keep(from, new (carrierModule().Carrier)(socket, { ...this.#with, onOpen: openerFor(from) })),
     )
-    // One that has left still finishes its requests, and closes its carriers itself.
+    // A member that has left still finishes its requests, and closes its carriers itself.
     this.#stopFollowing = membership.onChange(({ id, status }) => {
       if (status === 'failed') for (const [carrier, peer] of this.#all) if (peer === id) carrier.destroy()
     })
@@ -85,7 +85,10 @@ export class Carriers {
     return await carrier.open(request, signal)
   }
 
-  /** One that answers again is used again. Else each stall would leave one behind for as long as its streams last, and a pair has few. */
+  /**
+   * Returns the oldest responsive carrier to an owner. A carrier that recovers from a stall is reused. Otherwise each stall would
+   * leave a carrier open for as long as its streams last, and two nodes may have only a few sockets between them.
+   */
   #usable(owner: PeerId): Outbound | undefined {
     return this.#outbound
       .get(owner)

@@ -5,9 +5,8 @@ import type { Upstream } from '../traffic.ts'
 const REQUEST_LINE = /^[A-Z-]+ \S+ HTTP\/1\.1\r\n/
 
 /**
- * Joins a connection of Traefik to a copy that stands in for another, and has that copy close it after one request. Traefik would
- * keep it for as long as visitors come, and the other copy would get none of them when it is back. Anything but a plain request of
- * HTTP/1.1 passes unchanged. Never rejects.
+ * Joins a connection from Traefik to a fallback copy, and asks that copy to close it after one request; `TunnelListeners` explains
+ * why. Anything but a plain HTTP/1.1 request passes unchanged. Never rejects.
  */
 export async function joinFallback(client: Duplex, upstream: Upstream): Promise<void> {
   await Promise.race([firstSign(client), upstream.heard()])

@@ -11,7 +11,7 @@ interface Race<Copy> {
 
 /**
  * Dials a copy, and the next of the spares whenever an attempt fails or is late, as Happy Eyeballs does with addresses (RFC 8305).
- * Answers the first line that is made, and ends the others. Null if none is made within the limit. Never rejects.
+ * Returns the first upstream that connects, and aborts the others. Null if none connects within the limit. Never rejects.
  */
 export function firstUpstream<Copy>(
   first: Copy,

@@ -30,7 +30,7 @@ interface TunnelListenersCollaborators {
 /** The name under which tunnels use the listeners. */
 export const TUNNEL_LISTENERS = 'tunnels'
 const CONNECT_MS = 5_000
-/** As long as Traefik waits for a direct server, and counted from when the answer could be here. */
+/** How long a copy is tried alone, in addition to the round trip to its host. Traefik waits as long for a direct server. */
 const PATIENCE_MS = 400
 const SPARES_MAX = 3
 /** An address that two tunnels had stays closed until Traefik has surely dropped the one that moved. */
@@ -38,7 +38,20 @@ const DISPUTED_MS = 5_000
 /** The port for retries of a tunnel that has gone stays open until Traefik has surely dropped it. */
 const LINGER_MS = 5_000
 
-/** The caller's end of tunnels: a listener for each tunnel of each living node. */
+/**
+ * The caller's end of tunnels: it listens at the address of each tunnel of each live node.
+ *
+ * Traefik tries another server only while it has not sent the request. A local listener accepts a connection before the agent
+ * knows whether the copy is reachable, so Traefik sends the request, and the agent has to retry in its place. That takes three
+ * things:
+ *
+ * - A tunnel with an HTTP route has a second port, the retry port, which falls back to a copy with the same routing labels. The
+ *   first port leads only to its own copy, as health checks and other clients require.
+ * - The retry port stays open for `LINGER_MS` after its tunnel has gone. Closing a listener resets the connections that the kernel
+ *   has already accepted, and Traefik would not repeat their requests.
+ * - A request to a fallback copy receives `Connection: close` (`fallback.ts`). Otherwise Traefik would reuse that connection, and
+ *   the original copy would receive no requests after it has recovered.
+ */
 export class TunnelListeners {
   readonly #with: TunnelListenersCollaborators
   /** Until when an address stays closed. */
@@ -51,7 +64,7 @@ export class TunnelListeners {
     this.#with = collaborators
   }
 
-  /** Brings the listeners in line with the catalog. Without one a client is refused at once, and Traefik tries another server. */
+  /** Opens and closes listeners to match the catalog. Without a listener, Traefik is refused at once and tries another server. */
   update(): void {
     const { claims, listeners, clock, options } = this.#with
     // During a change of the range, owners move one after the other.
@@ -85,10 +98,7 @@ export class TunnelListeners {
     this.#timer?.cancel()
   }
 
-  /**
-   * The ports for retries whose tunnel has just gone, and which another copy can serve. Closing a listener resets the connections
-   * that the kernel has accepted for it, and Traefik does not repeat a request that it has sent there.
-   */
+  /** Returns the retry ports whose tunnel has just gone and which another copy can serve. */
   #lingering(
     nowMs: number,
   ): (readonly [string, { readonly claim: TunnelClaim; readonly untilMs: number }])[] {
@@ -124,8 +134,8 @@ export class TunnelListeners {
   }
 
   /**
-   * The copies that Traefik would try if it knew that this one cannot be connected. It does not, because the listener has accepted.
-   * Equal labels put them into the same load balancer. They are looked up only when one is needed.
+   * Yields the fallback copies for a tunnel, looked up only when the first is needed. Equal labels put them into the same load
+   * balancer of Traefik. Copies on the same node or on a suspect node come last.
    */
   *#spares({ node, service }: TunnelClaim): Iterable<ServiceCopy> {
     const { catalog, membership } = this.#with

@@ -17,7 +17,7 @@ export function halted(
   return { steps: [], waiting, problems }
 }
 
-/** Some keys of copies within a sentence. */
+/** Lists the keys of copies for a message, abridged if there are many. */
 export function named(copies: readonly { readonly key: string }[]): string {
   return abridged(
     copies.map(({ key }) => key),
@@ -25,7 +25,7 @@ export function named(copies: readonly { readonly key: string }[]): string {
   )
 }
 
-/** The step that writes down that the set exists; none if the store says so. */
+/** Returns the step that records the set as formed, or no step if the record already says so. */
 export function noteFormed(
   input: ReplicationInput<unknown>,
   members: readonly ObservedCopy<unknown>[],

@@ -58,7 +58,7 @@ export class OwnCopies {
     collaborators.reports.offer(APPLY.name, (question) => this.#apply(fieldsOf(question)))
   }
 
-  /** Those who ask at the same time share the answer, so requests to the API cannot use up the connections of a database. */
+  /** Observes a copy once for all concurrent callers, so that API requests cannot use up the connections of a database. */
   #observeOnce(id: string): Promise<CopyObservation<unknown> | CopyRefusal> {
     const look = this.#looks.get(id) ?? this.#observe(id).finally(() => this.#looks.delete(id))
     this.#looks.set(id, look)

@@ -23,7 +23,7 @@ export function leaseKey(service: string): string {
  */
 export class SetRecords {
   readonly #client: ConsensusClient
-  /** The one that a restore leaves comes first. */
+  /** The prefix that a restore leaves untouched comes first, so its record takes precedence. */
   readonly #prefixes: readonly string[]
   readonly #maps: readonly RecordMap<SetRecord>[]
   #isLoaded = false
@@ -52,7 +52,7 @@ export class SetRecords {
     for (const map of this.#maps) await map.stop()
   }
 
-  /** As this node's state has it; undefined before the start. */
+  /** Returns the record of a service from this node's state: null if there is none, and undefined before the start. */
   get(service: string): SetRecord | null | undefined {
     if (!this.#isLoaded) return undefined
     return this.#maps.map(({ values }) => values.get(service)).find((each) => each !== undefined) ?? null

@@ -11,7 +11,7 @@ import type { SetRecords } from './records.ts'
 import { copyKey, jointWish, surveyAndPlan, TRAVEL_MS } from './survey.ts'
 import type { ReplicationProblem, ReplicationStep } from './types.ts'
 
-/** The pause between two looks doubles from the first to the second while nothing happens. */
+/** The pause between two rounds doubles from `firstMs` to `maxMs` while nothing changes. */
 const PAUSE_MS = { firstMs: 250, maxMs: 30_000 }
 
 /** What a replicator works with. */
@@ -29,7 +29,7 @@ export interface ReplicatorCollaborators {
 
 /** Forms and extends the set of one service while this node holds its lease: it asks, plans, takes one step, and asks again. */
 export class Replicator {
-  /** Those of the last plan. */
+  /** The problems that the last plan found. */
   problems: readonly ReplicationProblem[] = []
   readonly #service: string
   readonly #with: ReplicatorCollaborators
@@ -61,13 +61,13 @@ export class Replicator {
     return this.#loop.stop()
   }
 
-  /** Looks again at once. */
+  /** Starts the next round at once. */
   wake(): void {
     this.#pauses = 0
     this.#loop.wake()
   }
 
-  /** A new output of a check is no reason to ask the databases. */
+  /** Starts a round if the copies have changed. A change in the output of a check does not count. */
   #noticeCopies(): void {
     const instances = this.#with.catalog.instances(this.#service)
     const copies = JSON.stringify(

@@ -30,7 +30,7 @@ export interface CopyName {
 /** A copy that could be asked. */
 export type ObservedCopy<State> = CopyName & CopyObservation<State>
 
-/** A copy that could not, or that has moved. `isAway`: its host or its program does not answer, of which other findings tell. */
+/** A copy that could not be queried, or that has moved. `isAway`: its host or database does not answer, which other findings report. */
 export interface UnobservedCopy extends CopyName {
   readonly why: string
   readonly isAway: boolean
