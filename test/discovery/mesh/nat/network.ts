@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import type { Test } from 'tap'
-import type { Libp2pMeshOptions } from '../../../../discovery/mesh/libp2p-mesh.ts'
+import type { Libp2pMeshOptions } from '../../../../discovery/mesh/options.ts'
 import { until } from '../../../until.ts'
 import { bytes, makeNode, text } from '../cluster.ts'
 
