@@ -44,7 +44,7 @@ export function outcome(socket: Socket): Promise<{ text: string; end: string }> 
  * Agents' parts over real meshes, in one process. They share one loopback, where only one can listen at an address. So only the
  * first is told of tunnels, and clients connect there. The others are behind NAT.
  */
-export async function hosts(t: Test, names: readonly string[], clock: Timers = systemClock) {
+export async function hosts(t: Test, names: readonly string[], clocks: Record<string, Timers> = {}) {
   const base = mkdtempSync(join(tmpdir(), 'reach-'))
   // Teardowns run in reverse, so this one comes after the records are written.
   t.teardown(() => rmSync(base, { recursive: true }))
@@ -68,7 +68,7 @@ export async function hosts(t: Test, names: readonly string[], clock: Timers = s
         options: () => options,
         agentListeners: () => [],
         containerPlace: () => null,
-        clock,
+        clock: clocks[name] ?? systemClock,
       })
       await local.open({ id: mesh.id, name, address: '127.0.0.1', meta: {}, incarnation: 1 })
       catalog.start()

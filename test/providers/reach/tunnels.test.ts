@@ -202,7 +202,7 @@ t.test('an owner that stops lets a request have its answer', async (t) => {
   const {
     all: [, b],
     announce,
-  } = await hosts(t, ['a', 'b'], clock)
+  } = await hosts(t, ['a', 'b'], { b: clock })
   const asked = Promise.withResolvers()
   const tunnel = await announce(b, 'web', {
     port: (await serve(t, (socket) => socket.once('data', () => asked.resolve(socket)))).port,
@@ -210,12 +210,13 @@ t.test('an owner that stops lets a request have its answer', async (t) => {
   const client = tunnel.dial()
   client.write('GET')
   const answering = await asked.promise
+  const received = outcome(client)
   const stopped = b.reach.stop()
   t.equal((await outcome(tunnel.dial())).end, 'ECONNRESET', 'it takes no new ones')
   // After one second the connection is no longer new, so only its unanswered request keeps it open.
   await elapse(clock, 2000)
   answering.end('answer')
-  t.same(await outcome(client), { text: 'answer', end: 'fin' })
+  t.same(await received, { text: 'answer', end: 'fin' })
   await elapse(clock, 3000)
   await stopped
 })
@@ -225,14 +226,15 @@ t.test('an owner that stops waits for the request of a connection that it has ju
   const {
     all: [, b],
     announce,
-  } = await hosts(t, ['a', 'b'], clock)
+  } = await hosts(t, ['a', 'b'], { b: clock })
   const { port, sockets } = await serve(t, (socket) => socket.once('data', () => socket.end('answer')))
   const client = (await announce(b, 'web', { port })).dial()
   await until(() => sockets.size > 0)
+  const received = outcome(client)
   const stopped = b.reach.stop()
   await elapse(clock, 400)
   client.end('GET')
-  t.same(await outcome(client), { text: 'answer', end: 'fin' })
+  t.same(await received, { text: 'answer', end: 'fin' })
   await elapse(clock, 3000)
   await stopped
 })
