@@ -3,7 +3,7 @@ import type { Section } from './setting.ts'
 import type { FoundValue } from './types.ts'
 
 /** What the defaults depend on. */
-export interface Surroundings {
+export interface ConfigContext {
   /** Path of the YAML file; null = none. */
   readonly file: string | null
   readonly env: Readonly<Record<string, string | undefined>>
@@ -20,12 +20,12 @@ type Fields<Table extends Section<never>> = {
 /** The values that were given. The sections make their parts of the configuration from them, and note here what is wrong. */
 export class Given {
   readonly found: ReadonlyMap<string, FoundValue>
-  readonly surroundings: Surroundings
+  readonly surroundings: ConfigContext
   readonly problems: ConfigProblem[] = []
   /** What is accepted but probably not meant. */
   readonly warnings: ConfigProblem[] = []
 
-  constructor(found: ReadonlyMap<string, FoundValue>, surroundings: Surroundings) {
+  constructor(found: ReadonlyMap<string, FoundValue>, surroundings: ConfigContext) {
     this.found = found
     this.surroundings = surroundings
   }

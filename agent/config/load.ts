@@ -4,7 +4,7 @@ import { decodeText } from '../../runtime/encoding.ts'
 import { onFirstUse } from '../../runtime/on-first-use.ts'
 import { assemble } from './assemble.ts'
 import { ConfigError, fileReason, formatProblem } from './errors.ts'
-import { Given, type Surroundings } from './given.ts'
+import { type ConfigContext, Given } from './given.ts'
 import { resolveSetting } from './paths.ts'
 import { envName, type SettingPath, type SettingTables, schemaOf } from './schema.ts'
 import { checkVariables, fromTexts } from './texts.ts'
@@ -18,7 +18,7 @@ const FILE_BYTES_MAX = 1024 * 1024
 export type ConfigFlags = { readonly [Path in SettingPath]?: string | readonly string[] | undefined }
 
 /** Where a configuration comes from. */
-export interface ConfigSources extends Surroundings {
+export interface ConfigSources extends ConfigContext {
   readonly flags: ConfigFlags
   readonly tables: SettingTables
   /** Takes the place of what `file` holds, to check a change before it is written. */

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import type { Given, Surroundings } from './given.ts'
+import type { ConfigContext, Given } from './given.ts'
 import type { FoundValue } from './types.ts'
 
 /** Earlier releases looked for the files of these settings from the working directory. */
 const ONCE_FROM_WORKING_DIRECTORY = /^(etcd|notify|tracing|checks|providers\.tailscale)\./
 
 /** Makes a path absolute. `~/` is the home folder, and any other relative path starts at `folder`. */
-export function absolutePath(path: string, env: Surroundings['env'], folder = '.'): string {
+export function absolutePath(path: string, env: ConfigContext['env'], folder = '.'): string {
   return path.startsWith('~/') ? join(env.HOME ?? homedir(), path.slice(2)) : resolve(folder, path)
 }
 

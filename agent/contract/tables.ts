@@ -1,6 +1,6 @@
 import type { FeatureSettings } from '../config/feature-settings.ts'
 import type { Config } from '../config/types.ts'
-import { type Codes, codesOf, type Kind } from '../findings/catalog.ts'
+import { type Codes, codesOf, type FindingKind } from '../findings/catalog.ts'
 import type { Finding, Summary } from '../findings/finding.ts'
 import type { FeatureSetup } from './setup.ts'
 
@@ -16,7 +16,7 @@ export interface CallerHost {
 export interface FeatureTables<Options = unknown> {
   readonly settings?: FeatureSettings<Options>
   /** What can be wrong with it, by code. */
-  readonly codes?: Readonly<Record<string, Kind>>
+  readonly codes?: Readonly<Record<string, FindingKind>>
   /** What `doctor` can tell from the configuration and the host, while no agent answers. */
   examine?(config: Config): readonly Finding[]
   /** What `status` and `doctor` can see with the rights of their user, and the agent cannot. Never rejects. */

@@ -52,7 +52,7 @@ export type Code = keyof typeof CORE_CODES
 export type Severity = 'warn' | 'fail'
 
 /** What all findings with one code have in common. */
-export interface Kind {
+export interface FindingKind {
   /** The line of `doctor` that it belongs to. */
   readonly check: string
   readonly severity: Severity
@@ -67,11 +67,11 @@ export interface Kind {
 }
 
 /** Everything that can be wrong, by code. A node of a later release may report further codes. */
-export type Codes = ReadonlyMap<string, Kind>
+export type Codes = ReadonlyMap<string, FindingKind>
 
 /** The codes of the core and of these tables. @throws Error if a code is defined twice */
-export function codesOf(tables: readonly Readonly<Record<string, Kind>>[]): Codes {
-  const codes = new Map<string, Kind>()
+export function codesOf(tables: readonly Readonly<Record<string, FindingKind>>[]): Codes {
+  const codes = new Map<string, FindingKind>()
   for (const [code, kind] of [CORE_CODES, ...tables].flatMap((table) => Object.entries(table))) {
     if (codes.has(code)) throw new Error(`the code ${code} is defined twice`)
     codes.set(code, kind)

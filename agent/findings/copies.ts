@@ -1,6 +1,6 @@
 import { abridged, compareText } from '../../runtime/text.ts'
 import { listed } from '../../runtime/words.ts'
-import type { Codes, Kind } from './catalog.ts'
+import type { Codes, FindingKind } from './catalog.ts'
 import { explained, type Finding, findingsOf } from './finding.ts'
 
 const DETAILS_MAX = 3
@@ -26,7 +26,7 @@ export function joinCopies(codes: Codes, findings: readonly Finding[]): Readonly
   return joined
 }
 
-function forAll(kind: Kind, { code, service, remedy }: Finding, copies: readonly Finding[]): Finding {
+function forAll(kind: FindingKind, { code, service, remedy }: Finding, copies: readonly Finding[]): Finding {
   const nodes = [...new Set(copies.flatMap(({ node }) => node ?? []))].sort(compareText)
   const summary = `"${service}" ${kind.ofAll} on ${listed(nodes)}`
   const details = [...new Set(copies.flatMap(({ detail }) => detail ?? []))]

@@ -1,5 +1,5 @@
 import { shorten } from '../../runtime/text.ts'
-import { CORE_CODES, type Kind, type Severity } from './catalog.ts'
+import { CORE_CODES, type FindingKind, type Severity } from './catalog.ts'
 
 const SEEN_CHARS_MAX = 600
 
@@ -36,7 +36,7 @@ interface Details
 
 /** The function that makes findings with these codes. Check, severity and remedy come from the code unless they are given. */
 export function findingsOf<Code extends string>(
-  codes: Readonly<Record<Code, Kind>>,
+  codes: Readonly<Record<Code, FindingKind>>,
 ): (code: Code, details: Details) => Finding {
   return (code, { subject, ...details }) => {
     const { check, severity, remedy } = codes[code]

@@ -5,7 +5,7 @@ import { accessMeta, isOlder } from '../security/access/announcement.ts'
 import { ANYBODY } from '../security/access/caller.ts'
 import { visibleCatalog } from '../security/access/visible-catalog.ts'
 import type { Core } from './core.ts'
-import type { Facts } from './facts.ts'
+import type { DiscoveryParts } from './facts.ts'
 
 /** Makes gossip, the catalog, DNS, the findings and the log follow access control. Call it before that starts. */
 export function followAccess(parts: Core): void {
@@ -47,7 +47,7 @@ export function followAccess(parts: Core): void {
   findings.add({ find: () => openNodes(access, parts), isShared: true })
 }
 
-function hiddenServices(access: AccessControl, { catalog }: Facts): readonly Finding[] {
+function hiddenServices(access: AccessControl, { catalog }: DiscoveryParts): readonly Finding[] {
   if (!access.restrictsServices) return []
   const { name: node, services } = catalog.local.record()
   return [...new Set(services.values().map(({ name }) => name))]
@@ -57,7 +57,7 @@ function hiddenServices(access: AccessControl, { catalog }: Facts): readonly Fin
     )
 }
 
-function openNodes(access: AccessControl, { membership }: Facts): readonly Finding[] {
+function openNodes(access: AccessControl, { membership }: DiscoveryParts): readonly Finding[] {
   if (access.status !== 'on') return []
   return membership
     .members()

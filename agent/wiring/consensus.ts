@@ -11,12 +11,12 @@ import { LevelGate } from '../cluster/levels/gate.ts'
 import { guardedClient } from '../cluster/levels/guarded-client.ts'
 import { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import { meshTransport } from './consensus-transport.ts'
-import type { Facts } from './facts.ts'
+import type { DiscoveryParts } from './facts.ts'
 import { Migration } from './migration.ts'
 import { eraOf, peerDirectory } from './peer-directory.ts'
 
 /** The parts that agree with the other nodes on the replicated state. None is started. */
-export interface ConsensusParts extends Facts {
+export interface ConsensusParts extends DiscoveryParts {
   readonly replicaMetrics: ReplicaMetrics
   readonly consensus: EngineHost
   readonly client: ConsensusClient
@@ -27,7 +27,7 @@ export interface ConsensusParts extends Facts {
 }
 
 /** Builds these parts, and reports peers lost by the mesh and the membership to consensus. `onFatal` must end the process. */
-export function composeConsensus(facts: Facts, onFatal: (error: Error) => void): ConsensusParts {
+export function composeConsensus(facts: DiscoveryParts, onFatal: (error: Error) => void): ConsensusParts {
   const { config, settings, log, logger, metrics, mesh, membership, boundary, reports } = facts
   const { cluster } = config
   const replicaMetrics = new ReplicaMetrics(metrics)

@@ -9,7 +9,7 @@ import type { Codes } from '../findings/catalog.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
 
 /** What the wiring begins with. Each of its steps takes the result of the one before, and adds its parts to it. */
-export interface Context {
+export interface AgentContext {
   /** The configuration at the start. `settings` has the one in force. */
   readonly config: Config
   readonly settings: NodeSettings

@@ -16,11 +16,11 @@ import { OWN_LEVEL } from '../cluster/levels/table.ts'
 import { readPeerNames } from '../cluster/peer-names/peer-names.ts'
 import { SelfDescription } from '../cluster/self-description.ts'
 import { ClusterBoundary } from '../security/access/cluster-boundary.ts'
-import type { Context } from './context.ts'
+import type { AgentContext } from './context.ts'
 import { factSources } from './node-facts.ts'
 
 /** The parts that know the other nodes and what runs where. None is started. */
-export interface Facts extends Context {
+export interface DiscoveryParts extends AgentContext {
   readonly self: SelfDescription
   readonly ring: RingStore
   readonly mesh: Libp2pMesh
@@ -34,7 +34,7 @@ export interface Facts extends Context {
 }
 
 /** Builds these parts. @throws MeshError, KeyringError, CatalogError and others, each with a sentence for the operator */
-export async function composeFacts(context: Context): Promise<Facts> {
+export async function composeFacts(context: AgentContext): Promise<DiscoveryParts> {
   const { config, logger, metrics, descriptors, address } = context
   const { dataDir, cluster, node } = config
   const fileKey = cluster.keyFile === null ? null : await readClusterKey(cluster.keyFile)
@@ -108,7 +108,7 @@ export async function composeFacts(context: Context): Promise<Facts> {
  * Where a node that has moved looks for the others, since they cannot find it. The membership has forgotten those that stopped
  * before it did. One that has swapped addresses with it is at its former address.
  */
-async function placesAfterMove({ address, config }: Context, self: string): Promise<readonly string[]> {
+async function placesAfterMove({ address, config }: AgentContext, self: string): Promise<readonly string[]> {
   const former = address?.former ?? null
   if (former === null) return []
   const peers = await readPeerNames(config.dataDir).catch(() => null)
@@ -120,7 +120,7 @@ function composeBoundary({
   mesh,
   membership,
   catalog,
-}: Pick<Facts, 'mesh' | 'membership' | 'catalog'>): ClusterBoundary {
+}: Pick<DiscoveryParts, 'mesh' | 'membership' | 'catalog'>): ClusterBoundary {
   const boundary = new ClusterBoundary(mesh.id, membership)
   boundary.onChange((changed) => {
     const ids = changed === mesh.id ? membership.members().map(({ id }) => id) : [changed]
@@ -129,7 +129,10 @@ function composeBoundary({
   return boundary
 }
 
-function composeMonitor({ config, logger, metrics }: Context, local: GossipCatalog['local']): FactMonitor {
+function composeMonitor(
+  { config, logger, metrics }: AgentContext,
+  local: GossipCatalog['local'],
+): FactMonitor {
   const { needsPublic: hasZone, floating } = config.addresses
   const sources = factSources({ ...config.facts, hasZone, floating })
   return new FactMonitor(

@@ -4,12 +4,12 @@ import { JoinServer, type JoinServerCollaborators } from '../cluster/joining/mem
 import { NEWCOMER, OPERATOR, pendingIdentityFile } from '../cluster/joining/messages.ts'
 import { clusterTag } from '../cluster/joining/token.ts'
 import type { Config } from '../config/types.ts'
-import type { Facts } from './facts.ts'
+import type { DiscoveryParts } from './facts.ts'
 
 /** Lets `init`, `join` and `invite` talk to this agent on its mesh port. Returns a function that stops it. */
 export function openJoinServer(
   config: Config,
-  collaborators: JoinServerCollaborators & Pick<Facts, 'mesh'>,
+  collaborators: JoinServerCollaborators & Pick<DiscoveryParts, 'mesh'>,
 ): () => void {
   const { mesh, client, log } = collaborators
   const server = new JoinServer({ node: config.node.name, clusterName: config.cluster.name }, collaborators)

@@ -1,6 +1,6 @@
 import { MeshError } from '../../discovery/mesh/errors.ts'
 import { waitFor } from '../../runtime/wait.ts'
-import type { Facts } from './facts.ts'
+import type { DiscoveryParts } from './facts.ts'
 
 /** How long the other node may take to answer, and then to introduce itself. */
 const STEP_MS_MAX = 5000
@@ -11,7 +11,7 @@ const STEP_MS_MAX = 5000
  */
 export async function joinThrough(
   address: string,
-  { mesh, membership }: Pick<Facts, 'mesh' | 'membership'>,
+  { mesh, membership }: Pick<DiscoveryParts, 'mesh' | 'membership'>,
 ): Promise<void> {
   const peer = await mesh.dial(address, AbortSignal.timeout(STEP_MS_MAX)).catch((error: unknown) => {
     if (error instanceof MeshError && error.code === 'MSH_SELF') return mesh.id

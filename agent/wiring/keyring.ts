@@ -1,11 +1,11 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
-import type { Facts } from './facts.ts'
+import type { DiscoveryParts } from './facts.ts'
 
 /** Builds the keyring. A change of keys waits for every node of the Raft configuration, even one that is no member now. */
 export function composeKeyring(
-  { ring, mesh, membership, boundary }: Facts,
+  { ring, mesh, membership, boundary }: DiscoveryParts,
   { client, log }: { readonly client: Pick<ConsensusClient, 'status'>; readonly log: Logger },
 ): ClusterKeyring {
   const belonging = () => {

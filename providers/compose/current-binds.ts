@@ -1,4 +1,4 @@
-import type { Finding } from './finding.ts'
+import type { ComposeFinding } from './finding.ts'
 import type { Tree } from './tree.ts'
 import { fieldOf, itemsOf, scalarText } from './values.ts'
 
@@ -13,8 +13,8 @@ export function missesSwitch(path: string): { readonly message: string; readonly
 }
 
 /** Warns of the binds of a service that `missesSwitch` names. */
-export function currentBindFindings(service: string, tree: Tree): readonly Finding[] {
-  return itemsOf(fieldOf(tree, 'volumes')).flatMap((item): Finding[] => {
+export function currentBindFindings(service: string, tree: Tree): readonly ComposeFinding[] {
+  return itemsOf(fieldOf(tree, 'volumes')).flatMap((item): ComposeFinding[] => {
     const path = boundPath(item)
     const problem = missesSwitch(path)
     if (problem === null) return []

@@ -2,7 +2,7 @@
 export type Severity = 'error' | 'warning' | 'note'
 
 /** Something that the author of a Compose file should know. */
-export interface Finding {
+export interface ComposeFinding {
   readonly severity: Severity
   /** `file:line`. */
   readonly where: string

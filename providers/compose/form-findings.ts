@@ -1,10 +1,10 @@
 import { parseGoDuration } from '../../runtime/duration.ts'
 import { suggest } from '../../runtime/suggest.ts'
-import type { Finding } from './finding.ts'
+import type { ComposeFinding } from './finding.ts'
 import type { Tree } from './tree.ts'
 import { durationText, entriesOf, scalarText } from './values.ts'
 
-interface Found extends Omit<Finding, 'service'> {
+interface Found extends Omit<ComposeFinding, 'service'> {
   readonly code?: 'unknown-key'
   /** Replaces a message that quotes a value, for readers who must not see the values of variables. */
   readonly discreet?: string
@@ -28,7 +28,10 @@ const HEALTH_KEYS = ['test', 'interval', 'timeout', 'retries', 'disable']
 const LISTS = ['ports', 'expose', 'profiles', 'networks']
 
 /** Mistakes in how a service is written. Without a word about them, a part of it would be missing or changed in silence. */
-export function formFindings(service: string, tree: Tree & { readonly kind: 'map' }): readonly Finding[] {
+export function formFindings(
+  service: string,
+  tree: Tree & { readonly kind: 'map' },
+): readonly ComposeFinding[] {
   return formMistakes(tree).map(({ severity, where, message }) => ({ severity, where, message, service }))
 }
 

@@ -7,7 +7,7 @@ import { messageWithoutInstance, type TraefikProblem } from '../traefik/problem.
 import { isObject, type JsonObject } from '../traefik/syntax/json.ts'
 import { type PlannedContainer, plannedContainers } from './containers.ts'
 import { currentBindFindings } from './current-binds.ts'
-import type { Finding, Severity } from './finding.ts'
+import type { ComposeFinding, Severity } from './finding.ts'
 import { formFindings } from './form-findings.ts'
 import { announcedNetwork, otherWays } from './network-findings.ts'
 import type { ComposeProject } from './project.ts'
@@ -66,7 +66,7 @@ export interface LintReport {
   readonly project: string
   readonly services: readonly LintedService[]
   /** In the order of the files. */
-  readonly findings: readonly Finding[]
+  readonly findings: readonly ComposeFinding[]
 }
 
 const DOCKER_SEVERITY: Readonly<Record<DockerProblem['code'], Severity>> = {
@@ -88,7 +88,7 @@ const MAYBE: ReadonlySet<string> = new Set(['reference', 'unused', 'version', 'd
 export function lintProject(project: ComposeProject, options: LintOptions): LintReport {
   const planned = plannedContainers(project)
   const all = [...planned.values()]
-  const findings: Finding[] = [
+  const findings: ComposeFinding[] = [
     ...[...project.services].flatMap(([name, tree]) => formFindings(name, tree)),
     ...[...project.services].flatMap(([name, tree]) => currentBindFindings(name, tree)),
     ...projectFindings(
@@ -165,8 +165,8 @@ function dockerFindings(
   { service: made, problems, runOnce }: Translation,
   project: ComposeProject,
   settings: TranslateOptions,
-): Finding[] {
-  const found = problems.map(({ code, about, message }): Finding => {
+): ComposeFinding[] {
+  const found = problems.map(({ code, about, message }): ComposeFinding => {
     // A port other than the main one may be meant for neighbouring containers only.
     const isSide = code === 'unreachable' && about !== made?.endpoints?.[0]?.name
     return {
@@ -189,7 +189,7 @@ function traefikFinding(
   problem: TraefikProblem,
   instances: ReadonlyMap<string, ServiceInstance>,
   planned: ReadonlyMap<string, PlannedContainer>,
-): Finding {
+): ComposeFinding {
   const { code, instance, label } = problem
   const name = [...instances].find(([, { id }]) => id === instance)?.[0] ?? ''
   const { service, stranger = null } = planned.get(name) ?? {}
@@ -255,7 +255,7 @@ function catalogOf(instances: readonly ServiceInstance[], { node, address }: Lin
   }
 }
 
-function byPlace(a: Finding, b: Finding): number {
+function byPlace(a: ComposeFinding, b: ComposeFinding): number {
   const [fileA = '', lineA = '0'] = a.where.split(/:(?=\d+$)/)
   const [fileB = '', lineB = '0'] = b.where.split(/:(?=\d+$)/)
   return compareText(fileA, fileB) || Number(lineA) - Number(lineB)

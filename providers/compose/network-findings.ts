@@ -1,6 +1,6 @@
 import { type TranslateOptions, translate } from '../docker/catalog/translate.ts'
 import type { Container } from '../docker/engine/container.ts'
-import type { Finding } from './finding.ts'
+import type { ComposeFinding } from './finding.ts'
 import type { ComposeNetwork, ComposeProject } from './project.ts'
 
 const SPANNING = ['overlay', 'macvlan', 'ipvlan']
@@ -10,7 +10,7 @@ export function announcedNetwork(
   { networks }: Container,
   address: string | undefined,
   project: ComposeProject,
-): Pick<Finding, 'severity' | 'message'> | null {
+): Pick<ComposeFinding, 'severity' | 'message'> | null {
   const found = networks.find(({ ipv4 }) => ipv4 === address)
   if (found === undefined) return null
   const { name } = found

@@ -1,14 +1,14 @@
 import { isEverywhere } from '../docker/catalog/endpoints.ts'
-import type { Finding } from './finding.ts'
+import type { ComposeFinding } from './finding.ts'
 import type { ComposeProject } from './project.ts'
 import type { ComposeService } from './service.ts'
 
 const OURS = /^(traefik|constellation|kop)\./i
 
 /** Mistakes in a service of a Compose file that do not depend on its container. */
-export function stackFindings(service: ComposeService): readonly Finding[] {
-  const found: Finding[] = []
-  const say = (severity: Finding['severity'], where: string, message: string) =>
+export function stackFindings(service: ComposeService): readonly ComposeFinding[] {
+  const found: ComposeFinding[] = []
+  const say = (severity: ComposeFinding['severity'], where: string, message: string) =>
     found.push({ severity, where, service: service.name, message })
   for (const { where, message } of service.problems) say('error', where, message)
   for (const [label, { where }] of service.swarmLabels) {
@@ -73,8 +73,8 @@ export function stackFindings(service: ComposeService): readonly Finding[] {
 export function projectFindings(
   project: ComposeProject,
   services: readonly ComposeService[],
-): readonly Finding[] {
-  const found = project.slips.map((slip): Finding => ({ severity: 'warning', service: '', ...slip }))
+): readonly ComposeFinding[] {
+  const found = project.slips.map((slip): ComposeFinding => ({ severity: 'warning', service: '', ...slip }))
   const names = new Set<string>()
   for (const { name, where } of project.unset) {
     if (names.has(`${name} ${where}`)) continue

@@ -21,7 +21,7 @@ import {
   probeDefinition,
   probeId,
 } from './catalog/checks.ts'
-import type { Place } from './catalog/endpoints.ts'
+import type { ContainerPlace } from './catalog/endpoints.ts'
 import { nameInstances } from './catalog/naming.ts'
 import type { Share } from './catalog/shares.ts'
 import { Starts } from './catalog/starts.ts'
@@ -342,7 +342,7 @@ export class DockerSource {
   }
 
   /** Where this host reaches the main port. Null if the engine has not told yet and the address in the catalog is that of a label or a tunnel. */
-  #mainPlace({ id, labels, address, port, endpoints }: ServiceInstance): Place | null {
+  #mainPlace({ id, labels, address, port, endpoints }: ServiceInstance): ContainerPlace | null {
     const fate = this.#fates.find(({ instance }) => instance === id)
     if (fate !== undefined) return fate.translation.place
     return labels?.['constellation.address'] === undefined && endpoints?.[0]?.problem === undefined

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { requestArp, tryArp } from './arp.ts'
-import { carriersOf, chooseInterface, type Link, type Place, type Route } from './interface.ts'
+import { carriersOf, chooseInterface, type InterfacePlace, type Link, type Route } from './interface.ts'
 import { ip } from './ip.ts'
 import { isHostOf, spareAddress } from './subnet.ts'
 
@@ -139,7 +139,7 @@ export class HostAddress {
   }
 
   /** Where the address belongs, by the answers to `#survey`. */
-  #place([links, routes]: readonly unknown[]): Place {
+  #place([links, routes]: readonly unknown[]): InterfacePlace {
     return chooseInterface(this.#address, this.#interface, links as Link[], routes as Route[])
   }
 }

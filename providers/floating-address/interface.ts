@@ -18,7 +18,7 @@ export interface Route {
 }
 
 /** Where a floating address belongs on this host. */
-export interface Place {
+export interface InterfacePlace {
   readonly device: string
   readonly subnet: Subnet
   /** The interfaces that are up in this very network, `device` among them. */
@@ -37,7 +37,7 @@ export function chooseInterface(
   named: string | null,
   links: readonly Link[],
   routes: readonly Route[],
-): Place {
+): InterfacePlace {
   const owner = links.find((link) => link.addr_info.some((each) => each.local === address && !floats(each)))
   if (owner !== undefined)
     throw failure(`${address} is configured on ${owner.ifname}: remove it there, or choose an unused address`)

@@ -14,7 +14,7 @@ import {
   readHeartbeat,
   writeRecord,
 } from './files.ts'
-import { belongsTo, hasPassed, type Running } from './overdue.ts'
+import { belongsTo, hasPassed, type RunningContainer } from './overdue.ts'
 
 /** How long the containers of a lease may still run, in milliseconds. */
 export interface TimeLeft {
@@ -142,7 +142,7 @@ export class DeadlineFolder {
   }
 
   /** Deletes the deadlines that have passed and left no container running. */
-  sweep(running: readonly Running[]): void {
+  sweep(running: readonly RunningContainer[]): void {
     const now = this.#now()
     for (const [lease, deadline] of this.#leases) {
       const isOver = now === null || hasPassed({ ...deadline, stopAtMs: deadline.killAtMs }, now)

@@ -9,12 +9,12 @@ import {
   readDeadlines,
   writeRecord,
 } from './files.ts'
-import { hasPassed, type Overdue, overdue, type Running } from './overdue.ts'
+import { hasPassed, type Overdue, overdue, type RunningContainer } from './overdue.ts'
 
 /** The engine as the guard uses it. */
 export interface GuardedEngine {
   /** @param label only containers that have it; null = all */
-  running(label: string | null): Promise<readonly Running[]>
+  running(label: string | null): Promise<readonly RunningContainer[]>
   stop(id: string, graceSeconds: number): Promise<void>
   kill(id: string): Promise<void>
   remove(name: string): Promise<void>
@@ -48,7 +48,7 @@ export class Enforcer {
   readonly #with: EnforcerCollaborators
   /** The requests that the engine has not answered yet. */
   readonly #asked = new Set<string>()
-  #running: readonly Running[] = []
+  #running: readonly RunningContainer[] = []
   #listedAtMs = Number.NEGATIVE_INFINITY
   /** Undefined until the engine has answered for the first time. */
   #problem: string | null | undefined

@@ -9,7 +9,7 @@ import type { GuardContainers } from './containers.ts'
 import { type DeadlineFolder, SILENT_MS } from './deadlines.ts'
 import { GuardError } from './errors.ts'
 import { LEASE_LABEL } from './files.ts'
-import type { Running } from './overdue.ts'
+import type { RunningContainer } from './overdue.ts'
 
 interface GuardCollaborators {
   readonly deadlines: DeadlineFolder
@@ -119,7 +119,7 @@ export class Guard {
     return this.#listeners.add(listener)
   }
 
-  #running(): Running[] {
+  #running(): RunningContainer[] {
     return this.#with.source
       .fates()
       .map(({ translation }) => translation.container)

@@ -3,7 +3,7 @@ import { type Deadline, type Deadlines, type GuardTime, LEASE_LABEL } from './fi
 const RUN_ONCE_LABEL = 'constellation.run-once'
 
 /** A container that is running, paused or about to be restarted. */
-export interface Running {
+export interface RunningContainer {
   readonly id: string
   /** Without a slash in front. */
   readonly name: string
@@ -12,14 +12,18 @@ export interface Running {
 
 /** A container that must end. */
 export interface Overdue {
-  readonly container: Running
+  readonly container: RunningContainer
   /** Time until the kill; 0 = now. */
   readonly graceMs: number
   readonly reason: string
 }
 
 /** Whether a container runs under this lease. One that Compose has made anew has another id, but its name and labels. */
-export function belongsTo({ id, name, labels }: Running, lease: string, { containers }: Deadline): boolean {
+export function belongsTo(
+  { id, name, labels }: RunningContainer,
+  lease: string,
+  { containers }: Deadline,
+): boolean {
   if (labels[LEASE_LABEL] === lease || containers.includes(id)) return true
   return containers.includes(`/${name}`) && runsOnce(labels)
 }
@@ -35,7 +39,7 @@ export function hasPassed(deadline: Deadline, now: GuardTime): boolean {
  * @param withRunOnce whether the agent of this host looks after containers that have the label of run-once
  */
 export function overdue(
-  running: readonly Running[],
+  running: readonly RunningContainer[],
   deadlines: Deadlines | null,
   now: GuardTime,
   withRunOnce: boolean,
@@ -57,7 +61,7 @@ export function overdue(
   })
 }
 
-function runsOnce(labels: Running['labels']): boolean {
+function runsOnce(labels: RunningContainer['labels']): boolean {
   return Object.entries(labels).some(
     ([label, value]) => label.toLowerCase() === RUN_ONCE_LABEL && /^(true|t|1)$/i.test(value.trim()),
   )

@@ -19,7 +19,7 @@ import { NotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
 import { Outbox } from './outbox/outbox.ts'
 import { type QueueReport, queueOf, reportsOf, retryOf, type Selection } from './outbox/queue.ts'
-import type { Records, Told } from './outbox/records.ts'
+import type { OutboxRecords, Told } from './outbox/records.ts'
 import {
   emptyTables,
   MemoryOutboxStore,
@@ -130,7 +130,7 @@ export class Notifier {
     return { sender, receivers: reportsOf(records, names) }
   }
 
-  async #look(): Promise<{ sender: string | null; records: Records; names: readonly string[] }> {
+  async #look(): Promise<{ sender: string | null; records: OutboxRecords; names: readonly string[] }> {
     const used = new Set(senders(this.#with.membership).flatMap(receiversOf))
     const names = RECEIVERS.filter((name) => used.has(name))
     if (names.length === 0) return { sender: null, records: emptyTables(), names }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { IDLE_MS, type NotifyContext } from './context.ts'
 import { cut, idOf, type RelayedEvent } from './message.ts'
 import { matches } from './options.ts'
-import { fresh, isWaiting, put, type Records } from './outbox/records.ts'
+import { fresh, isWaiting, type OutboxRecords, put } from './outbox/records.ts'
 import { WAITING_MAX } from './outbox/sender.ts'
 import type { OutboxStore } from './outbox/store.ts'
 
@@ -83,7 +83,7 @@ export class Relay {
   }
 
   /** Forgets the events that the outbox has. Answers how many batches wait there. */
-  #compareWith(records: Records, held: OutboxStore | null): number {
+  #compareWith(records: OutboxRecords, held: OutboxStore | null): number {
     const stored = storedEvents(records)
     this.#forget(stored)
     const shared = stored.filter((event) => !isOwn(event) && event.seenBy !== this.#context.node)
@@ -127,7 +127,7 @@ function likeness({ type, data: { node, id, lease, fencingToken, leader } }: Rel
   return JSON.stringify([type, node, id, lease, fencingToken, leader])
 }
 
-function storedEvents(records: Records): readonly RelayedEvent[] {
+function storedEvents(records: OutboxRecords): readonly RelayedEvent[] {
   return records.outbox
     .of('relay')
     .flatMap(({ message: { body } }) => (body.type === 'events' ? body.events : []))

@@ -36,7 +36,7 @@ export interface ZoneReading {
  * Replaces the values of `before` with those of `after`, and marks the result as the cluster's. Other values of that name and type
  * stay. Without `before` it creates, without `after` it deletes. With a `before` that the cluster does not own, it adopts.
  */
-export type Change = (
+export type DnsChange = (
   | { readonly before: AddressSet | null; readonly after: AddressSet }
   | { readonly before: AddressSet; readonly after: null }
 ) & {
@@ -76,8 +76,8 @@ export interface FencingContext {
  * A change that the service did not take: the zone differs from the reading (`conflict`), the service does not allow it (`denied`), or
  * it takes no write at all (`failed`).
  */
-export interface Refusal {
-  readonly change: Change
+export interface DnsRefusal {
+  readonly change: DnsChange
   readonly kind: 'conflict' | 'denied' | 'failed'
   readonly why: string
 }
@@ -117,11 +117,11 @@ export interface DnsWriter {
    * @throws DnsWriterError after which any of the changes may have been applied
    */
   apply(
-    changes: readonly Change[],
+    changes: readonly DnsChange[],
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<readonly Refusal[]>
+  ): Promise<readonly DnsRefusal[]>
   /**
    * Adds foreign addresses that a write has deleted, without markers. Only a writer that calls `FencingContext.protect` has this.
    * Answers whether they stand again, beside all that stood.
@@ -138,7 +138,7 @@ export interface DnsWriter {
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<Omit<Refusal, 'change'> | null>
+  ): Promise<Omit<DnsRefusal, 'change'> | null>
   /** Tries the right to edit these TXT records, and writes nothing. Only where that right is one of its own. @throws DnsWriterError */
   tryChallenges?(names: readonly string[], signal: AbortSignal): Promise<void>
   /** The name servers of the zone, if the service is one itself and so can tell them. @throws DnsWriterError */

@@ -19,7 +19,7 @@ export interface FoundFile {
 }
 
 /** What a folder holds. */
-export interface Listing {
+export interface ServiceFileListing {
   /** Sorted by name. */
   readonly files: readonly FoundFile[]
   /** Number of files beyond the limit, which are ignored. */
@@ -33,7 +33,7 @@ export interface Listing {
  * somebody who brings the folder of a Consul agent learns which services are missing.
  * @throws the error of the file system when the folder cannot be read
  */
-export async function listFolder(directory: string): Promise<Listing> {
+export async function listFolder(directory: string): Promise<ServiceFileListing> {
   const { dev, ino } = await stat(directory)
   const names = (await readdir(directory)).filter((name) => NAME.test(name)).toSorted()
   const files: FoundFile[] = []

@@ -12,7 +12,7 @@ import { systemClock, type Timer, type Timers } from '../../runtime/clock.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { type ParseDefinition, readContent, tooManyFiles, unreadableFolder } from './content.ts'
-import { type FoundFile, type Listing, listFolder } from './folder.ts'
+import { type FoundFile, listFolder, type ServiceFileListing } from './folder.ts'
 import { type FileContent, planFiles } from './plan.ts'
 
 /** Settings of {@link ServiceFiles}. Milliseconds. */
@@ -142,7 +142,7 @@ export class ServiceFiles {
     this.#dueMs = Number.POSITIVE_INFINITY
     this.#firstChangeMs = null
     const { directory, rescanMs, debounceMs } = this.#options
-    let listing: Listing | null = null
+    let listing: ServiceFileListing | null = null
     try {
       listing = await listFolder(directory)
       this.#follow(listing.identity)

@@ -40,7 +40,7 @@ export function debugCommand(io: CliIo): Command {
 async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Promise<void> {
   const { exists, replaceFile } = await import('../../../runtime/atomic-file.ts')
   const { DebugArchive } = await import('../debug/archive.ts')
-  const { Collector } = await import('../debug/collector.ts')
+  const { DebugCollector } = await import('../debug/collector.ts')
   const file =
     options.output ?? `constellation-debug-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.tar.gz`
   const refuse = ({ message }: { readonly message: string }): never => {
@@ -49,7 +49,7 @@ async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Prom
   await access(dirname(file), constants.W_OK).catch(refuse)
   if (await exists(file).catch(refuse)) refuse({ message: 'it exists' })
   const archive = new DebugArchive()
-  const collector = new Collector({ api: await connect(options, io), archive, io, signal })
+  const collector = new DebugCollector({ api: await connect(options, io), archive, io, signal })
   await collector.collect(options.interval)
   const contents = paragraphs([
     archive.contents(),

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { shellQuote } from '../../../runtime/shell-quote.ts'
 import type { OwnAddress } from '../../cluster/joining/host/address.ts'
-import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import { nonEmpty } from '../argument-values.ts'
 import { newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -13,7 +13,7 @@ import { addSetupFlags, allFlags, choicesIn } from '../setup/flags.ts'
 
 const USES = 10
 
-interface InitFlags extends Places, TermOptions {
+interface InitFlags extends InstallationPaths, TermOptions {
   readonly access?: boolean
   readonly advertise?: string
   readonly invitation?: string

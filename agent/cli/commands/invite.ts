@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import { nonEmpty } from '../argument-values.ts'
 import { examplesText, newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -8,7 +8,7 @@ import { order, printInvitation, timeText } from '../joining/invitation.ts'
 import { addPlaceOptions, addTermOptions, type TermOptions } from '../joining/options.ts'
 import { cell, renderTable } from '../table.ts'
 
-type InviteOptions = Places & TermOptions & { readonly json?: boolean }
+type InviteOptions = InstallationPaths & TermOptions & { readonly json?: boolean }
 
 /** `constellation invite`: makes, lists and ends invitations. */
 export function inviteCommand(io: CliIo): Command {

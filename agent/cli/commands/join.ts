@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command } from 'commander'
 import { JoinError } from '../../cluster/joining/errors.ts'
-import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import type { JoinOptions } from '../../cluster/joining/host/join.ts'
 import { duration } from '../argument-values.ts'
 import { examplesText } from '../client-command.ts'
@@ -36,7 +36,7 @@ export function joinCommand(io: CliIo): Command {
         'constellation join - --advertise 10.0.0.2 --node n2',
       ]),
     )
-    .action(async (source: string, options: Places & JoinOptions & { readonly wait?: number }) => {
+    .action(async (source: string, options: InstallationPaths & JoinOptions & { readonly wait?: number }) => {
       const { readToken } = await import('../joining/read-token.ts')
       const token = await readToken(source, io)
       const { joinCluster } = await import('../../cluster/joining/host/join.ts')

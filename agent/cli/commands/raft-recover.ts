@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Finding, RecoveryDone } from '../../cluster/recovery/recover.ts'
+import type { RecoveryDone, RecoveryFinding } from '../../cluster/recovery/recover.ts'
 import { newCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
@@ -46,7 +46,7 @@ export function recoverCommand(io: CliIo): Command {
     })
 }
 
-function found(finding: Finding): readonly string[] {
+function found(finding: RecoveryFinding): readonly string[] {
   const { configuration, nodeId } = finding
   const isJoint = configuration.votersOutgoing.length > 0
   const show = (ids: readonly string[]) =>
@@ -71,7 +71,7 @@ function found(finding: Finding): readonly string[] {
   )
 }
 
-function warnings({ clusterId, dataDir, lost, lastTerm, lastIndex }: Finding): readonly string[] {
+function warnings({ clusterId, dataDir, lost, lastTerm, lastIndex }: RecoveryFinding): readonly string[] {
   const text = `Nothing was changed. Recovering makes a new cluster of this node alone, out of all its entries, committed or not.
 
 - Only for when a majority of the voters is gone for good. If they can come back, wait for them: nothing is lost then.

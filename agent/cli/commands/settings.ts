@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { abridged } from '../../../runtime/text.ts'
-import type { Change, Wishes } from '../../cluster/settings/edit.ts'
-import type { Deviation, Listing } from '../../cluster/settings/listing.ts'
+import type { SettingsChange, SettingsEdit } from '../../cluster/settings/edit.ts'
+import type { Deviation, SettingsListing } from '../../cluster/settings/listing.ts'
 import { spoken, valueText } from '../../cluster/settings/value-text.ts'
 import { type ClientOptions, clientCommand, connect, newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -90,9 +90,9 @@ function getCommand(io: CliIo): Command {
     })
 }
 
-async function fetchListing(io: CliIo, options: ClientOptions, name?: string): Promise<Listing> {
+async function fetchListing(io: CliIo, options: ClientOptions, name?: string): Promise<SettingsListing> {
   const api = await connect(options, io)
-  const listing = (await api.expectJson('/api/v1/settings', { query: { name } })) as Listing
+  const listing = (await api.expectJson('/api/v1/settings', { query: { name } })) as SettingsListing
   if (listing.stale) io.note('warning: no leader answers; these are the settings that this node saw last')
   if (listing.silent.length > 0) io.note(`warning: no answer from ${listing.silent.join(', ')}`)
   return listing
@@ -117,14 +117,14 @@ function changeCommand(name: string, description: string, examples: readonly str
     .option('--json', 'print JSON')
 }
 
-function pairs(words: readonly string[]): Wishes {
+function pairs(words: readonly string[]): SettingsEdit {
   if (words.length % 2 === 1)
     throw new CliError('CLI_USAGE', `${words.at(-1)} has no value; commas separate the items of a list`)
   return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]]] : [])))
 }
 
 /** Without `wishes`, the agent adopts its own values. */
-async function change(io: CliIo, options: ChangeOptions, wishes: Wishes | null): Promise<void> {
+async function change(io: CliIo, options: ChangeOptions, wishes: SettingsEdit | null): Promise<void> {
   const { cas, dryRun } = options
   const api = await connect(options, io)
   const path = `/api/v1/settings${wishes === null ? '/adopt' : ''}`
@@ -133,7 +133,7 @@ async function change(io: CliIo, options: ChangeOptions, wishes: Wishes | null):
     query: { cas, dry_run: dryRun && 'true' },
     json: wishes ?? undefined,
   } as const
-  const answer = (await api.expectJson(path, request)) as { readonly changes: readonly Change[] }
+  const answer = (await api.expectJson(path, request)) as { readonly changes: readonly SettingsChange[] }
   if (options.json === true) return io.writeJson(answer)
   if (answer.changes.length === 0) io.print('nothing to change')
   for (const { name, before, value, needsRestart } of answer.changes) {

@@ -38,7 +38,7 @@ interface CollectorCollaborators {
 }
 
 /** Fetches the files of a bug report from all nodes, through one agent. */
-export class Collector {
+export class DebugCollector {
   /** One line for each node that did not give everything, with the reason. */
   readonly missing: string[] = []
   readonly #with: CollectorCollaborators

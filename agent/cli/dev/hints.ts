@@ -3,7 +3,7 @@ import type { Invocation } from './invocation.ts'
 import type { NodeProcess } from './node-process.ts'
 
 /** A development cluster that is ready. */
-export interface Scene {
+export interface DevCluster {
   readonly nodes: readonly NodeProcess[]
   /** Roles by node name. */
   readonly roles: ReadonlyMap<string, unknown>
@@ -14,7 +14,10 @@ export interface Scene {
 }
 
 /** The table of the nodes, and what to try with them. */
-export function hints({ nodes, roles, demo, socket }: Scene, { program }: Invocation): readonly string[] {
+export function hints(
+  { nodes, roles, demo, socket }: DevCluster,
+  { program }: Invocation,
+): readonly string[] {
   const rows = nodes.map(({ plan, pid }) => [
     plan.name,
     cell(roles.get(plan.name)),

@@ -13,7 +13,7 @@ import { readDisk } from '../../findings/probes/disk.ts'
 import { listeners, ownerOf } from '../../findings/probes/sockets.ts'
 import { type Addresses, addressFindings } from '../../findings/rules/addresses.ts'
 import { diskFindings, diskSummary, portFindings, type TakenPort } from '../../findings/rules/host.ts'
-import { reachFindings, type Target } from '../../findings/rules/reach.ts'
+import { type DialTarget, reachFindings } from '../../findings/rules/reach.ts'
 
 const WILDCARDS = ['0.0.0.0', '::']
 
@@ -74,7 +74,7 @@ async function dialSeeds({ cluster, dataDir }: Config, addresses: Addresses): Pr
     .filter(({ port }, i) => port !== addresses.port || !addresses.join[i]?.ips.some(isHere))
     .slice(0, TARGETS_MAX)
     .map(formatHostPort)
-    .map((address): Target => ({ name: address, address, status: 'seed' }))
+    .map((address): DialTarget => ({ name: address, address, status: 'seed' }))
   const dials = await Promise.all(
     targets.map(async ({ address }) => dialOf(self, address, await probe({ address }, credentials))),
   )

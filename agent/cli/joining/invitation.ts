@@ -1,7 +1,7 @@
 import { counted } from '../../../runtime/words.ts'
-import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import type { OperatorRequest, OperatorResults } from '../../cluster/joining/messages.ts'
-import type { Token } from '../../cluster/joining/token.ts'
+import type { JoinToken } from '../../cluster/joining/token.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { OPEN_PORTS } from '../setup/firewall/firewall.ts'
@@ -11,7 +11,7 @@ import { findSetup, type TermOptions } from './options.ts'
 /** Gives an order to the agent of this host. @throws ConfigError, JoinError */
 export async function order<Given extends OperatorRequest>(
   given: Given,
-  places: Places,
+  places: InstallationPaths,
   io: CliIo,
 ): Promise<OperatorResults[Given['order']]> {
   const { Installation } = await import('../../cluster/joining/host/installation.ts')
@@ -25,7 +25,7 @@ export async function order<Given extends OperatorRequest>(
  * @throws ConfigError, JoinError
  */
 export async function printInvitation(
-  options: Places & TermOptions & { readonly json?: boolean; readonly openPorts?: boolean },
+  options: InstallationPaths & TermOptions & { readonly json?: boolean; readonly openPorts?: boolean },
   io: CliIo,
   hasFlags = io.isTerminal,
 ): Promise<void> {
@@ -54,7 +54,7 @@ export async function printInvitation(
 }
 
 /** Reads a token of `invite prepare`, as `join` reads any. @throws CliError, JoinError */
-export async function readPrepared(source: string, io: CliIo): Promise<Token> {
+export async function readPrepared(source: string, io: CliIo): Promise<JoinToken> {
   const { readToken } = await import('./read-token.ts')
   const { isPrepared } = await import('../../cluster/joining/token.ts')
   const token = await readToken(source, io)
@@ -67,8 +67,8 @@ export async function readPrepared(source: string, io: CliIo): Promise<Token> {
 
 /** Makes the cluster of this host admit those who bring the prepared token. @throws ConfigError, JoinError */
 export async function adoptInvitation(
-  { id, secret }: Token,
-  options: Places & TermOptions,
+  { id, secret }: JoinToken,
+  options: InstallationPaths & TermOptions,
   io: CliIo,
 ): Promise<void> {
   const terms = { uses: options.uses, ttlMs: Math.round(options.ttl), name: null }

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import type { Setup } from '../../cluster/joining/host/setup.ts'
 import { TTL_HOURS_MAX, USES_MAX } from '../../cluster/joining/messages.ts'
 import { duration, nonEmpty } from '../argument-values.ts'
@@ -39,7 +39,7 @@ export function addTermOptions(command: Command, uses: number): Command {
 }
 
 /** Finds the files and the unit of this host. @throws ConfigError, JoinError */
-export async function findSetup(places: Places, io: CliIo): Promise<Setup> {
+export async function findSetup(places: InstallationPaths, io: CliIo): Promise<Setup> {
   const { Installation } = await import('../../cluster/joining/host/installation.ts')
   const { findUnit } = await import('../../cluster/joining/host/unit.ts')
   const installation = new Installation(places, io)

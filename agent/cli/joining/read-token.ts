@@ -1,13 +1,13 @@
 import { createReadStream } from 'node:fs'
 import { decodeAscii, EncodingError } from '../../../runtime/encoding.ts'
-import { looksLikeToken, parseToken, type Token } from '../../cluster/joining/token.ts'
+import { type JoinToken, looksLikeToken, parseToken } from '../../cluster/joining/token.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 
 const INPUT_BYTES_MAX = 32_768
 
 /** The token that is given as an argument, in a file, or for `-` on standard input. @throws CliError, JoinError */
-export async function readToken(source: string, io: CliIo): Promise<Token> {
+export async function readToken(source: string, io: CliIo): Promise<JoinToken> {
   if (looksLikeToken(source)) return parseToken(source)
   // The whole output of `invite` will do, as text or as JSON.
   return parseToken((await readSource(source, io)).split(/\W+/).find(looksLikeToken) ?? '')

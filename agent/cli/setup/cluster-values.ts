@@ -3,10 +3,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
 import { JoinError, refusal } from '../../cluster/joining/errors.ts'
 import { ownershipIn } from '../../cluster/joining/host/files.ts'
-import { type Change, edit, ownValues } from '../../cluster/settings/edit.ts'
+import { edit, ownValues, type SettingsChange } from '../../cluster/settings/edit.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { SettingsError } from '../../cluster/settings/errors.ts'
-import type { Listing } from '../../cluster/settings/listing.ts'
+import type { SettingsListing } from '../../cluster/settings/listing.ts'
 import {
   BY_INIT,
   readSeen,
@@ -25,7 +25,7 @@ const ARRIVAL = { attempts: 100, pauseMs: 100 }
 /** A record of settings, and what differs from the one before it. */
 export interface Edited {
   readonly record: SettingsRecord
-  readonly changes: readonly Change[]
+  readonly changes: readonly SettingsChange[]
 }
 
 /** The settings of the cluster as this host saw them last. The agent warns of a file that cannot be read. */
@@ -88,10 +88,10 @@ export function proposalWithout(
  * Checks that the cluster can take the changes now, and that they override the file of no other node.
  * @throws JoinError, CliError
  */
-export async function checkCommit(api: ApiClient, changes: readonly Change[]): Promise<void> {
+export async function checkCommit(api: ApiClient, changes: readonly SettingsChange[]): Promise<void> {
   if (changes.length === 0) return
   await commit(api, changes, true)
-  const { settings } = (await api.expectJson('/api/v1/settings')) as Listing
+  const { settings } = (await api.expectJson('/api/v1/settings')) as SettingsListing
   for (const { name, value } of changes) {
     const deviations = settings.find((row) => row.name === name)?.deviations ?? []
     const other = deviations.find((each) => ![valueText(value), ''].includes(valueText(each.value)))
@@ -103,7 +103,11 @@ export async function checkCommit(api: ApiClient, changes: readonly Change[]): P
 }
 
 /** Changes the settings of a cluster that exists. @throws CliError */
-export async function commit(api: ApiClient, changes: readonly Change[], isDryRun = false): Promise<void> {
+export async function commit(
+  api: ApiClient,
+  changes: readonly SettingsChange[],
+  isDryRun = false,
+): Promise<void> {
   const json = Object.fromEntries(changes.map(({ name, value }) => [name, value]))
   await api.expect('/api/v1/settings', { method: 'PUT', query: { dry_run: isDryRun && 'true' }, json })
 }
@@ -116,7 +120,7 @@ export async function propose({ dataDir }: Config, settings: SettingsRecord): Pr
 }
 
 /** Waits until the agent of this host has the changes from the cluster, and would start with them. @throws JoinError */
-export async function untilSeen(own: Config, changes: readonly Change[]): Promise<void> {
+export async function untilSeen(own: Config, changes: readonly SettingsChange[]): Promise<void> {
   for (let attempt = 0; attempt < ARRIVAL.attempts; attempt++) {
     const { settings, isProposal } = seenBy(own)
     if (!isProposal && changes.every(({ name, value }) => isDeepStrictEqual(settings[name]?.value, value)))

@@ -5,7 +5,7 @@ import { parseExact } from '../exact-json.ts'
 import { EventStreamError, type StreamEvent } from './event-stream.ts'
 
 /** A key that has changed or was deleted. */
-export interface Change {
+export interface WatchedChange {
   readonly event: 'put' | 'delete'
   readonly key: string
   /** The entry as in /v1/kv, or `{Key, Index}` for a deletion. */
@@ -14,7 +14,7 @@ export interface Change {
 
 /** The meaning of one event of the stream. */
 interface Step {
-  readonly changes: readonly Change[]
+  readonly changes: readonly WatchedChange[]
   /** The listing at the start is complete. */
   readonly ready: boolean
   /** Why the stream starts again; null if it does not. */
@@ -62,7 +62,7 @@ export class KeyChanges {
     }
   }
 
-  #put(fields: Fields): readonly Change[] {
+  #put(fields: Fields): readonly WatchedChange[] {
     const key = keyOf(fields)
     if (!this.#wants(key)) return []
     const hash = contentHash(fields)
@@ -73,13 +73,13 @@ export class KeyChanges {
     return listing && same ? [] : [{ event: 'put', key, fields }]
   }
 
-  #delete(fields: Fields): readonly Change[] {
+  #delete(fields: Fields): readonly WatchedChange[] {
     const key = keyOf(fields)
     if (!this.#wants(key) || !this.#known.delete(key)) return []
     return [{ event: 'delete', key, fields }]
   }
 
-  #endListing(index: unknown): readonly Change[] {
+  #endListing(index: unknown): readonly WatchedChange[] {
     const listed = this.#listed
     if (listed === null) return []
     this.#listed = null
@@ -101,7 +101,7 @@ export function contentHash({ Value, Flags, Session }: Fields): string {
 }
 
 /** The change as one line of JSON. */
-export function changeLine({ event, fields }: Change): string {
+export function changeLine({ event, fields }: WatchedChange): string {
   return JSON.stringify({ Event: event, ...fields })
 }
 

@@ -1,4 +1,4 @@
-import { type Change, changeLine, contentHash } from './changes.ts'
+import { changeLine, contentHash, type WatchedChange } from './changes.ts'
 import type { CommandInput } from './command-runner.ts'
 
 /**
@@ -6,11 +6,11 @@ import type { CommandInput } from './command-runner.ts'
  * command knows it.
  */
 export class KeyBatch {
-  #pending = new Map<string, Change>()
+  #pending = new Map<string, WatchedChange>()
   /** Hash of the content that the command knows, by key. */
   readonly #told = new Map<string, string>()
 
-  add(changes: readonly Change[]): void {
+  add(changes: readonly WatchedChange[]): void {
     for (const change of changes) this.#pending.set(change.key, change)
   }
 
@@ -22,7 +22,7 @@ export class KeyBatch {
   }
 
   /** True if the command knows another content of the key. Notes that it now knows this one. */
-  #isNews({ event, key, fields }: Change): boolean {
+  #isNews({ event, key, fields }: WatchedChange): boolean {
     if (event === 'delete') return this.#told.delete(key)
     const hash = contentHash(fields)
     if (this.#told.get(key) === hash) return false

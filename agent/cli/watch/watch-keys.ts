@@ -2,7 +2,7 @@ import { counted } from '../../../runtime/words.ts'
 import type { ApiClient } from '../api-client.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'
-import { type Change, changeLine, KeyChanges } from './changes.ts'
+import { changeLine, KeyChanges, type WatchedChange } from './changes.ts'
 import type { CommandRunner } from './command-runner.ts'
 import { type FollowListener, follow } from './follow.ts'
 import { KeyBatch } from './key-batch.ts'
@@ -33,7 +33,7 @@ export async function watchKeys(options: WatchOptions, { api, io }: WatchCollabo
   const note = (line: string): void => io.note(line)
   const batch = new KeyBatch()
   await watching({ command, next: () => batch.take(), note, io }, (runner, signal) => {
-    const tell = (changes: readonly Change[]): void => {
+    const tell = (changes: readonly WatchedChange[]): void => {
       if (runner === null) {
         for (const change of changes) {
           if (json) io.write(`${changeLine(change)}\n`)
@@ -52,7 +52,7 @@ export async function watchKeys(options: WatchOptions, { api, io }: WatchCollabo
 function listenerOf(
   keys: KeyChanges,
   runner: CommandRunner | null,
-  tell: (changes: readonly Change[]) => void,
+  tell: (changes: readonly WatchedChange[]) => void,
   note: (line: string) => void,
 ): FollowListener {
   return {
@@ -78,7 +78,7 @@ function listenerOf(
 }
 
 /** A change as a line for people: event, index, key, size of the value and, if it is text, its beginning. */
-export function changeText({ event, key, fields }: Change): string {
+export function changeText({ event, key, fields }: WatchedChange): string {
   const index = cell(event === 'put' ? fields.ModifyIndex : fields.Index)
   const head = `${event.padEnd(6)}  ${index.padEnd(8)}  ${key}`
   if (event === 'delete') return head

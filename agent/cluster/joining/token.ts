@@ -19,7 +19,7 @@ export const ID_BYTES = 6
 export const ADDRESSES_MAX = 3
 
 /** What a newcomer is given. */
-export interface Token {
+export interface JoinToken {
   /** Names the invitation. It is public. */
   readonly id: string
   readonly secret: Uint8Array
@@ -41,13 +41,13 @@ export function secretOf(id: string, clusterKey: Uint8Array): Uint8Array {
 }
 
 /** A token for the cluster that the host at this host:port will create. It admits nobody until `init` has been given it. */
-export function prepareToken(founder: string): Token {
+export function prepareToken(founder: string): JoinToken {
   const id = randomBytes(ID_BYTES).toString('hex')
   return { id, secret: randomBytes(SECRET_BYTES), cluster: NO_CLUSTER, addresses: [founder] }
 }
 
 /** Whether the token was made before its cluster, and so does not name it. */
-export function isPrepared({ cluster }: Token): boolean {
+export function isPrepared({ cluster }: JoinToken): boolean {
   return cluster === NO_CLUSTER
 }
 
@@ -57,7 +57,7 @@ export function proofKey(secret: Uint8Array): Uint8Array {
 }
 
 /** A token as one word of `[a-z0-9_]`, which a double click selects and no shell changes. */
-export function formatToken({ id, secret, cluster, addresses }: Token): string {
+export function formatToken({ id, secret, cluster, addresses }: JoinToken): string {
   const body = Buffer.concat([secret, Buffer.from(cluster, 'hex'), ...addresses.map(packAddress)])
   // The 1 keeps leading zeros.
   return `${PREFIX}_${id}_${BigInt(`0x1${checksum(id, body)}${body.toString('hex')}`).toString(36)}`
@@ -74,7 +74,7 @@ export function looksLikeToken(text: string): boolean {
 }
 
 /** @throws JoinError `JON_USAGE`, which quotes nothing of the text */
-export function parseToken(text: string): Token {
+export function parseToken(text: string): JoinToken {
   const word = text.trim()
   if (!word.startsWith(`${PREFIX}_`)) {
     const why = looksLikeToken(word)

@@ -6,7 +6,7 @@ import type { Clock } from '../../../runtime/clock.ts'
 import { type EligibilityCollaborators, leaseRank, mayHoldLeases } from './eligibility.ts'
 
 /** Decides where leases belong, in place of priority and cordon. */
-export interface Placement {
+export interface LeasePlacement {
   /** While this is false, the usual rules hold. */
   governs(lease: string): boolean
   /** How many nodes are preferred over this one; -1 if it may not hold the lease. */
@@ -21,7 +21,7 @@ export interface Placement {
 export interface LeasePolicy {
   /** The ids of the only nodes that may hold it, and words that complete the name of any other node to a sentence. */
   readonly among?: { ids(): ReadonlySet<string>; readonly otherwise: string }
-  readonly placement?: Placement
+  readonly placement?: LeasePlacement
   /** The longest time that a dead holder may keep it. All leases of a node share the shortest; by default 3,000. */
   readonly ttlMs?: number
   /** Keeps a short TTL steady: the leases of this node are renewed this often, and through other nodes if need be. */
@@ -109,7 +109,7 @@ export class ClusterLeases extends LeaseKeeper {
     return among?.has(this.#cluster.membership.local().id) !== false && mayHoldLeases(this.#cluster, among)
   }
 
-  #placement(name: string): Placement | undefined {
+  #placement(name: string): LeasePlacement | undefined {
     const placement = this.#policies.get(name)?.placement
     return placement?.governs(name) ? placement : undefined
   }

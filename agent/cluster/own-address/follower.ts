@@ -13,12 +13,12 @@ import {
   followed,
   formatRecord,
   lastRecord,
-  type Place,
+  type RecordedAddress,
   recall,
   recordFile,
 } from './record.ts'
-import { judge, type Verdict } from './successor.ts'
-import { floatingOf, type Network, type Survey, survey, systemNetwork } from './survey.ts'
+import { type AddressDecision, judge } from './successor.ts'
+import { type AddressSurvey, floatingOf, type Network, survey, systemNetwork } from './survey.ts'
 
 /** A new address that has come this shortly before the old one goes is its successor, not its neighbour. */
 const OVERLAP_MS = 60_000
@@ -85,7 +85,7 @@ export class AddressFollower {
   }
 
   /** The listen addresses that the host lacks; null if it has them all. */
-  survey(): Promise<Survey | null> {
+  survey(): Promise<AddressSurvey | null> {
     return survey(this.#own, this.#record, this.#network)
   }
 
@@ -131,11 +131,11 @@ export class AddressFollower {
     await this.#file.flush().catch(() => {})
   }
 
-  #judge(record: AddressRecord, addresses: readonly HostAddress[]): Verdict {
+  #judge(record: AddressRecord, addresses: readonly HostAddress[]): AddressDecision {
     return judge(record, addresses, () => floatingOf(this.#own))
   }
 
-  async #moveIfDue(verdict: Verdict): Promise<boolean> {
+  async #moveIfDue(verdict: AddressDecision): Promise<boolean> {
     const record = this.#record
     if (record === null || verdict.kind !== 'move') {
       this.#successor = null
@@ -184,8 +184,8 @@ export class AddressFollower {
 function placeOf(
   { ip, prefix, device, mac }: HostAddress,
   all: readonly HostAddress[],
-  earlier: Place | null,
-): Place {
+  earlier: RecordedAddress | null,
+): RecordedAddress {
   const beside = [...new Set([...(earlier?.beside ?? []), ...all.map((each) => each.ip)])].filter(
     (each) => each !== ip,
   )

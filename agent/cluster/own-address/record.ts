@@ -13,7 +13,7 @@ const FORMAT = 1
 const OWN_ADDRESS = /\.(listen|advertise|address)$/
 
 /** Where an address was when the agent last had it. */
-export interface Place extends Omit<HostAddress, 'ip'> {
+export interface RecordedAddress extends Omit<HostAddress, 'ip'> {
   /** The other addresses that the host has had with it. They have a purpose of their own, so none takes its place. */
   readonly beside: readonly string[]
   /** The MAC addresses of the host. They tell a clone from its original if the interface has none. */
@@ -27,7 +27,7 @@ export interface AddressRecord {
   /** The address in use. */
   readonly ip: string
   /** Null if only an earlier release had the address. */
-  readonly place: Place | null
+  readonly place: RecordedAddress | null
   /** The address before the last move, until the node has met another member. */
   readonly former: string | null
   /** Set once the node with this identity has answered from another host. */
@@ -104,7 +104,7 @@ function isIp(value: unknown): value is string {
   return typeof value === 'string' && canonical(value) === value
 }
 
-function isPlace(value: unknown): value is Place {
+function isPlace(value: unknown): value is RecordedAddress {
   const { device, prefix, mac, beside, macs } = fieldsOf(value)
   if (typeof prefix !== 'number' || !Array.isArray(beside) || !Array.isArray(macs)) return false
   return [device, mac ?? '', ...beside, ...macs].every((each) => typeof each === 'string')

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { isPublic, within } from '../../../providers/node-facts/addresses.ts'
 import type { HostAddress } from './interfaces.ts'
-import type { AddressRecord, Place } from './record.ts'
+import type { AddressRecord, RecordedAddress } from './record.ts'
 
 /** How long a new address must be the only choice. The longer time leaves room for the right address to come late. */
 const SETTLE_MS = { sameNetwork: 3000, otherwise: 15_000 }
@@ -9,7 +9,7 @@ const SETTLE_MS = { sameNetwork: 3000, otherwise: 15_000 }
 const isShared = within('100.64.0.0/10')
 
 /** What becomes of the address of the mesh. */
-export type Verdict =
+export type AddressDecision =
   | { readonly kind: 'stay'; readonly at: HostAddress }
   | { readonly kind: 'move'; readonly to: HostAddress; readonly settleMs: number }
   /** `none`: no address fits. `several`: more than one does. `copy`: this may be a clone of the machine that had the address. */
@@ -24,7 +24,7 @@ export function judge(
   record: AddressRecord,
   addresses: readonly HostAddress[],
   floating: () => readonly string[],
-): Verdict {
+): AddressDecision {
   const [configured, used] = [record.configured, record.ip].map((ip) =>
     addresses.find((each) => each.ip === ip),
   )
@@ -68,7 +68,11 @@ function mayReplace(
 }
 
 /** A clone has the disk of its original, but it needs other MAC addresses to share a network with it. */
-function isSameMachine({ mac, macs }: Place, to: HostAddress, addresses: readonly HostAddress[]): boolean {
+function isSameMachine(
+  { mac, macs }: RecordedAddress,
+  to: HostAddress,
+  addresses: readonly HostAddress[],
+): boolean {
   if (mac !== null) return to.mac === mac
   return macs.length === 0 || addresses.some((each) => each.mac !== null && macs.includes(each.mac))
 }

@@ -4,7 +4,7 @@ import { effectiveConfig } from '../settings/effective.ts'
 import { readSeen } from '../settings/record.ts'
 import { type HostAddress, hostAddresses, isForeign } from './interfaces.ts'
 import { type AddressRecord, followed } from './record.ts'
-import { judge, type Verdict } from './successor.ts'
+import { type AddressDecision, judge } from './successor.ts'
 
 /** The network of this host. Tests replace it. */
 export interface Network {
@@ -15,7 +15,7 @@ export interface Network {
 export const systemNetwork: Network = { addresses: hostAddresses, isForeign }
 
 /** The addresses that an agent should listen on and cannot. */
-export interface Survey {
+export interface AddressSurvey {
   readonly node: string
   readonly dataDir: string
   /** The configuration file, if there is one. */
@@ -25,7 +25,7 @@ export interface Survey {
   /** What the host has, without the floating addresses. */
   readonly addresses: readonly HostAddress[]
   /** Null if the agent never had the address of `mesh.listen`. */
-  readonly verdict: Verdict | null
+  readonly verdict: AddressDecision | null
 }
 
 /** The floating addresses, by the file and by what the node last knew of the cluster's settings. */
@@ -38,7 +38,7 @@ export async function survey(
   own: Config,
   record: AddressRecord | null,
   network: Network = systemNetwork,
-): Promise<Survey | null> {
+): Promise<AddressSurvey | null> {
   const { node, dataDir, cluster, mesh, http, tls, dns } = followed(own, record)
   const listeners = { mesh: cluster.keyFile === null ? null : mesh, http, tls, dns }
   const lacking = []

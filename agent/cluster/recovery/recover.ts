@@ -20,14 +20,14 @@ const DIAL_MS = 1000
 const ADDRESSES_MAX = 64
 
 /** What `raft recover` found in a data directory. */
-export interface Finding extends StoredCluster {
+export interface RecoveryFinding extends StoredCluster {
   readonly dataDir: string
   /** Addresses of other members that accept connections now. */
   readonly answering: readonly string[]
 }
 
 /** What `raft recover --confirm` did. */
-export interface RecoveryDone extends Finding {
+export interface RecoveryDone extends RecoveryFinding {
   readonly recovered: Awaited<ReturnType<typeof recoverStoredCluster>>
   readonly backup: string
 }
@@ -37,7 +37,7 @@ function refuse(why: string): ConsensusError {
 }
 
 /** Reads the data directory of a stopped survivor and changes nothing. @throws ConsensusError with a sentence for the operator */
-export async function inspectSurvivor(dataDir: string): Promise<Finding> {
+export async function inspectSurvivor(dataDir: string): Promise<RecoveryFinding> {
   const path = resolve(dataDir)
   await checkFolder(path)
   const { lost, ...survivor } = await readStoredCluster(path)

@@ -6,8 +6,8 @@ import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { waitFor } from '../../../runtime/wait.ts'
 import {
-  type Host,
   hostOf,
+  type RosterHost,
   type RosterSources,
   removeHost,
   roster,
@@ -22,9 +22,9 @@ const ASKED_AT_ONCE_MAX = 16
 const FAILURE_MS = 45_000
 
 /** What became of a revocation. */
-interface Revocation extends Pick<Host, 'id' | 'name'> {
+interface Revocation extends Pick<RosterHost, 'id' | 'name'> {
   /** The nodes that may still let the host in. They would hand it a new cluster key. */
-  readonly unconfirmed: readonly Pick<Host, 'name' | 'isAlive'>[]
+  readonly unconfirmed: readonly Pick<RosterHost, 'name' | 'isAlive'>[]
 }
 
 interface RevocationCollaborators extends RosterSources {

@@ -2,12 +2,12 @@ import { type CallOptions, type ConsensusClient, SETTINGS_KEY } from '../../../c
 import { isConsensusError } from '../../../consensus/errors.ts'
 import { ReplicatedRecord, type Versioned } from '../../../consensus/records/record.ts'
 import { announcementOf, schemaHash } from './announcement.ts'
-import { type Change, edit, type Wishes } from './edit.ts'
+import { edit, type SettingsChange, type SettingsEdit } from './edit.ts'
 import { SettingsError } from './errors.ts'
-import { compare, type Listing } from './listing.ts'
+import { compare, type SettingsListing } from './listing.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { decodeRecord, encodeRecord, type SettingsRecord } from './record.ts'
-import { Survey, type SurveyCollaborators } from './survey.ts'
+import { SettingsSurvey, type SurveyCollaborators } from './survey.ts'
 
 interface SettingsCollaborators extends SurveyCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>
@@ -17,7 +17,7 @@ interface SettingsCollaborators extends SurveyCollaborators {
 
 /** A request to change settings. */
 interface Request {
-  readonly wishes: Wishes
+  readonly wishes: SettingsEdit
   readonly setBy: string
   /** Only if this is the index of the record. */
   readonly cas?: number | undefined
@@ -33,7 +33,7 @@ export class ClusterSettings {
   readonly node: NodeSettings
   readonly #with: SettingsCollaborators
   readonly #record: ReplicatedRecord<SettingsRecord>
-  readonly #survey: Survey
+  readonly #survey: SettingsSurvey
 
   constructor(collaborators: SettingsCollaborators) {
     this.node = collaborators.settings
@@ -42,11 +42,11 @@ export class ClusterSettings {
       { key: SETTINGS_KEY, decode: ({ value }) => decodeRecord(value), encode: encodeRecord },
       collaborators,
     )
-    this.#survey = new Survey(collaborators)
+    this.#survey = new SettingsSurvey(collaborators)
   }
 
   /** Without a leader it lists the record that this node saw last. */
-  async list(options: CallOptions): Promise<Listing> {
+  async list(options: CallOptions): Promise<SettingsListing> {
     const latest = await this.#record.read('consistent', options).catch((error: unknown) => {
       if (isConsensusError(error)) return null
       throw error
@@ -57,8 +57,11 @@ export class ClusterSettings {
   }
 
   /** Changes all these settings or none. @throws SettingsError, ConsensusError as `ConsensusClient.propose` */
-  async change({ wishes, setBy, cas, dryRun }: Request, options: CallOptions): Promise<readonly Change[]> {
-    let made: readonly Change[] = []
+  async change(
+    { wishes, setBy, cas, dryRun }: Request,
+    options: CallOptions,
+  ): Promise<readonly SettingsChange[]> {
+    let made: readonly SettingsChange[] = []
     const isDone = await this.#record.update(async (old) => {
       if (cas !== undefined && cas !== old.index) throw changedMeanwhile()
       const setAt = new Date(this.#with.wall()).toISOString().replace(/\.\d+/, '')

@@ -9,10 +9,10 @@ import { clusterSetting, clusterSettings } from './groups.ts'
 import { encodeRecord, RECORD_BYTES_MAX, type SettingsRecord } from './record.ts'
 
 /** New values by name, in written form or as text. Null takes a setting out of the record. */
-export type Wishes = Readonly<Record<string, unknown>>
+export type SettingsEdit = Readonly<Record<string, unknown>>
 
 /** What became of one setting in the record. Null stands for "not set". */
-export interface Change {
+export interface SettingsChange {
   readonly name: string
   readonly before: unknown
   readonly value: unknown
@@ -38,7 +38,7 @@ export function requireClusterSetting(schema: Schema, name: string): KnownSettin
 }
 
 /** What flags, variables and file of a node say about settings of the cluster. */
-export function ownValues({ origin: { found, schema } }: Config): Wishes {
+export function ownValues({ origin: { found, schema } }: Config): SettingsEdit {
   const given = clusterSettings(schema).filter(({ path }) => found.has(path))
   return Object.fromEntries(given.map((each) => [each.path, toWritten(each, found.get(each.path)?.value)]))
 }
@@ -49,12 +49,12 @@ export function ownValues({ origin: { found, schema } }: Config): Wishes {
  */
 export function edit(
   old: SettingsRecord,
-  wishes: Wishes,
+  wishes: SettingsEdit,
   { own, ...author }: { readonly own: Config; readonly setBy: string; readonly setAt: string },
-): { readonly record: SettingsRecord; readonly changes: readonly Change[] } {
+): { readonly record: SettingsRecord; readonly changes: readonly SettingsChange[] } {
   const { schema } = own.origin
   const entries = new Map(Object.entries(old))
-  const changes: Change[] = []
+  const changes: SettingsChange[] = []
   for (const [name, wish] of Object.entries(wishes)) {
     const before = entries.get(name)?.value ?? null
     const value =

@@ -13,7 +13,7 @@ export interface Deviation {
 }
 
 /** The settings of the cluster as one node sees them. */
-export interface Listing {
+export interface SettingsListing {
   /** ModifyIndex of the record; 0 without one. */
   readonly index: number
   /** No leader has confirmed that the record is the latest. */
@@ -28,7 +28,7 @@ export function compare(
   own: Config,
   record: SettingsRecord,
   nodes: readonly Surveyed[],
-): Pick<Listing, 'settings' | 'silent'> {
+): Pick<SettingsListing, 'settings' | 'silent'> {
   const ownRows = settingRows(own, record).filter((row) => row.class === 'cluster')
   const rows = new Map(ownRows.map((row) => [row.name, row]))
   // The record counts here even if this node ignores it or does not know a name.

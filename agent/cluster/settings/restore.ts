@@ -1,14 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SETTINGS_KEY } from '../../../consensus/client.ts'
 import { counted } from '../../../runtime/words.ts'
-import type { Decision, Target } from '../snapshot/decision.ts'
+import type { PartDecision, RestoreTarget } from '../snapshot/decision.ts'
 import { BY_INIT, decodeRecord } from './record.ts'
 
 /**
  * Decides whose settings count after a restore. A snapshot of this cluster needs no choice and brings its settings back. Nor does
  * one that only lacks what `init` gave this cluster, which then stays.
  */
-export function decideSettings(saved: readonly KeyRecord[], { view, isOwn, choices }: Target): Decision {
+export function decideSettings(
+  saved: readonly KeyRecord[],
+  { view, isOwn, choices }: RestoreTarget,
+): PartDecision {
   const present = view.kvGet(SETTINGS_KEY)
   const ours = decodeRecord(present?.value) ?? {}
   const theirs = decodeRecord(saved[0]?.value) ?? {}

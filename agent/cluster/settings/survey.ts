@@ -36,7 +36,7 @@ const ANSWER_MS = 2000
 const KNOWS_NONE: NodeReport = { known: [], values: {}, pending: [], ignores: false, objections: [] }
 
 /** Asks the nodes about their settings, and answers when they ask. It needs no leader. */
-export class Survey {
+export class SettingsSurvey {
   readonly #with: SurveyCollaborators
 
   constructor(collaborators: SurveyCollaborators) {

@@ -2,13 +2,16 @@ import { ACCESS_PREFIX, type KeyRecord } from '../../../consensus/client.ts'
 import { counted } from '../../../runtime/words.ts'
 import { Directory } from '../../security/access/state/directory.ts'
 import { RESTORING_KEY, REVISION_KEY, recordKey } from '../../security/access/state/records.ts'
-import { areSame, type Decision, type Target } from './decision.ts'
+import { areSame, type PartDecision, type RestoreTarget } from './decision.ts'
 
 /**
  * Decides whose tokens, policies and roles count after a restore. It never opens a closed cluster, and brings deleted tokens back
  * only on request. A cluster that never had access control takes those of the snapshot.
  */
-export function decideAccess(saved: readonly KeyRecord[], { view, isOwn, choices }: Target): Decision {
+export function decideAccess(
+  saved: readonly KeyRecord[],
+  { view, isOwn, choices }: RestoreTarget,
+): PartDecision {
   const records = view.kvList(ACCESS_PREFIX).filter(({ key }) => key !== RESTORING_KEY)
   const [ours, theirs] = [records.filter(isRule), saved.filter(isRule)]
   if (theirs.length === 0)

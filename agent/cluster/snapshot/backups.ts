@@ -17,7 +17,7 @@ import type { Archive, ArchiveMeta } from './archive.ts'
 import { Contents, isStreamed, partOf } from './contents.ts'
 import type { Choices } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
-import type { RestoreReport, Surroundings } from './plan.ts'
+import type { RestoreContext, RestoreReport } from './plan.ts'
 
 const planModule = onFirstUse<typeof import('./plan.ts')>(import.meta, './plan.ts')
 
@@ -59,7 +59,7 @@ interface BackupsOptions {
   readonly dataDir: string
 }
 
-interface BackupsCollaborators extends Surroundings {
+interface BackupsCollaborators extends RestoreContext {
   readonly keys: Keys
   readonly levels: Pick<ClusterLevel, 'needed' | 'refusal' | 'require'>
   readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>

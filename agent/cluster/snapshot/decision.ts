@@ -18,7 +18,7 @@ export interface Choices {
 export const OLD_KEY_HEADER = 'x-constellation-old-key'
 
 /** The cluster into which a snapshot is restored. */
-export interface Target {
+export interface RestoreTarget {
   readonly view: Pick<StateView, 'kvGet' | 'kvList' | 'size'>
   /** The snapshot is of this cluster, or of one from which this one was recovered. */
   readonly isOwn: boolean
@@ -29,7 +29,7 @@ export interface Target {
 export const OUTCOMES = ['restored', 'kept', 'absent'] as const
 
 /** What becomes of one part of a snapshot. */
-export interface Verdict {
+export interface PartOutcome {
   readonly outcome: (typeof OUTCOMES)[number]
   readonly detail: string
   /** The keys of this part that the restore writes. To keep a key, it must be among them. */
@@ -39,7 +39,7 @@ export interface Verdict {
 }
 
 /** A verdict, or why there can be none until the operator has done something. */
-export type Decision = Verdict | { readonly refusal: string }
+export type PartDecision = PartOutcome | { readonly refusal: string }
 
 /** Names in double quotes, as a list in a sentence. */
 export function quoted(names: readonly string[]): string {

@@ -21,8 +21,8 @@ import { decodeRecord } from '../settings/record.ts'
 import { decideSettings } from '../settings/restore.ts'
 import { decideAccess } from './access.ts'
 import type { Archive } from './archive.ts'
-import type { Contents, Part } from './contents.ts'
-import { areSame, type Decision, type Target, type Verdict } from './decision.ts'
+import type { Contents, SnapshotPart } from './contents.ts'
+import { areSame, type PartDecision, type PartOutcome, type RestoreTarget } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
 import { decideProjects, sealedNamesIn } from './projects.ts'
 import { decideSecrets, readableIn } from './secrets.ts'
@@ -33,8 +33,8 @@ const OVERFULL_SHARE = 1.25
 /** etcd stores the keys in the log and again in a snapshot, each time with overhead. */
 const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
-const NOT_IN_OLD_ARCHIVES: readonly Part[] = ['ttl-keys', 'revoked', 'autopilot']
-const LISTED_IF_ANY: readonly Part[] = ['features', 'projects', 'sources', 'secrets']
+const NOT_IN_OLD_ARCHIVES: readonly SnapshotPart[] = ['ttl-keys', 'revoked', 'autopilot']
+const LISTED_IF_ANY: readonly SnapshotPart[] = ['features', 'projects', 'sources', 'secrets']
 /** What features keep, but a restore weighs as parts of their own. */
 const APART = [SECRETS_PREFIX, SECRET_NAMES_PREFIX, PROJECTS_PREFIX, SOURCES_PREFIX]
 const NEVER_SAVED = [
@@ -55,7 +55,7 @@ export interface LogReader {
 }
 
 /** What a plan needs to know about the cluster beside its keys. */
-export interface Surroundings {
+export interface RestoreContext {
   readonly ring: Pick<RingStore, 'ring' | 'keys'>
   readonly levels: Pick<ClusterLevel, 'refusal'>
   nodes(): readonly LogReader[]
@@ -65,7 +65,7 @@ export interface Surroundings {
 
 /** What came back, and what did not. */
 export interface RestoreReport {
-  readonly parts: readonly ({ readonly part: Part } & Pick<Verdict, 'outcome' | 'detail'>)[]
+  readonly parts: readonly ({ readonly part: SnapshotPart } & Pick<PartOutcome, 'outcome' | 'detail'>)[]
   readonly neverSaved: readonly string[]
   /** What the operator must do now. An agent of 0.2.0 sends none. */
   readonly warnings?: readonly string[]
@@ -85,12 +85,15 @@ interface Plan {
 export function planRestore(
   archive: Archive,
   contents: Contents,
-  target: Target,
-  around: Surroundings,
+  target: RestoreTarget,
+  around: RestoreContext,
 ): Plan {
   const refusals: string[] = []
-  const verdicts: (Verdict & { readonly part: Part })[] = []
-  for (const [part, decision] of Object.entries(decide(contents, target, around)) as [Part, Decision][]) {
+  const verdicts: (PartOutcome & { readonly part: SnapshotPart })[] = []
+  for (const [part, decision] of Object.entries(decide(contents, target, around)) as [
+    SnapshotPart,
+    PartDecision,
+  ][]) {
     if ('refusal' in decision) refusals.push(decision.refusal)
     else if (archive.isFull || !NOT_IN_OLD_ARCHIVES.includes(part)) verdicts.push({ part, ...decision })
     else
@@ -143,13 +146,17 @@ export function requireRoomIn(etcd: EtcdStatus | undefined, contents: Contents):
   ])
 }
 
-function decide(contents: Contents, target: Target, around: Surroundings): Record<Part, Decision> {
-  const whole = (part: Part, noun: string, remark = ''): Verdict => {
+function decide(
+  contents: Contents,
+  target: RestoreTarget,
+  around: RestoreContext,
+): Record<SnapshotPart, PartDecision> {
+  const whole = (part: SnapshotPart, noun: string, remark = ''): PartOutcome => {
     const count = contents.count(part)
     if (count === 0 && part !== 'keys') return { outcome: 'absent', detail: '', records: [] }
     return { outcome: 'restored', detail: counted(count, noun) + remark, records: contents.records(part) }
   }
-  const replacing = (part: Part, noun: string, prefix: string): Verdict => {
+  const replacing = (part: SnapshotPart, noun: string, prefix: string): PartOutcome => {
     const present = contents.count(part) === 0 ? target.view.kvList(prefix) : []
     const gone = present.filter(({ key }) => !APART.some((each) => key.startsWith(each))).length
     return {
@@ -176,9 +183,9 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
 /** Projects and sources name sealed values, so what becomes of each depends on the others. */
 function decideSealed(
   contents: Contents,
-  target: Target,
-  { ring }: Surroundings,
-): Record<'projects' | 'sources' | 'secrets', Decision> {
+  target: RestoreTarget,
+  { ring }: RestoreContext,
+): Record<'projects' | 'sources' | 'secrets', PartDecision> {
   const [savedProjects, savedSources] = [contents.records('projects'), contents.records('sources')]
   const needs = { sealedNames: sealedNamesIn(savedProjects), secrets: secretsOfSources(savedSources) }
   const secrets = decideSecrets(contents.records('secrets'), target, ring, needs)
@@ -188,7 +195,11 @@ function decideSealed(
 }
 
 /** A revocation cannot be undone and may cost the quorum, so only `constellation revoke` puts a member out. */
-function decideRevoked(saved: Verdict, { view }: Target, nodes: readonly LogReader[]): Decision {
+function decideRevoked(
+  saved: PartOutcome,
+  { view }: RestoreTarget,
+  nodes: readonly LogReader[],
+): PartDecision {
   const added = new Set(saved.records.map(({ key }) => key).filter((key) => view.kvGet(key) === undefined))
   const names = nodes.filter(({ id }) => added.has(REVOKED_PREFIX + id)).map(({ name }) => name)
   if (names.length === 0) return saved
@@ -197,14 +208,14 @@ function decideRevoked(saved: Verdict, { view }: Target, nodes: readonly LogRead
   }
 }
 
-function decideAutopilot(saved: Verdict, { view }: Target): Decision {
+function decideAutopilot(saved: PartOutcome, { view }: RestoreTarget): PartDecision {
   const present = view.kvGet(AUTOPILOT_KEY)
   if (present === undefined || saved.outcome === 'absent' || areSame([present], saved.records)) return saved
   return { outcome: 'kept', detail: 'this cluster has a configuration of its own', records: [] }
 }
 
 /** The other cluster may still run, and two must not write one zone. */
-function decideZones(saved: Verdict, { view, isOwn }: Target): Decision {
+function decideZones(saved: PartOutcome, { view, isOwn }: RestoreTarget): PartDecision {
   if (isOwn) return saved
   const records = view.kvList(DNS_PREFIX)
   if (saved.outcome === 'absent') return { ...saved, detail: '', records }

@@ -6,10 +6,10 @@ import { PROJECT_EXAMPLE, sealedNamesOf } from '../../../providers/projects/stor
 import type { Version } from '../../../providers/projects/version.ts'
 import { counted } from '../../../runtime/words.ts'
 import { PROJECTS_PREFIX } from '../../security/secrets/names.ts'
-import { named, quoted, type Target, type Verdict } from './decision.ts'
+import { named, type PartOutcome, quoted, type RestoreTarget } from './decision.ts'
 import type { Readable } from './secrets.ts'
 
-interface ProjectsVerdict extends Verdict {
+interface ProjectsVerdict extends PartOutcome {
   /** The sources of the projects that the cluster keeps as they are. */
   readonly keptSources: ReadonlySet<string>
 }
@@ -25,7 +25,7 @@ export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] 
  */
 export function decideProjects(
   saved: readonly KeyRecord[],
-  { view }: Target,
+  { view }: RestoreTarget,
   readable: Readable,
 ): ProjectsVerdict {
   const present = view.kvList(PROJECTS_PREFIX)

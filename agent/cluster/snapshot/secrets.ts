@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, textToKey } from '../../../consensus/client.ts'
-import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
+import type { PartDecision, RestoreTarget } from '../../cluster/snapshot/decision.ts'
 import { amountsOf } from '../../security/secrets/amounts.ts'
 import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
 import {
@@ -36,10 +36,10 @@ export interface Readable {
  */
 export function decideSecrets(
   part: readonly KeyRecord[],
-  { view, isOwn, choices }: Target,
+  { view, isOwn, choices }: RestoreTarget,
   ring: Keyring,
   needs: Needs,
-): Decision {
+): PartDecision {
   const { secrets: choice, oldKey } = choices
   const present = view.kvList(SECRETS_PREFIX)
   const presentNames = view.kvList(SECRET_NAMES_PREFIX)

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SOURCES_PREFIX } from '../../../consensus/client.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { counted } from '../../../runtime/words.ts'
-import { named, quoted, type Target, type Verdict } from './decision.ts'
+import { named, type PartOutcome, quoted, type RestoreTarget } from './decision.ts'
 import type { Readable } from './secrets.ts'
 
 /** The names of the secrets with which these sources log in to their origins. */
@@ -17,10 +17,10 @@ export function secretsOfSources(records: readonly KeyRecord[]): readonly string
  */
 export function decideSources(
   part: readonly KeyRecord[],
-  { view }: Target,
+  { view }: RestoreTarget,
   kept: ReadonlySet<string>,
   readable: Readable,
-): Verdict {
+): PartOutcome {
   const own = view.kvList(SOURCES_PREFIX)
   const staying = own.filter(({ key }) => kept.has(key.slice(SOURCES_PREFIX.length)))
   const restored = part.filter(({ key }) => !staying.some((each) => each.key === key))

@@ -7,12 +7,12 @@ import type { Routes } from '../../http/route-table.ts'
 const LASTS_MS = 2000
 
 /** `keep`: the last verdict stands, whatever the proxy does. `fail`: the check fails, however well the proxy looks. */
-export type Verdict = 'keep' | 'fail'
+export type OverrideMode = 'keep' | 'fail'
 
 /** Lets the command that replaces the proxy of this host choose the moment at which the visitors leave, and at which they may return. */
 export class CheckOverride {
   readonly #now: () => number
-  #verdict: Verdict | null = null
+  #verdict: OverrideMode | null = null
   #endsAt = 0
 
   /** @param now a monotonic clock in milliseconds */
@@ -21,11 +21,11 @@ export class CheckOverride {
   }
 
   /** Null while the ingress health check decides. */
-  get verdict(): Verdict | null {
+  get verdict(): OverrideMode | null {
     return this.#now() < this.#endsAt ? this.#verdict : null
   }
 
-  set(verdict: Verdict): void {
+  set(verdict: OverrideMode): void {
     this.#verdict = verdict
     this.#endsAt = this.#now() + LASTS_MS
   }

@@ -1,7 +1,7 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
 import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import { compareText } from '../../../runtime/text.ts'
-import type { Placement } from '../../cluster/lease-eligibility/cluster-leases.ts'
+import type { LeasePlacement } from '../../cluster/lease-eligibility/cluster-leases.ts'
 import { type EligibilityCollaborators, priority } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
@@ -50,7 +50,7 @@ interface IngressPlacementCollaborators extends EligibilityCollaborators {
  * cordon, load, priority and NAT, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
  * leases that come earlier in the list: the place of a lease never depends on later ones, so they cannot chase each other.
  */
-export class IngressPlacement implements Placement {
+export class IngressPlacement implements LeasePlacement {
   readonly #names: readonly string[]
   #minHoldMs: number
   readonly #with: IngressPlacementCollaborators

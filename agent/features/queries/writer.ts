@@ -30,7 +30,7 @@ interface WriterCollaborators {
 }
 
 /** One change of one query. */
-export interface Change {
+export interface QueryChange {
   readonly id: string
   /** Null deletes it. */
   readonly after: Submitted | null
@@ -51,7 +51,7 @@ export class QueryWriter {
   }
 
   /** @throws HttpError with Consul's texts, 507 beyond `QUERIES_MAX`; ConsensusError as `propose`; what `judge` throws */
-  write(change: Change, call: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
+  write(change: QueryChange, call: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
     const { client, now } = this.#with
     const deadline = now() + PATIENCE_MS
     return this.#queue.run(async () => {
@@ -65,7 +65,7 @@ export class QueryWriter {
     })
   }
 
-  #operations({ id, after, judge }: Change, view: StateView): readonly KvOperation[] {
+  #operations({ id, after, judge }: QueryChange, view: StateView): readonly KvOperation[] {
     const { copy, tokens } = this.#with
     copy.take(view, true)
     const before = copy.table.withId(id)

@@ -14,7 +14,7 @@ interface NodeStatus {
 }
 
 /** What decides whether the cluster can do without one node. */
-export interface Surroundings {
+export interface RebootContext {
   readonly self: NodeStatus
   /** All other nodes but those that the operator wants ignored. */
   readonly others: readonly NodeStatus[]
@@ -26,14 +26,14 @@ export interface Surroundings {
 }
 
 /** Why a node must not go now, one sentence for each reason; empty if all others are well. */
-export function obstacles(around: Surroundings): readonly string[] {
+export function obstacles(around: RebootContext): readonly string[] {
   const unwell = around.others.flatMap((node) => whyUnwell(node, around) ?? [])
   return unwell.length > 0 ? unwell : [...lostMajority(around), ...lastCopies(around)]
 }
 
 function whyUnwell(
   { id, name, status }: NodeStatus,
-  { servers, absent, draining, catalog }: Surroundings,
+  { servers, absent, draining, catalog }: RebootContext,
 ): string | null {
   const server = servers.find((each) => each.id === id)
   if (status === 'suspect') return `${name} does not answer`
@@ -52,7 +52,7 @@ function whyUnwell(
   return failing === undefined ? null : `${failing.service.name} is critical on ${name}`
 }
 
-function lostMajority({ self, servers }: Surroundings): readonly string[] {
+function lostMajority({ self, servers }: RebootContext): readonly string[] {
   const voters = servers.filter(({ voter }) => voter)
   const left = voters.filter(({ id, healthy }) => healthy && id !== self.id).length
   if (voters.length < VOTERS_MIN || left > voters.length / 2) return []
@@ -60,7 +60,7 @@ function lostMajority({ self, servers }: Surroundings): readonly string[] {
 }
 
 /** A service that runs only here is no obstacle: no later time would be better for it. */
-function lastCopies({ self, others, catalog }: Surroundings): readonly string[] {
+function lastCopies({ self, others, catalog }: RebootContext): readonly string[] {
   const counted = new Set(others.map(({ name }) => name))
   const own = catalog.instancesOn(self.name).filter(({ checks }) => !checks.some(isMaintenance))
   return countServices(own).flatMap(({ name }) => {

@@ -3,7 +3,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { pause } from '../../../runtime/wait.ts'
 import { TemplateError } from './language/errors.ts'
 import type { Template } from './language/template.ts'
-import type { Reader, Rendered } from './reader.ts'
+import type { Rendered, TemplateReader } from './reader.ts'
 
 /** After this long without a change the file is looked at again, so an edit by hand is undone. */
 const IDLE_MS = 60_000
@@ -19,7 +19,7 @@ export interface FollowOptions {
 }
 
 interface FollowCollaborators {
-  readonly reader: Pick<Reader, 'render' | 'refresh' | 'forget'>
+  readonly reader: Pick<TemplateReader, 'render' | 'refresh' | 'forget'>
   /** The template as its file has it now. @throws TemplateError */
   load(): Promise<Template>
   /** @throws Error for the log */

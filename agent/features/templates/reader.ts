@@ -35,7 +35,7 @@ interface Known extends Need {
 }
 
 /** Holds what a template reads, and nothing else. It learns what that is by rendering. */
-export class Reader {
+export class TemplateReader {
   readonly #api: Pick<ApiClient, 'send' | 'refusal' | 'parse' | 'address'>
   readonly #showsSecrets: boolean
   #known = new Map<string, Known>()

@@ -14,7 +14,7 @@ import { TemplateError } from './language/errors.ts'
 import { TEMPLATE_BYTES_MAX, Template } from './language/template.ts'
 import { Installer, type InstallOptions } from './output/installer.ts'
 import { staleMountOf } from './output/stale-mounts.ts'
-import { Reader, type Rendered } from './reader.ts'
+import { type Rendered, TemplateReader } from './reader.ts'
 
 /** How long a single run waits for an agent that is starting. */
 const START_WAIT_MS = 30_000
@@ -30,7 +30,7 @@ const UNREADABLE: Readonly<Record<string, string>> = {
 /** Prints the rendering, with placeholders for secrets. @throws TemplateError, CliError */
 export async function printTemplate(file: string, options: ClientOptions, io: CliIo): Promise<void> {
   const template = await load(file)
-  const reader = new Reader(await connect(options, io), { showsSecrets: false })
+  const reader = new TemplateReader(await connect(options, io), { showsSecrets: false })
   io.write((await renderOnce(reader, template, io, new AbortController().signal)).text)
 }
 
@@ -42,7 +42,7 @@ export async function writeTemplate(
 ): Promise<void> {
   const template = await load(file)
   const api = await connect(options, io)
-  const reader = new Reader(api, { showsSecrets: true })
+  const reader = new TemplateReader(api, { showsSecrets: true })
   const installer = new Installer(options.install)
   const name = JSON.stringify(options.install.out)
   const ran = options.install.command.length > 0 ? ', and the command succeeded' : ''
@@ -85,7 +85,7 @@ export async function writeTemplate(
 }
 
 async function renderOnce(
-  reader: Reader,
+  reader: TemplateReader,
   template: Template,
   io: CliIo,
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { type Refusal, Refusals } from '../../../providers/traefik/polls/refusals.ts'
+import { type PollRefusal, PollRefusals } from '../../../providers/traefik/polls/refusals.ts'
 import { BACKOFF_MS_MAX, SteadyPolls } from '../../../providers/traefik/polls/steady-polls.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { OwnRoutes } from '../../contract/views.ts'
@@ -34,7 +34,7 @@ interface OwnTraefikCollaborators {
  */
 export class OwnTraefik {
   readonly polls: SteadyPolls
-  readonly refusals: Refusals
+  readonly refusals: PollRefusals
   readonly #with: OwnTraefikCollaborators
   readonly #bootId: string | null
   readonly #file: KeptFile
@@ -58,7 +58,7 @@ export class OwnTraefik {
     this.#bootId = bootId
     this.#file = new KeptFile({ path: join(dataDir, 'traefik.json'), throttleMs: 0 }, collaborators)
     this.polls = new SteadyPolls(collaborators.now)
-    this.refusals = new Refusals(collaborators.now)
+    this.refusals = new PollRefusals(collaborators.now)
     this.#startedAt = collaborators.now()
     this.#heardAt = this.#startedAt
   }
@@ -104,7 +104,7 @@ export class OwnTraefik {
   }
 
   /** A poll of any Traefik was refused. */
-  refused(key: unknown, refusal: Refusal): void {
+  refused(key: unknown, refusal: PollRefusal): void {
     const hadDocument = this.polls.failed(key)
     this.refusals.add(refusal, hadDocument)
     if (!refusal.isLocal) return
@@ -151,7 +151,7 @@ export class OwnTraefik {
     this.#file.save(() => text)
   }
 
-  #refusal(): Refusal | undefined {
+  #refusal(): PollRefusal | undefined {
     return this.refusals.list().find(({ isLocal }) => isLocal)
   }
 }

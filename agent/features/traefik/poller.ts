@@ -2,7 +2,7 @@ import { BlockList, isIPv4, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { FastifyRequest } from 'fastify'
 import type { Poll } from '../../../providers/traefik/polls/polls.ts'
-import type { Refusal } from '../../../providers/traefik/polls/refusals.ts'
+import type { PollRefusal } from '../../../providers/traefik/polls/refusals.ts'
 import { isLoopback } from '../../config/host-port.ts'
 import type { ErrorAnswer } from '../../http/base/error-answers.ts'
 import { tokenOf } from '../../http/base/permissions.ts'
@@ -70,7 +70,7 @@ export function tokenStanding(request: FastifyRequest): Poll['token'] {
 }
 
 /** Why a poll was answered with 4xx. */
-export function refusalFor(request: FastifyRequest, { status, code, text }: ErrorAnswer): Refusal {
+export function refusalFor(request: FastifyRequest, { status, code, text }: ErrorAnswer): PollRefusal {
   const token = tokenStanding(request)
   const about = { address: clientAddress(request.raw.socket), isLocal: isLocal(request), status, text }
   if (code === 'HTTP_UNKNOWN_HOST') return { ...about, cause: 'host-name' }

@@ -6,7 +6,7 @@ import { isOnHost, isTraefik } from './poller.ts'
 import { RECENT_MS } from './pollers.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 import {
-  type Running,
+  type RunningTraefik,
   releaseFindings,
   retryObjections,
   runningReleases,
@@ -17,7 +17,7 @@ import { FOLDER } from './setup/static-config.ts'
 
 /** Reports a Traefik on this host whose release is a bad one, and keeps `settings set` from giving it retries. */
 export function watchReleases(host: Host<TraefikConfig | null>, traefik: ReloadableTraefik): void {
-  const running = (): readonly Running[] =>
+  const running = (): readonly RunningTraefik[] =>
     runningReleases({
       containers: host.views.docker?.().containers ?? null,
       userAgents: traefik

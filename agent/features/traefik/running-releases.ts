@@ -14,7 +14,7 @@ const RELEASE_OF_0_2_0 = '3.7.1'
 const OWN_REMEDY = `Give that Traefik a newer release, such as the image ${IMAGE}, on one host at a time.`
 
 /** A Traefik on this host whose release is known. */
-export interface Running {
+export interface RunningTraefik {
   readonly release: string
   /** Null if only its polls show it. */
   readonly container: string | null
@@ -35,7 +35,7 @@ export interface Evidence {
 }
 
 /** The Traefiks of this host that take their routes from this agent, as far as containers or polls tell their release. */
-export function runningReleases({ containers, userAgents, hasFolder }: Evidence): readonly Running[] {
+export function runningReleases({ containers, userAgents, hasFolder }: Evidence): readonly RunningTraefik[] {
   const [userAgent] = userAgents
   const inContainers = (containers ?? []).flatMap(({ name, state, traefik }) =>
     state === 'running' && traefik?.release && (traefik.pollsOwnHost || userAgent !== undefined)
@@ -53,7 +53,7 @@ export function runningReleases({ containers, userAgents, hasFolder }: Evidence)
 /** One finding for each Traefik of `node` whose release is in the table. It is a failure if our retries can crash it. */
 export function releaseFindings(
   node: string,
-  running: readonly Running[],
+  running: readonly RunningTraefik[],
   settings: TraefikConfig,
 ): readonly Finding[] {
   return running.flatMap(({ release, container, isManaged, isPresumed }) => {
@@ -82,7 +82,7 @@ export function withheldRetriesFindings(node: string, settings: TraefikConfig): 
 /** Why these settings must not come into force on a host with these Traefiks. */
 export function retryObjections(
   settings: TraefikConfig | null,
-  running: readonly Running[],
+  running: readonly RunningTraefik[],
 ): readonly ConfigProblem[] {
   if (!settings?.retries) return []
   const problem = (what: string): readonly ConfigProblem[] => [

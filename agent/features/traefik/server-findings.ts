@@ -2,7 +2,7 @@ import { isMaintenance } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { mayConnect } from '../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
-import { type Part, perPart } from '../../../providers/traefik/parts/part.ts'
+import { type DocumentPart, perPart } from '../../../providers/traefik/parts/part.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import { listed } from '../../../runtime/words.ts'
@@ -11,7 +11,7 @@ import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 import { finding } from './server-codes.ts'
-import { type Outcome, type Server, visit } from './server-probe.ts'
+import { type Server, type ServerProbeOutcome, visit } from './server-probe.ts'
 
 /** The other nodes wait 6 s for the probes of this one. */
 const VISIT_MS = 4000
@@ -84,7 +84,7 @@ export function visitFindings(
   from: string,
   { instance }: Contribution,
   server: Server,
-  outcome: Outcome,
+  outcome: ServerProbeOutcome,
 ): readonly Finding[] {
   const { node, service, checks } = instance
   const about = { node: node.record.name, service: service.name, subject: `${service.id}:${server.port}` }
@@ -123,7 +123,7 @@ export function serverSources(
 ): readonly FindingSource[] {
   // Routers with the same rule are in one part.
   const empty = new Collector(perPart(({ contributions }) => emptyRouteFindings(contributions)))
-  const targetsIn = ({ contributions }: Part) =>
+  const targetsIn = ({ contributions }: DocumentPart) =>
     contributions
       .filter(({ instance }) => membership.get(instance.node.record.id)?.status === 'alive')
       .filter(

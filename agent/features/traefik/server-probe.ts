@@ -8,7 +8,7 @@ export interface Server extends HostPort {
 }
 
 /** How a server has treated one visitor. */
-export type Outcome =
+export type ServerProbeOutcome =
   | { readonly kind: 'unreachable'; readonly how: string }
   | { readonly kind: 'mute'; readonly how: string }
   /** It has taken the request and ended the connection. */
@@ -23,18 +23,18 @@ const REASONS: Readonly<Record<string, string>> = {
 }
 
 /** Connects, asks for `HEAD /`, and reads the status. Never rejects. */
-export function visit({ host, port, site }: Server, timeoutMs: number): Promise<Outcome> {
+export function visit({ host, port, site }: Server, timeoutMs: number): Promise<ServerProbeOutcome> {
   return new Promise((resolve) => {
     const socket = connect({ host, port })
     let isConnected = false
-    const end = (outcome: Outcome): void => {
+    const end = (outcome: ServerProbeOutcome): void => {
       clearTimeout(timer)
       socket.destroy()
       resolve(outcome)
     }
-    const fail = (how: string, connected: Outcome): void =>
+    const fail = (how: string, connected: ServerProbeOutcome): void =>
       end(isConnected ? connected : { kind: 'unreachable', how })
-    const mute: Outcome = { kind: 'mute', how: `no answer within ${timeoutMs / 1000} s` }
+    const mute: ServerProbeOutcome = { kind: 'mute', how: `no answer within ${timeoutMs / 1000} s` }
     // After a stall of this process, timers run before the events that have waited.
     const timer = setTimeout(() => setImmediate(fail, 'no answer', mute), timeoutMs)
     socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>

@@ -2,7 +2,7 @@ import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { ProbeResult, ProbeTarget } from '../../../discovery/mesh/guests/probe.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
-import type { Dial, Reach, Target } from '../rules/reach.ts'
+import type { Dial, DialResult, DialTarget } from '../rules/reach.ts'
 import { ownAddresses } from './addresses.ts'
 
 const REPORT = 'dial'
@@ -44,7 +44,7 @@ export class Dials {
   }
 
   /** Dials the others and has some dial back. With `withSeeds`, also the addresses of `cluster.join` that have no member. */
-  async gather(withSeeds: boolean): Promise<Pick<Reach, 'targets' | 'dials'>> {
+  async gather(withSeeds: boolean): Promise<Pick<DialResult, 'targets' | 'dials'>> {
     const { membership, mesh } = this.#with
     const self = membership.local()
     const others = membership.members().filter(({ name, status }) => name !== self.name && status !== 'left')
@@ -59,7 +59,7 @@ export class Dials {
     const seeds = (withSeeds ? membership.seeds() : [])
       .filter(({ id, address }) => id === null && !others.some((member) => member.address === address))
       .slice(0, TARGETS_MAX)
-      .map(({ address }): Target => ({ name: address, address, status: 'seed' }))
+      .map(({ address }): DialTarget => ({ name: address, address, status: 'seed' }))
     const dialMember = async (target: Member): Promise<readonly Dial[]> => {
       const own = await this.#dial(self, target)
       if (own.every(({ outcome }) => outcome === 'ok' || outcome === 'older_release')) return own

@@ -1,13 +1,13 @@
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { argument, listed } from '../../../runtime/words.ts'
-import type { Survey } from '../../cluster/own-address/survey.ts'
+import type { AddressSurvey } from '../../cluster/own-address/survey.ts'
 import { explained, type Finding, finding } from '../finding.ts'
 
 /**
  * The listen addresses that a host lacks.
  * @param isRunning whether the agent runs all the same, because it started while the host had them
  */
-export function lackingFindings(survey: Survey | null, isRunning: boolean): readonly Finding[] {
+export function lackingFindings(survey: AddressSurvey | null, isRunning: boolean): readonly Finding[] {
   if (survey === null) return []
   const { node, file, lacking, addresses } = survey
   const wanted = listed(lacking.map(({ setting, listen }) => `${setting} is ${formatHostPort(listen)}`))
@@ -24,7 +24,7 @@ export function lackingFindings(survey: Survey | null, isRunning: boolean): read
   return [finding('cannot-listen', { node, ...texts, remedy, severity: isRunning ? 'warn' : 'fail' })]
 }
 
-function meshRemedy({ node, dataDir, verdict }: Survey, edit: (to: string) => string): string {
+function meshRemedy({ node, dataDir, verdict }: AddressSurvey, edit: (to: string) => string): string {
   const byHand = edit('its new address')
   if (verdict === null) return `Give the host that address, or ${edit('one that the other hosts reach')}.`
   if (verdict.kind === 'stay') return 'Wait: the address is about to be usable.'

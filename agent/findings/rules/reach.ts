@@ -4,7 +4,7 @@ import { argument, listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
 
 /** What is dialled. A `seed` is an address of `cluster.join` without a known member; its name is that address. */
-export interface Target {
+export interface DialTarget {
   readonly name: string
   readonly address: string
   readonly status: 'alive' | 'suspect' | 'failed' | 'left' | 'seed'
@@ -23,11 +23,11 @@ export interface Dial {
 }
 
 /** Who could dial whom, as the node `self` has gathered it. */
-export interface Reach {
+export interface DialResult {
   readonly self: string
   readonly clusterName: string
   readonly hasLeader: boolean
-  readonly targets: readonly Target[]
+  readonly targets: readonly DialTarget[]
   readonly dials: readonly Dial[]
 }
 
@@ -45,7 +45,7 @@ function isBlocked({ outcome }: Dial): boolean {
 }
 
 /** What the dials show about firewalls, NAT, MTU and keys. */
-export function reachFindings(reach: Reach): readonly Finding[] {
+export function reachFindings(reach: DialResult): readonly Finding[] {
   return [
     ...strangers(reach),
     ...lostPackets(reach),
@@ -53,7 +53,7 @@ export function reachFindings(reach: Reach): readonly Finding[] {
   ]
 }
 
-function strangers({ self: node, clusterName, dials }: Reach): readonly Finding[] {
+function strangers({ self: node, clusterName, dials }: DialResult): readonly Finding[] {
   return (['other_key', 'other_cluster'] as const).flatMap((outcome) => {
     const met = dials.filter((dial) => dial.from === node && dial.outcome === outcome)
     const [first] = met
@@ -75,7 +75,7 @@ function strangers({ self: node, clusterName, dials }: Reach): readonly Finding[
 }
 
 /** One finding, about the node that takes part in most of the dials that lost their large messages. */
-function lostPackets({ dials }: Reach): readonly Finding[] {
+function lostPackets({ dials }: DialResult): readonly Finding[] {
   const lost = dials.filter(({ outcome }) => outcome === 'large_lost')
   const partners = (name: string) => [
     ...new Set(lost.flatMap(({ from, to }) => (from === name ? to : to === name ? from : []))),
@@ -97,7 +97,7 @@ function lostPackets({ dials }: Reach): readonly Finding[] {
   ]
 }
 
-function judge(reach: Reach, target: Target): Finding | undefined {
+function judge(reach: DialResult, target: DialTarget): Finding | undefined {
   const { name: node, address } = target
   const dials = reach.dials.filter(({ to }) => to === node)
   if (target.status === 'seed') return dials[0] && judgeSeed(reach, dials[0])
@@ -125,7 +125,7 @@ function judge(reach: Reach, target: Target): Finding | undefined {
   return target.status === 'alive' ? finding('host-suspect', { node, seen }) : undefined
 }
 
-function closed({ name: node, address }: Target, own: readonly Dial[], seen: string): Finding {
+function closed({ name: node, address }: DialTarget, own: readonly Dial[], seen: string): Finding {
   // A host that advertises its outer address knows about its NAT, as in most clouds. Then a firewall is at fault.
   const outer = own.find(
     ({ seenAs, via }) => seenAs !== undefined && via === undefined && seenAs !== hostOf(address),
@@ -137,7 +137,10 @@ function closed({ name: node, address }: Target, own: readonly Dial[], seen: str
   return finding('port-closed', { node, seen, remedy })
 }
 
-function judgeSeed({ self: node, hasLeader }: Reach, { to: subject, outcome }: Dial): Finding | undefined {
+function judgeSeed(
+  { self: node, hasLeader }: DialResult,
+  { to: subject, outcome }: Dial,
+): Finding | undefined {
   // In a working cluster the list may name hosts that are long gone.
   if (hasLeader) return undefined
   if (outcome === 'refused')

@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { TSchema } from 'typebox'
 import { ACCESS_PREFIX } from '../../../consensus/client.ts'
-import type { Changes, Plan } from '../../security/access/state/changes.ts'
+import type { AccessChanges, AccessEdit } from '../../security/access/state/changes.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import { HttpError } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
@@ -15,7 +15,7 @@ import type { Handler, RouteDescription, RouteTable } from '../route-table.ts'
 
 /** What the routes of access control get. */
 export interface AccessContext extends HttpContext {
-  readonly changes: Changes
+  readonly changes: AccessChanges
 }
 
 /** A route that answers JSON. */
@@ -72,9 +72,13 @@ export async function readDirectory(context: HttpContext, reply: FastifyReply): 
   return context.access.directory
 }
 
-/** Makes a change if the caller may still use the route by the very rules that are changed. @throws as `Changes.make` */
-export function change({ changes }: AccessContext, reply: FastifyReply, plan: Plan): Promise<Directory> {
-  const guarded: Plan = (directory) => {
+/** Makes a change if the caller may still use the route by the very rules that are changed. @throws as `AccessChanges.make` */
+export function change(
+  { changes }: AccessContext,
+  reply: FastifyReply,
+  plan: AccessEdit,
+): Promise<Directory> {
+  const guarded: AccessEdit = (directory) => {
     const refusal = refusalOf(reply.request)
     if (refusal !== null) throw refusal
     return plan(directory)

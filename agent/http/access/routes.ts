@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { Config } from '../../config/types.ts'
-import { Changes } from '../../security/access/state/changes.ts'
+import { AccessChanges } from '../../security/access/state/changes.ts'
 import { assignToken } from '../../security/access/state/edits.ts'
 import { hashSecret, type Purpose } from '../../security/access/state/records.ts'
 import { notFound } from '../base/errors.ts'
@@ -29,7 +29,7 @@ const AGENT_TOKENS: ReadonlyMap<string, Purpose> = new Map([
 export function addAccessRoutes(routes: RouteTable, httpContext: HttpContext): void {
   const context = {
     ...httpContext,
-    changes: new Changes(httpContext),
+    changes: new AccessChanges(httpContext),
     // A reload replaces it.
     get config(): Config {
       return httpContext.config

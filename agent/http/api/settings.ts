@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { isObject } from '../../../runtime/json.ts'
-import { ownValues, requireClusterSetting, type Wishes } from '../../cluster/settings/edit.ts'
+import { ownValues, requireClusterSetting, type SettingsEdit } from '../../cluster/settings/edit.ts'
 import { RECORD_BYTES_MAX } from '../../cluster/settings/record.ts'
 import { settingRows } from '../../cluster/settings/rows.ts'
 import { bodyJson } from '../base/body.ts'
@@ -87,7 +87,7 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     summary: 'Set the settings in the body, all or none. Null unsets one.',
     wishesOf(request) {
       const body = bodyJson(request)
-      if (isObject(body)) return body as Wishes
+      if (isObject(body)) return body as SettingsEdit
       throw badRequest('the body must be an object such as {"cluster.voters": 3}')
     },
   })
@@ -101,7 +101,11 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
 function addChange(
   routes: RouteTable,
   { settings, config }: HttpContext,
-  { url, summary, wishesOf }: { url: string; summary: string; wishesOf: (request: FastifyRequest) => Wishes },
+  {
+    url,
+    summary,
+    wishesOf,
+  }: { url: string; summary: string; wishesOf: (request: FastifyRequest) => SettingsEdit },
 ): void {
   routes.add({
     method: 'PUT',

@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { CallOptions, ConsensusClient } from '../../../consensus/client.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { AccessControl } from './access-control.ts'
-import { Changes } from './state/changes.ts'
+import { AccessChanges } from './state/changes.ts'
 import { drop, put } from './state/records.ts'
 
 const RETRY_MS = 2_000
@@ -24,7 +24,7 @@ export function projectHostLoop(collaborators: Collaborators): Loop {
     {
       async step(signal) {
         if (access.directory.records['project-host'].has(access.node) !== access.runsProjects)
-          await setProjectHost(new Changes(collaborators), access.node, access.runsProjects, { signal })
+          await setProjectHost(new AccessChanges(collaborators), access.node, access.runsProjects, { signal })
         return Number.POSITIVE_INFINITY
       },
       failed: (err) => log.debug({ err }, 'cannot record yet whether this node runs projects'),
@@ -33,9 +33,9 @@ export function projectHostLoop(collaborators: Collaborators): Loop {
   )
 }
 
-/** Records whether a node runs projects. @throws as `Changes.make` */
+/** Records whether a node runs projects. @throws as `AccessChanges.make` */
 export async function setProjectHost(
-  changes: Changes,
+  changes: AccessChanges,
   node: string,
   runsProjects: boolean,
   call: CallOptions,

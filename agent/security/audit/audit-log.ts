@@ -8,7 +8,7 @@ import type { Caller } from '../access/caller.ts'
 import type { Deed, Sink } from './entry.ts'
 import { FileSink } from './file-sink.ts'
 import { journalSink } from './journal-sink.ts'
-import { type Found, type Search, search } from './search.ts'
+import { type AuditMatches, type Search, search } from './search.ts'
 
 interface AuditOptions extends AuditConfig {
   readonly node: string
@@ -87,7 +87,7 @@ export class AuditLog {
   }
 
   /** The newest lines of this node that match. @throws the error of the file system, or the reason of `signal` */
-  search(wanted: Search, signal: AbortSignal): Promise<Found> {
+  search(wanted: Search, signal: AbortSignal): Promise<AuditMatches> {
     return search(this.#sink, wanted, signal)
   }
 

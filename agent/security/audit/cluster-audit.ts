@@ -2,10 +2,10 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { AuditLog } from './audit-log.ts'
-import { type Found, merge, type Search } from './search.ts'
+import { type AuditMatches, merge, type Search } from './search.ts'
 
 /** The lines of several nodes, and the nodes whose lines are not among them. */
-interface ClusterFound extends Found {
+interface ClusterFound extends AuditMatches {
   readonly missing: readonly { readonly node: string; readonly why: string }[]
 }
 
@@ -35,7 +35,7 @@ export class ClusterAudit {
     const { membership, reports } = this.#with
     const members = membership.members().filter(({ name }) => node === undefined || name === node)
     const gone = members.filter(({ status }) => status === 'failed' || status === 'left')
-    let found: Found = { entries: [], more: false }
+    let found: AuditMatches = { entries: [], more: false }
     const asked = await reports.askAll(
       members.filter((member) => !gone.includes(member)),
       {
@@ -43,7 +43,7 @@ export class ClusterAudit {
         question: () => wanted,
         // An answer has up to 2 MiB, so each is merged at once and not kept.
         read: (part) => {
-          found = merge([found, part as Found], wanted.limit)
+          found = merge([found, part as AuditMatches], wanted.limit)
         },
         concurrency: ASKED_AT_ONCE,
         timeoutMs: ANSWER_MS,

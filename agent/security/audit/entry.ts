@@ -42,7 +42,7 @@ interface GapEntry extends Pick<RequestEntry, 'time' | 'node'> {
 }
 
 /** One line of the audit log. */
-export type Entry = RequestEntry | GapEntry
+export type AuditEntry = RequestEntry | GapEntry
 
 /** Where the lines go. */
 export interface Sink {

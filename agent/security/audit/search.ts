@@ -1,6 +1,6 @@
-import type { Entry, Sink } from './entry.ts'
+import type { AuditEntry, Sink } from './entry.ts'
 
-/** Which lines are wanted. Times have the form of `Entry.time` and are included. */
+/** Which lines are wanted. Times have the form of `AuditEntry.time` and are included. */
 export interface Search {
   readonly limit: number
   readonly since?: string | undefined
@@ -14,8 +14,8 @@ export interface Search {
 }
 
 /** The newest lines that match, the oldest of them first. */
-export interface Found {
-  readonly entries: readonly Entry[]
+export interface AuditMatches {
+  readonly entries: readonly AuditEntry[]
   /** Whether older lines match too. */
   readonly more: boolean
 }
@@ -30,8 +30,8 @@ export async function search(
   sink: Pick<Sink, 'newestFirst'>,
   wanted: Search,
   signal: AbortSignal,
-): Promise<Found> {
-  const entries: Entry[] = []
+): Promise<AuditMatches> {
+  const entries: AuditEntry[] = []
   const end =
     wanted.since === undefined ? '' : new Date(Date.parse(wanted.since) - CLOCK_STEP_MS).toISOString()
   let bytes = 0
@@ -52,7 +52,7 @@ export async function search(
 }
 
 /** The newest `limit` lines of several nodes. They reach back only as far as every node has told all. */
-export function merge(parts: readonly Found[], limit: number): Found {
+export function merge(parts: readonly AuditMatches[], limit: number): AuditMatches {
   const horizon =
     parts
       .map(({ entries, more }) => (more && entries[0]?.time) || '')
@@ -64,7 +64,7 @@ export function merge(parts: readonly Found[], limit: number): Found {
   return { entries: entries.slice(-limit), more: horizon !== '' || entries.length > limit }
 }
 
-function parse(line: string): Entry | null {
+function parse(line: string): AuditEntry | null {
   try {
     const entry = JSON.parse(line)
     const texts = entry.kind === 'gap' ? [entry.time] : [entry.time, entry.who, entry.path]
@@ -74,7 +74,7 @@ function parse(line: string): Entry | null {
   }
 }
 
-function matches(entry: Entry, { since = '', until, who, match, kind, outcome }: Search): boolean {
+function matches(entry: AuditEntry, { since = '', until, who, match, kind, outcome }: Search): boolean {
   if (entry.time < since || (until !== undefined && entry.time > until)) return false
   // Any of the lost lines may have matched.
   if (entry.kind === 'gap') return true

@@ -1,5 +1,5 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
-import type { Choice, Target } from '../../cluster/snapshot/decision.ts'
+import type { Choice, RestoreTarget } from '../../cluster/snapshot/decision.ts'
 import { decodeSealed, encodeSealed, type Keyring, type SecretKind, seal, unseal } from './seal.ts'
 
 /** What a restore does with a secret. */
@@ -18,7 +18,7 @@ interface SecretPlan {
 export function planSecret(
   kind: SecretKind,
   saved: KeyRecord | undefined,
-  { view, isOwn, choices: { oldKey } }: Target,
+  { view, isOwn, choices: { oldKey } }: RestoreTarget,
   { ring, choice }: { readonly ring: Keyring; readonly choice: Choice | undefined },
 ): SecretPlan {
   const present = view.kvGet(kind.key)

@@ -1,5 +1,5 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
-import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
+import type { PartDecision, RestoreTarget } from '../../cluster/snapshot/decision.ts'
 import { planSecret } from '../secrets/restore.ts'
 import type { Keyring } from '../secrets/seal.ts'
 import { AUTHORITY } from './authority-secret.ts'
@@ -7,7 +7,11 @@ import { AUTHORITY } from './authority-secret.ts'
 const OR_KEEP = 'or go on without that root with --tls-root keep (?tls-root=keep over HTTP)'
 
 /** Decides which certificate authority the cluster has after a restore. */
-export function decideAuthority(saved: readonly KeyRecord[], target: Target, ring: Keyring): Decision {
+export function decideAuthority(
+  saved: readonly KeyRecord[],
+  target: RestoreTarget,
+  ring: Keyring,
+): PartDecision {
   const { tlsRoot: choice, oldKey } = target.choices
   const { outcome, records } = planSecret(AUTHORITY, saved[0], target, { ring, choice })
   const hasRoot = target.view.kvGet(AUTHORITY.key) !== undefined

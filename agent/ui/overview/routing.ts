@@ -1,7 +1,7 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { sentence, whyNoServer } from '../../../providers/traefik/explain.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
-import type { Part } from '../../../providers/traefik/parts/part.ts'
+import type { DocumentPart } from '../../../providers/traefik/parts/part.ts'
 import { type TraefikProblem, withGuess } from '../../../providers/traefik/problem.ts'
 import { type JsonObject, objectAt } from '../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
@@ -19,7 +19,9 @@ export interface Routing extends Pick<Copy, 'route'> {
 export type RoutingOf = (instance: CatalogInstance) => Routing
 
 /** Looks up the routing of instances in a part of the document. All of them together cost time linear in its size. */
-export function* routingIn(part: Pick<Part, 'contributions' | 'document' | 'problems'>): Steps<RoutingOf> {
+export function* routingIn(
+  part: Pick<DocumentPart, 'contributions' | 'document' | 'problems'>,
+): Steps<RoutingOf> {
   const placeOf = ({ node, service }: CatalogInstance): string => `${node.record.name}\n${service.id}`
   const contributions = new Map<string, Contribution>()
   yield* visiting(part.contributions, (each) => each.gone || contributions.set(placeOf(each.instance), each))

@@ -16,7 +16,7 @@ import type { Witnesses } from './witnesses.ts'
 const summaries = new WeakMap<NodeRecord, Pick<Host, 'services' | 'checks'>>()
 const declaredRows = new WeakMap<NodeRecord, Host>()
 
-type Standing = Pick<Host, 'id' | 'name' | 'address' | 'status' | 'role' | 'cordoned' | 'draining'>
+type HostStatus = Pick<Host, 'id' | 'name' | 'address' | 'status' | 'role' | 'cordoned' | 'draining'>
 
 /** A service with its copies and routers. There is no `routingOf` without the provider for Traefik. */
 export function serviceRow(
@@ -59,7 +59,7 @@ export function hostRows(context: HttpContext, witnesses: Witnesses): readonly H
   const agents = nodesJson(context)
   const names = new Set(agents.map(({ name }) => name))
   const declared = catalog.nodes().filter(({ record }) => !names.has(record.name))
-  const rowOf = ({ id, name, address, status, role, cordoned, draining }: Standing): Host => {
+  const rowOf = ({ id, name, address, status, role, cordoned, draining }: HostStatus): Host => {
     const named = catalog.node(name)?.record
     // A member that is gone may share its name with the one that replaced it.
     const record = named?.id === id ? named : undefined

@@ -1,5 +1,5 @@
 import type { ServiceMap } from '../../../discovery/catalog/types.ts'
-import type { Part, PartMap } from '../../../providers/traefik/parts/part.ts'
+import type { DocumentPart, PartMap } from '../../../providers/traefik/parts/part.ts'
 import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import { type RoutingOf, routingIn } from './routing.ts'
@@ -18,7 +18,7 @@ export class ServiceTexts {
     const names = new Set<string>()
     yield* visiting(services.changesSince(this.#services), ([name]) => names.add(name))
     yield* visiting(parts.changesSince(this.#parts), ([name]) => names.add(name))
-    const shared = new Map<Part, RoutingOf>()
+    const shared = new Map<DocumentPart, RoutingOf>()
     let count = 0
     for (const name of names) {
       const [instances, part] = [services.get(name), parts.get(name)]

@@ -13,10 +13,13 @@ import {
 } from '../../findings/rules/host.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { VERSION } from '../../version.ts'
-import type { Facts } from '../facts.ts'
+import type { DiscoveryParts } from '../facts.ts'
 
 /** Processor, disk and resolvers of this host. */
-export function hostSources({ config, membership }: Facts, dns: DnsServer): readonly FindingSource[] {
+export function hostSources(
+  { config, membership }: DiscoveryParts,
+  dns: DnsServer,
+): readonly FindingSource[] {
   const node = config.node.name
   const syncTimer = new SyncTimer(config.dataDir)
   let reading: Promise<Disk> | null = null

@@ -3,10 +3,14 @@ import { ok } from '../../findings/finding.ts'
 import { listeners } from '../../findings/probes/sockets.ts'
 import { checkFindings, loopbackFindings, serviceFileFindings } from '../../findings/rules/services.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import type { Facts } from '../facts.ts'
+import type { DiscoveryParts } from '../facts.ts'
 
 /** The checks of all nodes, and the ports and service files of this one. */
-export function serviceSources({ config, catalog: { store }, files }: Facts): readonly FindingSource[] {
+export function serviceSources({
+  config,
+  catalog: { store },
+  files,
+}: DiscoveryParts): readonly FindingSource[] {
   const node = config.node.name
   return [
     {

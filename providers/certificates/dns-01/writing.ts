@@ -2,8 +2,8 @@ import type { ClusterZones } from '../../public-dns/keeper/cluster-zones.ts'
 import {
   type ChallengeReport,
   type ChallengeRequest,
+  type ChallengeWriteResult,
   DnsRequestError,
-  type Verdict,
 } from '../../public-dns/keeper/requests.ts'
 import type { DnsWriter, NameServer } from '../../public-dns/writer.ts'
 import type { ChallengeError } from '../ordering/solver.ts'
@@ -45,7 +45,7 @@ export interface WritingCollaborators {
 const WRITE_MS_MAX = 30_000
 const PAUSE_MS = 500
 /** The finding for each verdict. The first ones tell the most. */
-const CODES: readonly (readonly [Verdict['result'], Dns01Code])[] = [
+const CODES: readonly (readonly [ChallengeWriteResult['result'], Dns01Code])[] = [
   ['hides', 'dns-challenge-hides-name'],
   ['refused', 'dns-challenge-refused'],
   ['unavailable', 'dns-challenge-no-writer'],

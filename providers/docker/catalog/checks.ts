@@ -4,7 +4,7 @@ import { probeTarget } from '../../../discovery/health/probes/prober.ts'
 import type { CheckDefinition, CheckKind } from '../../../discovery/health/types.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { formatGoDuration } from '../../../runtime/duration.ts'
-import type { Place } from './endpoints.ts'
+import type { ContainerPlace } from './endpoints.ts'
 import type { ProbeTarget } from './probe-target.ts'
 
 const ENGINE = 'docker:'
@@ -67,7 +67,7 @@ export function probeDefinition(
 }
 
 /** The check that probes the port of an instance while the engine is away, as the container may well keep running. */
-export function portProbeDefinition(instance: string, place: Place): CheckDefinition {
+export function portProbeDefinition(instance: string, place: ContainerPlace): CheckDefinition {
   const kind = kindOf({ kind: 'tcp', target: '', scheme: 'http', place })
   return definition(portProbeId(instance), instance, PORT_CHECK, kind, 'passing')
 }

@@ -4,7 +4,7 @@ import { isLoopback } from '../../../discovery/host-port.ts'
 import { openPorts } from '../../reach/tunnels/ports.ts'
 import { loopbackPortProblem, unpublishedPortProblem } from '../check-output.ts'
 import { byPort, type Container, type ContainerPort, type PortBinding } from '../engine/container.ts'
-import type { Wishes } from '../labels/labels.ts'
+import type { ContainerWishes } from '../labels/labels.ts'
 
 /** What decides where other nodes reach the containers of this one. */
 export interface Reachability {
@@ -19,7 +19,7 @@ export interface Reachability {
 }
 
 /** An address and a port to connect to. */
-export interface Place {
+export interface ContainerPlace {
   readonly address: string
   readonly port: number
 }
@@ -39,7 +39,7 @@ const SHARED_MAX = 8
  */
 export function endpointsOf(
   container: Container,
-  wishes: Wishes,
+  wishes: ContainerWishes,
   reach: Reachability,
 ): readonly [Endpoint | null, readonly Endpoint[]] {
   const owner = networkOwner(container, reach.lookUp)
@@ -77,9 +77,9 @@ export function endpointsOf(
 export function placeFromHere(
   endpoint: Endpoint,
   container: Container,
-  wishes: Wishes,
+  wishes: ContainerWishes,
   reach: Reachability,
-): Place | null {
+): ContainerPlace | null {
   if (wishes.address === null) return endpoint.problem === undefined ? endpoint : null
   return placeInside(endpoint, container, wishes, reach)
 }
@@ -88,9 +88,9 @@ export function placeFromHere(
 export function placeInside(
   endpoint: Endpoint,
   container: Container,
-  wishes: Wishes,
+  wishes: ContainerWishes,
   reach: Reachability,
-): Place | null {
+): ContainerPlace | null {
   const owner = networkOwner(container, reach.lookUp)
   if (owner === null) return null
   const port = { port: endpoint.containerPort, protocol: endpoint.protocol }
@@ -121,7 +121,7 @@ function networkOwner(container: Container, lookUp: (id: string) => Container | 
  * number.
  */
 function wantedPort(
-  wish: Wishes['port'],
+  wish: ContainerWishes['port'],
   ports: ReadonlyMap<string, ContainerPort>,
   owner: Container,
 ): ContainerPort | null {
@@ -138,7 +138,7 @@ function endpointOf(
   port: ContainerPort,
   owner: Container | null,
   container: Container,
-  wishes: Wishes,
+  wishes: ContainerWishes,
   reach: Reachability,
 ): Endpoint {
   const base = { name: nameOf(port), protocol: port.protocol, containerPort: port.port }

@@ -1,9 +1,9 @@
 import type { Endpoint } from '../../../discovery/catalog/types.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import type { Container } from '../engine/container.ts'
-import { CHECK_ELSEWHERE, type CheckWish, type Wishes } from '../labels/labels.ts'
+import { CHECK_ELSEWHERE, type CheckWish, type ContainerWishes } from '../labels/labels.ts'
 import type { DockerProblem } from '../labels/problem.ts'
-import { type Place, placeFromHere, type Reachability } from './endpoints.ts'
+import { type ContainerPlace, placeFromHere, type Reachability } from './endpoints.ts'
 
 /** What decides where a check of a label looks. */
 export interface ProbeReach extends Reachability {
@@ -14,13 +14,13 @@ export interface ProbeReach extends Reachability {
 /** A check that the labels of a container ask for. */
 export interface ProbeTarget extends CheckWish {
   /** On this host or at the container itself, whatever the labels say. */
-  readonly place: Place
+  readonly place: ContainerPlace
 }
 
 /** The check that the labels ask for; null if they ask for none, or if it has no effect, which is a problem. */
 export function probeTarget(
   container: Container,
-  wishes: Wishes,
+  wishes: ContainerWishes,
   [main, endpoints]: readonly [Endpoint | null, readonly Endpoint[]],
   reach: ProbeReach,
 ): { readonly probe: ProbeTarget | null; readonly problems: readonly DockerProblem[] } {

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Timers } from '../../../runtime/clock.ts'
 import { within } from '../../../runtime/wait.ts'
 import { isBehindTraefik } from '../labels/labels.ts'
-import type { Place } from './endpoints.ts'
+import type { ContainerPlace } from './endpoints.ts'
 import type { Translation } from './translate.ts'
 
 /** What {@link Starts} works with. */
@@ -86,7 +86,7 @@ export class Starts {
     }
   }
 
-  async #awaitOpen(place: Place, hold: AbortController): Promise<void> {
+  async #awaitOpen(place: ContainerPlace, hold: AbortController): Promise<void> {
     const { timers, onChange, isClosed: look = isClosed } = this.#with
     const { signal } = hold
     const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()))
@@ -105,7 +105,7 @@ export class Starts {
  * True if a connection is refused, or closed at once without a word, as Docker's proxy does while nobody listens behind it.
  * False if there is no answer: a host does not reach its own containers in a macvlan network. Sends nothing, and never rejects.
  */
-export async function isClosed({ address, port }: Place, timers: Timers): Promise<boolean> {
+export async function isClosed({ address, port }: ContainerPlace, timers: Timers): Promise<boolean> {
   const socket = connect({ host: address, port })
   const connected = new Promise<null>((resolve) => socket.once('connect', () => resolve(null)))
   const verdict = new Promise<boolean>((resolve) => {

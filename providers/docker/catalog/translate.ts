@@ -4,10 +4,10 @@ import { openPorts } from '../../reach/tunnels/ports.ts'
 import { checkOutput } from '../check-output.ts'
 import type { Container, ContainerState } from '../engine/container.ts'
 import { COMPOSE_LABELS } from '../labels/compose-labels.ts'
-import { hasRoutes, type RestartWish, readLabels, type Wishes } from '../labels/labels.ts'
+import { type ContainerWishes, hasRoutes, type RestartWish, readLabels } from '../labels/labels.ts'
 import type { DockerProblem } from '../labels/problem.ts'
 import { unreadVariables } from '../labels/registrator.ts'
-import { endpointsOf, type Place, placeFromHere, placeInside } from './endpoints.ts'
+import { type ContainerPlace, endpointsOf, placeFromHere, placeInside } from './endpoints.ts'
 import { type ProbeReach, type ProbeTarget, probeTarget } from './probe-target.ts'
 
 /** Settings that decide what a container becomes in the catalog. */
@@ -33,9 +33,9 @@ export interface Translation {
   readonly status: CheckStatus
   readonly output: string
   /** Where this host reaches its main port; null if there is none, or nowhere. */
-  readonly place: Place | null
+  readonly place: ContainerPlace | null
   /** Where this host reaches its TCP ports while it runs, by the port in the container. */
-  readonly places: ReadonlyMap<number, Place>
+  readonly places: ReadonlyMap<number, ContainerPlace>
   readonly probe: ProbeTarget | null
   readonly restart: RestartWish | null
   /** Name of its service if that runs once in the cluster, whatever the state of the container; else null. */
@@ -146,9 +146,9 @@ export function serviceName({ labels, name }: Pick<Container, 'labels' | 'name'>
 function placesOf(
   endpoints: readonly Endpoint[],
   container: Container,
-  wishes: Wishes,
+  wishes: ContainerWishes,
   options: TranslateOptions,
-): ReadonlyMap<number, Place> {
+): ReadonlyMap<number, ContainerPlace> {
   return new Map(
     endpoints.flatMap((endpoint) => {
       const place = endpoint.protocol === 'tcp' ? placeInside(endpoint, container, wishes, options) : null
@@ -158,7 +158,11 @@ function placesOf(
 }
 
 /** A port that gets a tunnel has no problem as long as this host reaches it, and checks look at it there. */
-function tunnelled(endpoint: Endpoint, places: ReadonlyMap<number, Place>, isRunning: boolean): Endpoint {
+function tunnelled(
+  endpoint: Endpoint,
+  places: ReadonlyMap<number, ContainerPlace>,
+  isRunning: boolean,
+): Endpoint {
   const { problem, ...reached } = endpoint
   const place = places.get(endpoint.containerPort)
   if (problem === undefined || (place === undefined && isRunning)) return endpoint
@@ -169,7 +173,11 @@ function tunnelled(endpoint: Endpoint, places: ReadonlyMap<number, Place>, isRun
 const RESTING: ReadonlySet<ContainerState> = new Set(['created', 'exited', 'dead'])
 
 /** A container that runs once, and that nobody is meant to call: its ports are only what its image exposes. */
-function isWorker({ labels, bindings }: Container, wishes: Wishes, endpoints: readonly Endpoint[]): boolean {
+function isWorker(
+  { labels, bindings }: Container,
+  wishes: ContainerWishes,
+  endpoints: readonly Endpoint[],
+): boolean {
   const wantsPort = [wishes.port, wishes.check, wishes.network].some((wish) => wish !== null)
   const wantsRoute = Object.keys(labels).some((label) => /^traefik\./i.test(label))
   const isClosed = bindings.length === 0 && endpoints.every(({ problem }) => problem !== undefined)
@@ -178,7 +186,7 @@ function isWorker({ labels, bindings }: Container, wishes: Wishes, endpoints: re
 
 function ofRunOnce(
   { restartPolicy }: Container,
-  { runOnce }: Wishes,
+  { runOnce }: ContainerWishes,
   { mayRunOnce }: TranslateOptions,
 ): DockerProblem[] {
   const about = 'constellation.run-once'
@@ -195,7 +203,7 @@ function ofRunOnce(
 
 function ofRestart(
   { state, health }: Container,
-  { restart }: Wishes,
+  { restart }: ContainerWishes,
   { mayRestart }: TranslateOptions,
 ): DockerProblem[] {
   if (restart === null) return []
@@ -212,7 +220,7 @@ function ofRestart(
   return problems
 }
 
-function notEnabled(container: Container, wishes: Wishes): string {
+function notEnabled(container: Container, wishes: ContainerWishes): string {
   if (wishes.enabled === false) return 'its labels say so: constellation.enable or traefik.enable is false'
   if (wishes.ignoredBy !== null) return `its labels say so: ${wishes.ignoredBy} is set`
   if (hasRoutes(container.labels)) {
@@ -222,7 +230,7 @@ function notEnabled(container: Container, wishes: Wishes): string {
 }
 
 /** Problems of a container outside the catalog: only those of labels that were surely meant for this agent. */
-function mistakes({ problems }: Wishes): readonly DockerProblem[] {
+function mistakes({ problems }: ContainerWishes): readonly DockerProblem[] {
   return problems.filter(({ about }) => about.toLowerCase().startsWith('constellation.'))
 }
 

@@ -34,7 +34,7 @@ export interface RestartWish {
 }
 
 /** What the labels of a container ask for. */
-export interface Wishes {
+export interface ContainerWishes {
   /** Null if no label says so. */
   readonly enabled: boolean | null
   /** The label of registrator that keeps it out of the catalog unless `enabled` is true. */
@@ -176,7 +176,7 @@ const NOT_NEEDED: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Reads what the labels of a container ask for. An invalid label becomes a problem and is otherwise ignored. */
-export function readLabels({ labels: all, ports }: Container): Wishes {
+export function readLabels({ labels: all, ports }: Container): ContainerWishes {
   const problems: DockerProblem[] = []
   const values = new Map<string, unknown>()
   const meta: [string, string][] = []
@@ -232,7 +232,8 @@ export function readLabels({ labels: all, ports }: Container): Wishes {
     ignoredBy: registrator.ignoredBy,
     ignoredPorts: registrator.ignoredPorts,
     service: (values.get('service') as string | undefined) ?? null,
-    port: (values.get('port') as Wishes['port'] | undefined) ?? traefikPort(sorted) ?? tunnelPort(kept),
+    port:
+      (values.get('port') as ContainerWishes['port'] | undefined) ?? traefikPort(sorted) ?? tunnelPort(kept),
     address: (values.get('address') as string | undefined) ?? null,
     network: (values.get('network') as string | undefined) ?? null,
     traefikNetwork: traefik('traefik.docker.network') ?? null,
@@ -305,7 +306,7 @@ function restartWish(values: ReadonlyMap<string, unknown>): RestartWish | null {
 }
 
 /** The port of `traefik.http.services.X.loadbalancer.server.port`: HTTP before TCP before UDP, then the first by name. */
-function traefikPort(sorted: readonly (readonly [string, string])[]): Wishes['port'] {
+function traefikPort(sorted: readonly (readonly [string, string])[]): ContainerWishes['port'] {
   for (const section of ['http', 'tcp', 'udp']) {
     const path = new RegExp(
       `^traefik\\.${section}\\.services\\.[^.]+\\.loadbalancer\\.(server|servers\\[0\\])\\.port$`,
@@ -320,7 +321,7 @@ function traefikPort(sorted: readonly (readonly [string, string])[]): Wishes['po
 }
 
 /** The first port that `constellation.tunnel` names, unless that would move a route, which leads to the main port. */
-function tunnelPort(wisher: Wisher): Wishes['port'] {
+function tunnelPort(wisher: Wisher): ContainerWishes['port'] {
   const { tunnel } = reachWishes(wisher)
   return Array.isArray(tunnel) && !isBehindTraefik(wisher.labels ?? {})
     ? { port: tunnel[0], protocol: 'tcp' }

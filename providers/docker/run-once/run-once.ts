@@ -47,7 +47,7 @@ interface RunOnceCollaborators {
 }
 
 /** The state of one service on this host. */
-interface Standing {
+interface ServiceState {
   isHolder: boolean
   hasRun: boolean
   /** Since when a copy has been running here, or null. */
@@ -94,7 +94,7 @@ const ENGINE_RESTARTS_MAX = 3
 export class DockerRunOnce {
   readonly #ownContainer: string
   readonly #with: RunOnceCollaborators
-  readonly #standings = new Map<string, Standing>()
+  readonly #standings = new Map<string, ServiceState>()
   /** Containers that were stopped, with the start time of the run that was ended. The source may still show that run. */
   readonly #stopped = new Map<string, string>()
   /**
@@ -222,10 +222,10 @@ export class DockerRunOnce {
     return services
   }
 
-  #standingOf(service: string): Standing {
+  #standingOf(service: string): ServiceState {
     const known = this.#standings.get(service)
     if (known !== undefined) return known
-    const standing: Standing = {
+    const standing: ServiceState = {
       isHolder: false,
       hasRun: false,
       upSinceMs: null,
@@ -246,7 +246,7 @@ export class DockerRunOnce {
   #decide(
     service: string,
     fates: readonly ContainerFate[],
-    standing: Standing,
+    standing: ServiceState,
     now: number,
   ): RunOnceDecision {
     const { leases, source } = this.#with
@@ -283,7 +283,7 @@ export class DockerRunOnce {
   }
 
   /** The current container first, then those that have been running longest, then by name. */
-  #candidates(fates: readonly ContainerFate[], { current }: Standing): Candidate[] {
+  #candidates(fates: readonly ContainerFate[], { current }: ServiceState): Candidate[] {
     const rank = ({ translation }: ContainerFate) => Number(translation.container.id !== current)
     return fates
       .toSorted((a, b) => {
@@ -317,12 +317,12 @@ export class DockerRunOnce {
   }
 
   /** Aborts a start, or a stop with full grace, when the lease is lost. */
-  #cutShort({ step, abort }: NonNullable<Standing['busy']>, service: string): void {
+  #cutShort({ step, abort }: NonNullable<ServiceState['busy']>, service: string): void {
     const needsLease = step.kind === 'start' || (step.kind === 'stop' && !step.fenced)
     if (needsLease && !this.#holds(service)) abort.abort()
   }
 
-  #release(service: string, standing: Standing, failed: boolean, note: string): void {
+  #release(service: string, standing: ServiceState, failed: boolean, note: string): void {
     const { leases, timers, log, onEvent } = this.#with
     leases.release(service)
     // The result may change the claims, and may be the last thing for which a stopping agent waits.
@@ -338,7 +338,7 @@ export class DockerRunOnce {
 
   #begin(
     service: string,
-    standing: Standing,
+    standing: ServiceState,
     step: Extract<RunOnceStep, { kind: 'start' | 'stop' }>,
     note: string,
   ): void {
@@ -358,7 +358,7 @@ export class DockerRunOnce {
 
   async #perform(
     service: string,
-    standing: Standing,
+    standing: ServiceState,
     step: Extract<RunOnceStep, { kind: 'start' | 'stop' }>,
     note: string,
     signal: AbortSignal,
@@ -425,7 +425,11 @@ export class DockerRunOnce {
  * True for a stop whose request failed but whose signal arrived. Many programs take a second signal as the order to end at
  * once. A stop without the lease is repeated all the same, because the copy must end in time.
  */
-function isUnderWay(step: RunOnceStep, { stopFailures }: Standing, fates: readonly ContainerFate[]): boolean {
+function isUnderWay(
+  step: RunOnceStep,
+  { stopFailures }: ServiceState,
+  fates: readonly ContainerFate[],
+): boolean {
   if (step.kind !== 'stop' || step.fenced || stopFailures === 0) return false
   return fates.some(({ translation, stopping }) => stopping && translation.container.id === step.id)
 }

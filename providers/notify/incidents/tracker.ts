@@ -1,6 +1,6 @@
 import { cut, idOf, type Notice, worst } from '../message.ts'
 import type { Policy } from '../options.ts'
-import type { Change, Incident, Told } from '../outbox/records.ts'
+import type { Incident, OutboxChange, Told } from '../outbox/records.ts'
 import { type Cause, newsAfter, type Situation } from './situation.ts'
 import { endOf, problemOf } from './wording.ts'
 
@@ -15,7 +15,7 @@ const SILENCE_LOOK_MS = 5000
 interface News {
   readonly id: string
   readonly notice: Notice | null
-  readonly changes: readonly Change[]
+  readonly changes: readonly OutboxChange[]
 }
 
 /** One look at the cluster. `now` is monotonic, `wall` is for people. */
@@ -150,7 +150,7 @@ function without(incident: Incident, ids: ReadonlySet<string>): Incident {
   return { ...incident, findings: incident.findings.filter(({ id }) => !ids.has(id)) }
 }
 
-function noted(incident: Incident): Change {
+function noted(incident: Incident): OutboxChange {
   return ['incidents', incident.thread, incident.findings.length === 0 ? null : incident]
 }
 

@@ -1,5 +1,5 @@
 import type { DeliveryError } from '../errors.ts'
-import type { Breaker } from './records.ts'
+import type { ReceiverBreaker } from './records.ts'
 
 const PAUSES_MS = [5000, 30_000, 120_000, 600_000]
 const PAUSE_MS_MAX = 3_600_000
@@ -14,11 +14,11 @@ export function pauseAfter(failures: number): number {
  * @param isPartlySent some recipients have this mail, and must not wait for the full mailbox of another
  */
 export function afterAttempt(
-  before: Breaker | undefined,
+  before: ReceiverBreaker | undefined,
   error: DeliveryError | null,
   now: number,
   isPartlySent = false,
-): Breaker | null {
+): ReceiverBreaker | null {
   if (error === null) return null
   const failures = (before?.failures ?? 0) + 1
   const noted = { failures, isFailing: true, error: error.message }
@@ -32,7 +32,7 @@ export function afterAttempt(
 }
 
 /** For how long nothing may be sent, up to the longest pause. */
-export function pausedMs(breaker: Pick<Breaker, 'retryAt'> | undefined, now: number): number {
+export function pausedMs(breaker: Pick<ReceiverBreaker, 'retryAt'> | undefined, now: number): number {
   if (breaker === undefined) return 0
   if (breaker.retryAt === null) return PAUSE_MS_MAX
   // A later time comes from a clock that was wrong.

@@ -1,32 +1,32 @@
-import type { Entry, ReadonlyOutbox } from './records.ts'
+import type { OutboxEntry, ReadonlyOutbox } from './records.ts'
 
 /** Keeps the notifications by receiver too. So a sender reads only its own, and pays nothing for those of the others. */
 export class Outbox implements ReadonlyOutbox {
-  readonly #all = new Map<string, Entry>()
-  readonly #byReceiver = new Map<string, Map<string, Entry>>()
+  readonly #all = new Map<string, OutboxEntry>()
+  readonly #byReceiver = new Map<string, Map<string, OutboxEntry>>()
 
-  constructor(entries: Iterable<readonly [string, Entry]> = []) {
+  constructor(entries: Iterable<readonly [string, OutboxEntry]> = []) {
     for (const [key, entry] of entries) this.set(key, entry)
   }
 
-  get(key: string): Entry | undefined {
+  get(key: string): OutboxEntry | undefined {
     return this.#all.get(key)
   }
 
-  values(): Iterable<Entry> {
+  values(): Iterable<OutboxEntry> {
     return this.#all.values()
   }
 
-  [Symbol.iterator](): Iterator<[string, Entry]> {
+  [Symbol.iterator](): Iterator<[string, OutboxEntry]> {
     return this.#all.entries()
   }
 
-  of(receiver: string): readonly Entry[] {
+  of(receiver: string): readonly OutboxEntry[] {
     return [...(this.#byReceiver.get(receiver)?.values() ?? [])]
   }
 
   /** An entry that replaces another keeps its place. */
-  set(key: string, entry: Entry): void {
+  set(key: string, entry: OutboxEntry): void {
     if (this.#all.get(key)?.receiver !== entry.receiver) this.delete(key)
     this.#all.set(key, entry)
     this.#byReceiver.getOrInsertComputed(entry.receiver, () => new Map()).set(key, entry)

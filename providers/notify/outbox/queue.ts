@@ -1,5 +1,5 @@
 import type { Message } from '../message.ts'
-import { type Change, type Entry, isWaiting, put, type Records } from './records.ts'
+import { isWaiting, type OutboxChange, type OutboxEntry, type OutboxRecords, put } from './records.ts'
 
 /** How a receiver stands. `retrying`: one attempt has failed. `stopped`: it has answered 410. */
 export interface ReceiverReport {
@@ -14,7 +14,7 @@ export interface ReceiverReport {
 export interface QueueReport {
   readonly sender: string | null
   readonly receivers: readonly ReceiverReport[]
-  readonly messages: readonly (Omit<Entry, 'message' | 'since' | 'partly'> & Omit<Message, 'cluster'>)[]
+  readonly messages: readonly (Omit<OutboxEntry, 'message' | 'since' | 'partly'> & Omit<Message, 'cluster'>)[]
 }
 
 /** Narrows a retry. With an id, a notification that was sent is sent again. */
@@ -24,7 +24,7 @@ export interface Selection {
 }
 
 /** How the receivers of these names stand. */
-export function reportsOf(records: Records, names: readonly string[]): readonly ReceiverReport[] {
+export function reportsOf(records: OutboxRecords, names: readonly string[]): readonly ReceiverReport[] {
   return names.map((name): ReceiverReport => {
     const waiting = records.outbox.of(name).filter(isWaiting).length
     const breaker = records.breakers.get(name)
@@ -42,7 +42,7 @@ export function reportsOf(records: Records, names: readonly string[]): readonly 
 }
 
 /** The receivers of these names and their notifications, oldest first. */
-export function queueOf(records: Records, names: readonly string[]): Omit<QueueReport, 'sender'> {
+export function queueOf(records: OutboxRecords, names: readonly string[]): Omit<QueueReport, 'sender'> {
   const messages = [...records.outbox.values()]
     .filter(({ receiver }) => names.includes(receiver))
     .map(({ receiver, state, attempts, error, message: { id, time, body } }) => ({
@@ -59,10 +59,10 @@ export function queueOf(records: Records, names: readonly string[]): Omit<QueueR
 
 /** What makes the selected notifications due now, and how many they are. The pauses end last, so that the order is kept. */
 export function retryOf(
-  { outbox, breakers }: Records,
+  { outbox, breakers }: OutboxRecords,
   { receiver, id }: Selection,
   now: number,
-): { readonly changes: readonly Change[]; readonly count: number } {
+): { readonly changes: readonly OutboxChange[]; readonly count: number } {
   const chosen = [...outbox.values()]
     .filter((entry) => receiver === undefined || entry.receiver === receiver)
     .filter(({ message, state }) =>

@@ -1,7 +1,7 @@
 import type { Message, Severity } from '../message.ts'
 
 /** A notification for one receiver. */
-export interface Entry {
+export interface OutboxEntry {
   readonly receiver: string
   readonly message: Message
   /** `held`: it waits for the end of the quiet hours. `failed`: it was given up. */
@@ -15,7 +15,7 @@ export interface Entry {
 }
 
 /** The breaker of a receiver. It exists from a failed attempt until one succeeds. */
-export interface Breaker {
+export interface ReceiverBreaker {
   readonly failures: number
   /** True once the failure is more than a hiccup. */
   readonly isFailing: boolean
@@ -46,51 +46,51 @@ export interface Incident {
 }
 
 /** The notifications by `RECEIVER/ID`, oldest first. */
-export interface ReadonlyOutbox extends Iterable<[string, Entry]> {
-  get(key: string): Entry | undefined
-  values(): Iterable<Entry>
+export interface ReadonlyOutbox extends Iterable<[string, OutboxEntry]> {
+  get(key: string): OutboxEntry | undefined
+  values(): Iterable<OutboxEntry>
   /** The entries of one receiver. Later changes do not alter the list. */
-  of(receiver: string): readonly Entry[]
+  of(receiver: string): readonly OutboxEntry[]
 }
 
 /** Everything that a sender must know. Each table has its oldest record first, and may change when the reader yields. */
-export interface Records {
+export interface OutboxRecords {
   readonly outbox: ReadonlyOutbox
   /** By receiver. */
-  readonly breakers: ReadonlyMap<string, Breaker>
+  readonly breakers: ReadonlyMap<string, ReceiverBreaker>
   /** By thread. */
   readonly incidents: ReadonlyMap<string, Incident>
 }
 
 /** Writes one record, or deletes it with null. */
-export type Change =
-  | readonly ['outbox', string, Entry | null]
-  | readonly ['breakers', string, Breaker | null]
+export type OutboxChange =
+  | readonly ['outbox', string, OutboxEntry | null]
+  | readonly ['breakers', string, ReceiverBreaker | null]
   | readonly ['incidents', string, Incident | null]
 
-export function keyOf({ receiver, message }: Entry): string {
+export function keyOf({ receiver, message }: OutboxEntry): string {
   return `${receiver}/${message.id}`
 }
 
-export function put(entry: Entry): Change {
+export function put(entry: OutboxEntry): OutboxChange {
   return ['outbox', keyOf(entry), entry]
 }
 
-export function remove(entry: Entry): Change {
+export function remove(entry: OutboxEntry): OutboxChange {
   return ['outbox', keyOf(entry), null]
 }
 
 /** An entry that nobody has tried yet. */
-export function fresh(receiver: string, message: Message, now: number): Entry {
+export function fresh(receiver: string, message: Message, now: number): OutboxEntry {
   return { receiver, message, state: 'due', since: now, attempts: 0, error: null }
 }
 
-export function isWaiting({ state }: Entry): boolean {
+export function isWaiting({ state }: OutboxEntry): boolean {
   return state === 'due' || state === 'held'
 }
 
 /** Whether a stored value has the outline of its table. A node of an older release lets anybody write these keys. */
-export function fits(table: keyof Records, value: unknown): boolean {
+export function fits(table: keyof OutboxRecords, value: unknown): boolean {
   const { message, since, failures, retryAt, findings, partly } = Object(value)
   if (table === 'breakers') return Number.isFinite(failures) && (retryAt === null || Number.isFinite(retryAt))
   if (!Number.isFinite(since)) return false

@@ -4,7 +4,7 @@ import { isQuiet } from '../incidents/local-time.ts'
 import { summaryOf } from '../incidents/wording.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { afterAttempt, pauseAfter, pausedMs } from './breaker.ts'
-import { type Change, type Entry, fresh, isWaiting, keyOf, put, remove } from './records.ts'
+import { fresh, isWaiting, keyOf, type OutboxChange, type OutboxEntry, put, remove } from './records.ts'
 
 /** Most notifications that wait for one receiver. */
 export const WAITING_MAX = 500
@@ -23,7 +23,7 @@ export class Sender {
   readonly #receiver: ReceiverOptions
   readonly #context: NotifyContext
   /** An attempt that is not noted yet. If the store fails, the note is repeated and not the notification. */
-  #attempt: { readonly entry: Entry; readonly error: DeliveryError | null } | null = null
+  #attempt: { readonly entry: OutboxEntry; readonly error: DeliveryError | null } | null = null
   #nextAt = 0
   #tidyAt = 0
 
@@ -46,7 +46,7 @@ export class Sender {
     const patienceMs = Math.min(this.#tidyAt - clock.now(), due.length > 0 ? pauseMs : TIDY_MS)
     if (excess > 0 && excess < CHANGES_MAX && patienceMs > 0) return patienceMs
     if (await this.#tidy(entries)) return 0
-    const putOffMs = ({ partly }: Entry): number => pausedMs(partly, clock.wall())
+    const putOffMs = ({ partly }: OutboxEntry): number => pausedMs(partly, clock.wall())
     const entry = due.find((each) => putOffMs(each) === 0)
     if (entry === undefined)
       return entries.some(isWaiting)
@@ -74,7 +74,7 @@ export class Sender {
     const after = attempted(entry, error, now)
     const { state, partly } = after
     const breaker = afterAttempt(breakers.get(receiver), error, now, partly !== undefined)
-    const changes: Change[] = [['breakers', receiver, breaker]]
+    const changes: OutboxChange[] = [['breakers', receiver, breaker]]
     // Its end may have taken its place during the attempt.
     if (state !== 'due' || outbox.get(keyOf(entry)) !== undefined) changes.push(put(after))
     await store.write(changes)
@@ -83,7 +83,7 @@ export class Sender {
   }
 
   /** After the quiet hours, what has waited becomes one notification. Answers whether it changed something. */
-  async #release(entries: readonly Entry[]): Promise<boolean> {
+  async #release(entries: readonly OutboxEntry[]): Promise<boolean> {
     const { store, clock, options } = this.#context
     const now = clock.wall()
     const held = entries.filter(({ state }) => state === 'held')
@@ -96,12 +96,12 @@ export class Sender {
   }
 
   /** Gives up what is too old or too much, and forgets the oldest. Answers whether it changed something. */
-  async #tidy(entries: readonly Entry[]): Promise<boolean> {
+  async #tidy(entries: readonly OutboxEntry[]): Promise<boolean> {
     const { store, clock, metrics, log } = this.#context
     const now = clock.wall()
     const receiver = this.#receiver.name
     const waiting = entries.filter(isWaiting)
-    const isOld = ({ state, since }: Entry): boolean => state === 'due' && now - since >= GIVE_UP_MS
+    const isOld = ({ state, since }: OutboxEntry): boolean => state === 'due' && now - since >= GIVE_UP_MS
     const givenUp = waiting
       .filter((entry, i) => i < waiting.length - WAITING_MAX || isOld(entry))
       .slice(0, CHANGES_MAX)
@@ -121,7 +121,7 @@ export class Sender {
 }
 
 /** An entry after an attempt. One that is sent forgets whom it has reached, so a replay goes to all. */
-function attempted({ partly, ...entry }: Entry, error: DeliveryError | null, now: number): Entry {
+function attempted({ partly, ...entry }: OutboxEntry, error: DeliveryError | null, now: number): OutboxEntry {
   const attempts = entry.attempts + 1
   if (error === null) return { ...entry, state: 'sent', since: now, attempts, error: null }
   const reached = [...(partly?.reached ?? []), ...error.reached]

@@ -8,7 +8,14 @@ import {
 import { refused } from '../../../consensus/errors.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { Outbox } from './outbox.ts'
-import { type Breaker, type Change, type Entry, type Incident, isWaiting, type Records } from './records.ts'
+import {
+  type Incident,
+  isWaiting,
+  type OutboxChange,
+  type OutboxEntry,
+  type OutboxRecords,
+  type ReceiverBreaker,
+} from './records.ts'
 import { StoredTable } from './stored-table.ts'
 
 /** The holder of this lease sends. */
@@ -16,17 +23,17 @@ export const NOTIFIER_LEASE = 'notifier'
 
 /** Where a sender keeps its records. */
 export interface OutboxStore {
-  read(): Promise<Records>
+  read(): Promise<OutboxRecords>
   /** Makes all changes or none. */
-  write(changes: readonly Change[]): Promise<void>
+  write(changes: readonly OutboxChange[]): Promise<void>
   /** Calls `listener` when a record changes whose `TABLE/NAME` begins with `prefix`. Returns the way to stop. */
   watch(prefix: string, listener: () => void): () => void
 }
 
 /** Records that can be changed. */
-interface Tables extends Records {
+interface Tables extends OutboxRecords {
   readonly outbox: Outbox
-  readonly breakers: Map<string, Breaker>
+  readonly breakers: Map<string, ReceiverBreaker>
   readonly incidents: Map<string, Incident>
 }
 
@@ -39,8 +46,8 @@ export class ReplicatedOutboxStore implements OutboxStore {
   readonly #client: ConsensusClient
   readonly #records = emptyTables()
   readonly #tables = [
-    new StoredTable<Entry>('outbox', this.#records.outbox),
-    new StoredTable<Breaker>('breakers', this.#records.breakers),
+    new StoredTable<OutboxEntry>('outbox', this.#records.outbox),
+    new StoredTable<ReceiverBreaker>('breakers', this.#records.breakers),
     new StoredTable<Incident>('incidents', this.#records.incidents),
   ]
 
@@ -57,19 +64,19 @@ export class ReplicatedOutboxStore implements OutboxStore {
     }
   }
 
-  async read(consistency: Consistency = 'default'): Promise<Records> {
+  async read(consistency: Consistency = 'default'): Promise<OutboxRecords> {
     const { view } = await this.#client.read(consistency)
     for (const table of this.#tables) table.update(view)
     return this.#records
   }
 
-  write(changes: readonly Change[], options?: CallOptions): Promise<void> {
+  write(changes: readonly OutboxChange[], options?: CallOptions): Promise<void> {
     return this.#write([], changes, options)
   }
 
   async #write(
     fence: readonly KvOperation[],
-    changes: readonly Change[],
+    changes: readonly OutboxChange[],
     options?: CallOptions,
   ): Promise<void> {
     if (changes.length === 0) return
@@ -91,15 +98,15 @@ export class ReplicatedOutboxStore implements OutboxStore {
 /** The records of a node that sends without a quorum. */
 export class MemoryOutboxStore implements OutboxStore {
   readonly #tables = emptyTables()
-  readonly #listeners = new Listeners<[changes: readonly Change[]]>()
+  readonly #listeners = new Listeners<[changes: readonly OutboxChange[]]>()
   /** The threads of which somebody has got a notification. */
   readonly #heard = new Set<string>()
 
-  async read(): Promise<Records> {
+  async read(): Promise<OutboxRecords> {
     return this.#tables
   }
 
-  async write(changes: readonly Change[]): Promise<void> {
+  async write(changes: readonly OutboxChange[]): Promise<void> {
     for (const [table, name, record] of changes) {
       if (record === null) this.#tables[table].delete(name)
       else if (table === 'outbox') this.#put(name, record)
@@ -123,13 +130,13 @@ export class MemoryOutboxStore implements OutboxStore {
     this.#dropUnheard()
     for (const table of ['outbox', 'incidents'] as const) {
       for (const [name, record] of this.#tables[table]) {
-        await store.write([[table, name, record] as Change])
+        await store.write([[table, name, record] as OutboxChange])
         this.#tables[table].delete(name)
       }
     }
   }
 
-  #put(name: string, entry: Entry): void {
+  #put(name: string, entry: OutboxEntry): void {
     this.#tables.outbox.set(name, entry)
     const { state, partly } = entry
     const { body } = entry.message

@@ -1,6 +1,6 @@
 import { type KvEntry, NOTIFY_PREFIX, type StateView } from '../../../consensus/client.ts'
 import { parseJson } from '../../../runtime/json.ts'
-import { fits, type Records } from './records.ts'
+import { fits, type OutboxRecords } from './records.ts'
 
 const decoder = new TextDecoder()
 
@@ -13,14 +13,14 @@ interface Rows<Row> {
 
 /** Keeps one table of the records decoded. It is read after every change, so it follows the changes of the store. */
 export class StoredTable<Row> {
-  readonly #table: keyof Records
+  readonly #table: keyof OutboxRecords
   readonly #prefix: string
   readonly #createIndexes = new Map<string, number>()
   readonly #rows: Rows<Row>
   /** The log index of the last update. */
   #index: number | null = null
 
-  constructor(table: keyof Records, rows: Rows<Row>) {
+  constructor(table: keyof OutboxRecords, rows: Rows<Row>) {
     this.#table = table
     this.#prefix = `${NOTIFY_PREFIX}${table}/`
     this.#rows = rows

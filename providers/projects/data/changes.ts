@@ -1,7 +1,7 @@
 import type { Home } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem, Shape } from '../version.ts'
-import { nestedPlace, type Places, splitKey } from './places.ts'
+import { type DataLocations, nestedPlace, splitKey } from './places.ts'
 
 /** Something that the plan of a deploy says. */
 export interface DataRemark {
@@ -30,7 +30,7 @@ export function dataChanges(
   after: Layout,
   homes: readonly Pick<Home, 'places'>[],
 ): DataChanges {
-  const places: Places = Object.assign({}, ...homes.map((home) => home.places))
+  const places: DataLocations = Object.assign({}, ...homes.map((home) => home.places))
   const had = before.data.filter(({ key, scope }) => scope === 'local' && key in places)
   // The volume of an image counts as staying, unless its service goes or the files now mount something over it.
   for (const key of Object.keys(places).filter((each) => !before.data.some((item) => item.key === each))) {
@@ -129,7 +129,7 @@ function keepText(key: string): string {
 }
 
 /** Whether `item` has the data of `old`, or a part of them. */
-function goesOn(old: DataItem, item: DataItem, places: Places): boolean {
+function goesOn(old: DataItem, item: DataItem, places: DataLocations): boolean {
   const place = places[old.key]
   if (item.key === old.key) return true
   if (place !== undefined && 'volume' in place) return item.volume?.name === place.volume
@@ -138,7 +138,7 @@ function goesOn(old: DataItem, item: DataItem, places: Places): boolean {
   return pathBelow(was.rest, is.rest) !== null || pathBelow(is.rest, was.rest) !== null
 }
 
-function goesOnAsNamed(old: DataItem, item: DataItem, places: Places): boolean {
+function goesOnAsNamed(old: DataItem, item: DataItem, places: DataLocations): boolean {
   const [name, place] = [item.volume?.name ?? null, places[old.key]]
   return (
     name === null ||

@@ -10,7 +10,15 @@ import type { DataHost } from './data-host.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
 import { itemsOf } from './items.ts'
 import { leftMarkOf, type ProjectMarks, wasUsed } from './marks.ts'
-import { holds, nestedPlace, type Places, shortHash, splitKey, usualPlace, volumeLabels } from './places.ts'
+import {
+  type DataLocations,
+  holds,
+  nestedPlace,
+  shortHash,
+  splitKey,
+  usualPlace,
+  volumeLabels,
+} from './places.ts'
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
 import { homeOf, settle, usedMark } from './settle.ts'
@@ -36,7 +44,7 @@ export class LocalData implements Data {
     return itemsOf(this.#host.storage, version, signal)
   }
 
-  async open(project: Project, version: Version, signal: AbortSignal): Promise<Places> {
+  async open(project: Project, version: Version, signal: AbortSignal): Promise<DataLocations> {
     const all = await this.itemsOf(version, signal)
     const home = homeOf(project, this.#host.node)
     const items = all.filter(({ key, scope }) => scope !== 'disposable' || key.startsWith('folder:'))
@@ -64,7 +72,7 @@ export class LocalData implements Data {
     items: readonly DataItem[],
     home: Home | undefined,
     signal: AbortSignal,
-  ): Promise<Places> {
+  ): Promise<DataLocations> {
     const host = this.#host
     const { name } = project
     const marks = await settle(host, project, signal)
@@ -125,7 +133,7 @@ export class LocalData implements Data {
   async #markReplaced(
     project: string,
     at: string,
-    places: Places,
+    places: DataLocations,
     before: ProjectMarks,
     signal: AbortSignal,
   ): Promise<void> {
@@ -142,7 +150,7 @@ export class LocalData implements Data {
 
   async #remember(
     project: Project,
-    places: Places,
+    places: DataLocations,
     items: readonly DataItem[],
     before: ProjectMarks,
     signal: AbortSignal,

@@ -4,7 +4,7 @@ import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { DataPlace } from '../project.ts'
-import { holds, type Places } from './places.ts'
+import { type DataLocations, holds } from './places.ts'
 import { isMissingPath, type Storage, TOP } from './storage.ts'
 import { entriesOf, TYPES, tarOf } from './tar.ts'
 
@@ -12,7 +12,7 @@ import { entriesOf, TYPES, tarOf } from './tar.ts'
 export interface UsedMark {
   /** When it last got another place. ISO 8601, as all times of marks. */
   readonly at: string
-  readonly places: Places
+  readonly places: DataLocations
   /** When the newest version was made that the project had at that time. */
   readonly versionAt: string
   /** The names that the files gave to volumes, by key. */
@@ -32,7 +32,7 @@ export interface LeftMark {
   readonly id: string
   readonly at: string
   readonly to: string
-  readonly places: Places
+  readonly places: DataLocations
   /** False until this host has seen that the move was not given up. */
   readonly isFinal: boolean
 }
@@ -40,7 +40,7 @@ export interface LeftMark {
 /** What this host has made as the target of a move. */
 export interface CopyMark {
   readonly id: string
-  readonly places: Places
+  readonly places: DataLocations
   /** The comparison has passed, so the project may have started on them. */
   readonly isEqual: boolean
 }

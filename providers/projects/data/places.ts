@@ -8,7 +8,7 @@ import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem } from '../version.ts'
 
 /** By the key of the data item. */
-export type Places = Readonly<Record<string, DataPlace>>
+export type DataLocations = Readonly<Record<string, DataPlace>>
 
 /** The parts of the key of a data item. */
 export function splitKey(key: string): { readonly kind: string; readonly rest: string } {
@@ -52,7 +52,7 @@ export function volumeLabels(project: string, key: string): Record<string, strin
  * Where a folder of the project lies, if it is within or around others whose places are known: a version that binds `./data/db`
  * goes on with what another one has written to `./data`. Null if it is neither; `scattered` if those within it lie apart.
  */
-export function nestedPlace(key: string, known: Places): DataPlace | 'scattered' | null {
+export function nestedPlace(key: string, known: DataLocations): DataPlace | 'scattered' | null {
   const own = splitKey(key)
   const implied = new Set<string | null>()
   for (const [each, place] of Object.entries(known)) {
@@ -86,7 +86,7 @@ export function placeText(place: DataPlace): string {
 }
 
 /** Says where the data lie that a move has left on a host, and how to delete them. */
-export function leftBehindText(node: string, places: Places): string {
+export function leftBehindText(node: string, places: DataLocations): string {
   const all = Object.values(places)
   const volumes = all.flatMap((place) => ('volume' in place ? [shellQuote(place.volume)] : []))
   const paths = all.flatMap((place) => ('path' in place ? [shellQuote(place.path)] : []))

@@ -6,7 +6,7 @@ import type { DataItem } from '../version.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
 import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark } from './marks.ts'
-import { leftBehindText, type Places, placeText, shortHash } from './places.ts'
+import { type DataLocations, leftBehindText, placeText, shortHash } from './places.ts'
 
 /** What the record says about the data on a host; also about those that no copy uses now. */
 export function homeOf({ homes, formerHomes = [] }: Project, node: string): Home | undefined {
@@ -23,7 +23,7 @@ export async function settle(host: DataHost, project: Project, signal: AbortSign
   const { name } = project
   const before = await marks.read(name, signal)
   const home = homeOf(project, node)
-  const isHome = (places: Places) =>
+  const isHome = (places: DataLocations) =>
     home !== undefined &&
     Object.entries(places).every(([key, place]) => isDeepStrictEqual(home.places[key], place))
   const outcomeOf = (id: string) => project.outcomes.find(({ of }) => of === id)?.result
@@ -123,7 +123,7 @@ async function keepCopy(
 export function usedMark(
   project: Project,
   before: UsedMark | null,
-  places: Places,
+  places: DataLocations,
   items: readonly DataItem[],
 ): UsedMark {
   const names = { ...before?.names }
@@ -145,7 +145,7 @@ export function newestVersionAt({ versions }: Project): string {
 }
 
 /** The used places that no mark calls outdated yet. */
-function ownPlaces({ used, left }: ProjectMarks): Places {
+function ownPlaces({ used, left }: ProjectMarks): DataLocations {
   const all = Object.entries(used?.places ?? {})
   return Object.fromEntries(
     all.filter(([key, place]) => !used?.foreign.includes(key) && !leftMarkOf(left, place)),
@@ -153,7 +153,7 @@ function ownPlaces({ used, left }: ProjectMarks): Places {
 }
 
 /** Whether a home names any of these places. */
-function namesAny(places: Places, home: Home | undefined): boolean {
+function namesAny(places: DataLocations, home: Home | undefined): boolean {
   const named = Object.values(home?.places ?? {})
   return Object.values(places).some((place) => named.some((each) => isDeepStrictEqual(each, place)))
 }

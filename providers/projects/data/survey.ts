@@ -1,17 +1,17 @@
 import type { DataPlace, Home } from '../project.ts'
-import type { Places } from './places.ts'
+import type { DataLocations } from './places.ts'
 
 /** What one host has of a project that has no record. */
 export interface HostSurvey {
   /** Of local items. */
-  readonly places: Places
+  readonly places: DataLocations
   /** Whether the project has had any of them here. Otherwise the host just has a path or an external volume of that name. */
   readonly isCertain: boolean
   /** How many containers plain Compose has of it, and how many of those run. */
   readonly containers: number
   readonly running: number
   readonly unused: readonly DataPlace[]
-  readonly outdated: Places
+  readonly outdated: DataLocations
   readonly lacking: readonly string[]
   /** Those of `lacking` that no mark and no container of the project names. A host of 0.2.0 does not tell. */
   readonly neverUsed?: readonly string[]
@@ -38,7 +38,7 @@ export interface DataSurvey {
 /** Puts the answers together. @param answers by the name of the host */
 export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: readonly string[]): DataSurvey {
   const hosts = [...answers.keys()].sort().map((node) => ({ node, ...(answers.get(node) as HostSurvey) }))
-  const isFilled = (places: Places) => Object.keys(places).length > 0
+  const isFilled = (places: DataLocations) => Object.keys(places).length > 0
   const withData = hosts.filter(({ places }) => isFilled(places))
   const certain = withData.filter(({ isCertain }) => isCertain)
   const isNew = (key: string): boolean =>

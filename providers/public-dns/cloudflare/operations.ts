@@ -1,4 +1,4 @@
-import type { Change, FencingContext, TextEdit } from '../writer.ts'
+import type { DnsChange, FencingContext, TextEdit } from '../writer.ts'
 import { type Obstacle, subjectOf } from '../writing/obstacles.ts'
 import type { SetLookup } from '../writing/records.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
@@ -35,7 +35,7 @@ interface Operations {
  * servers record by record: between a deletion and a creation the name would have no address.
  */
 export function operationsFor(
-  changes: readonly Change[],
+  changes: readonly DnsChange[],
   standing: SetLookup<CloudflareRecord>,
   fencing: FencingContext,
 ): Operations {

@@ -1,4 +1,4 @@
-import type { Change } from '../writer.ts'
+import type { DnsChange } from '../writer.ts'
 import type { Obstacle } from '../writing/obstacles.ts'
 
 /** The code for a zone that has as many records as its plan allows. */
@@ -11,6 +11,6 @@ export const ZONE_FULL: Obstacle = {
 }
 
 /** How many records a change adds to the zone; negative if it frees some. */
-export function growthOf({ before, after }: Change): number {
+export function growthOf({ before, after }: DnsChange): number {
   return (after?.values.length ?? 0) - (before?.values.length ?? 0)
 }

@@ -1,11 +1,11 @@
 import { within } from '../../node-facts/addresses.ts'
 import type {
   AddressSet,
-  Change,
   CheckStep,
+  DnsChange,
+  DnsRefusal,
   DnsWriter,
   FencingContext,
-  Refusal,
   StandingRecord,
   TextEdit,
   ZoneReading,
@@ -63,18 +63,19 @@ export class CloudflareWriter implements DnsWriter {
   }
 
   async apply(
-    changes: readonly Change[],
+    changes: readonly DnsChange[],
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<readonly Refusal[]> {
+  ): Promise<readonly DnsRefusal[]> {
     if (changes.length === 0) return []
     const records = await this.#listFor(fencing, signal)
     const standing = indexSets(records)
     const [planned, now] = [indexSets(reading.records), indexSets(this.#withOwners(records))]
     const send = (write: Write): Promise<Envelope> => this.#api.write(write, fencing, signal)
     // A failover goes before new names, which a full zone refuses.
-    const urgency = (change: Change): number => (growthOf(change) <= 0 ? 0 : change.before === null ? 2 : 1)
+    const urgency = (change: DnsChange): number =>
+      growthOf(change) <= 0 ? 0 : change.before === null ? 2 : 1
     /** The zone has no room for this many more records. */
     let tooMany = Number.POSITIVE_INFINITY
     return applyInBatches(

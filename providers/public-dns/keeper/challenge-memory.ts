@@ -11,7 +11,7 @@ import { type GuardedCall, setUnderLease } from './memory.ts'
 import type { ChallengeRequest, ChallengeValue } from './requests.ts'
 
 /** A TXT value that the cluster has written or is about to write. */
-export interface Entry extends ChallengeValue {
+export interface ChallengeEntry extends ChallengeValue {
   /** The fencing token of the lease `certificates` under which it was last asked for. */
   readonly token: number
   /** False once the value is to go. */
@@ -25,7 +25,7 @@ export const OPEN_MS_MAX = 15 * 60_000
 /** With names of full length, so many fit the value of one key. */
 const ENTRIES_MAX = 500
 
-const keyOf = ({ name, value, isOpen }: Entry): string => `${name} ${value} ${isOpen}`
+const keyOf = ({ name, value, isOpen }: ChallengeEntry): string => `${name} ${value} ${isOpen}`
 const isSame = (a: ChallengeValue, b: ChallengeValue): boolean => a.name === b.name && a.value === b.value
 
 /**
@@ -33,7 +33,7 @@ const isSame = (a: ChallengeValue, b: ChallengeValue): boolean => a.name === b.n
  * ACME client. It is a key of the store, so the next holder of `dns_writer` cleans up. One instance serves one tenure of that lease.
  */
 export class ChallengeMemory {
-  entries: readonly Entry[] = []
+  entries: readonly ChallengeEntry[] = []
   /** The names whose addresses are only stand-ins. */
   standIns: readonly string[] = []
   readonly #key: string
@@ -82,14 +82,14 @@ export class ChallengeMemory {
   }
 
   /** Marks the chosen values as those that are to go. */
-  close(isChosen: (entry: Entry) => boolean): void {
+  close(isChosen: (entry: ChallengeEntry) => boolean): void {
     this.entries = this.entries.map((entry) =>
       entry.isOpen && isChosen(entry) ? { ...entry, isOpen: false } : entry,
     )
   }
 
   /** Forgets the chosen values after `afterMs`, and sooner if room gets scarce. */
-  forget(isChosen: (entry: Entry) => boolean, afterMs: number): void {
+  forget(isChosen: (entry: ChallengeEntry) => boolean, afterMs: number): void {
     const oldestFirst = this.entries.filter(isChosen)
     const surplus = this.entries.length - ENTRIES_MAX / 2
     const gone = new Set(oldestFirst.filter((entry, i) => i < surplus || this.ageOf(entry) >= afterMs))
@@ -102,7 +102,7 @@ export class ChallengeMemory {
   }
 
   /** For how many milliseconds this holder has known the entry in its state. */
-  ageOf(entry: Entry): number {
+  ageOf(entry: ChallengeEntry): number {
     return this.#now() - (this.#since.get(keyOf(entry)) ?? this.#now())
   }
 

@@ -1,13 +1,13 @@
 import type { DnsWriter } from '../writer.ts'
 import { NOT_LIVE } from './reconciler.ts'
-import type { ChallengeReport, ChallengeRequest, Verdict } from './requests.ts'
+import type { ChallengeReport, ChallengeRequest, ChallengeWriteResult } from './requests.ts'
 
 /** What became of a request in one zone. */
 export type ChallengeOutcome = Omit<ChallengeReport, 'zone' | 'provider'>
 
 interface Zone {
   /** Runs a round with the request. Answers the verdicts so far, or null if the zone is not confirmed. */
-  readonly round: () => Promise<readonly Verdict[] | null>
+  readonly round: () => Promise<readonly ChallengeWriteResult[] | null>
   readonly writer: Pick<DnsWriter, 'nameServers'>
 }
 

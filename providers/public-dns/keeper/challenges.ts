@@ -6,12 +6,19 @@ import { type ChallengeObstacle, hiding, obstacleToChallenge } from '../plan/cha
 import type { Problem, Wish } from '../plan/desired.ts'
 import { isAddress, type Ownership, planZone, type Step } from '../plan/planner.ts'
 import { type Shadow, shadowsIn, standInsFor } from '../plan/stand-ins.ts'
-import type { DnsWriter, FencingContext, Refusal, StandingRecord, TextEdit, ZoneReading } from '../writer.ts'
+import type {
+  DnsRefusal,
+  DnsWriter,
+  FencingContext,
+  StandingRecord,
+  TextEdit,
+  ZoneReading,
+} from '../writer.ts'
 import { EDITED, subjectOf } from '../writing/obstacles.ts'
-import { ChallengeMemory, type Entry } from './challenge-memory.ts'
+import { type ChallengeEntry, ChallengeMemory } from './challenge-memory.ts'
 import { LateValues } from './late-values.ts'
 import type { GuardedCall } from './memory.ts'
-import type { ChallengeRequest, ChallengeValue, Verdict } from './requests.ts'
+import type { ChallengeRequest, ChallengeValue, ChallengeWriteResult } from './requests.ts'
 
 interface ChallengesCollaborators {
   readonly client: ConsensusClient
@@ -39,7 +46,7 @@ export class Challenges {
   #asked: readonly ChallengeValue[] = []
   /** By the name of the challenge, as of this round. */
   readonly #shadows = new Map<string, Shadow>()
-  readonly #verdicts = new Map<string, Omit<Verdict, 'name'>>()
+  readonly #verdicts = new Map<string, Omit<ChallengeWriteResult, 'name'>>()
   #stuck: readonly Problem[] = []
   #hasWritten = false
 
@@ -51,7 +58,7 @@ export class Challenges {
   }
 
   /** What became of each name that the last round was asked for. A name that waits for its stand-ins is missing. */
-  get verdicts(): readonly Verdict[] {
+  get verdicts(): readonly ChallengeWriteResult[] {
     return [...this.#verdicts].map(([name, verdict]) => ({ name, ...verdict }))
   }
 
@@ -145,7 +152,7 @@ export class Challenges {
    */
   async write(
     reading: ZoneReading,
-    refusals: readonly Refusal[],
+    refusals: readonly DnsRefusal[],
     fencing: FencingContext,
     signal: AbortSignal,
   ): Promise<void> {
@@ -170,7 +177,7 @@ export class Challenges {
   #findShadows(records: readonly StandingRecord[], lasting: readonly StandingRecord[]): void {
     const [memory, late, writer] = [this.#memory, this.#late, this.#writer]
     const stands = standsIn(records)
-    const isGone = (entry: Entry): boolean => !entry.isOpen && !stands(entry)
+    const isGone = (entry: ChallengeEntry): boolean => !entry.isOpen && !stands(entry)
     memory.forget((entry) => isGone(entry) && !late.mayAppear(entry), 0)
     memory.forget(isGone, late.watchMs)
     const shadowOf = shadowsIn(lasting, writer.zone)
@@ -183,7 +190,7 @@ export class Challenges {
     }
   }
 
-  #refuse(entry: Entry, obstacle: ChallengeObstacle): void {
+  #refuse(entry: ChallengeEntry, obstacle: ChallengeObstacle): void {
     const memory = this.#memory
     if (this.#asks(entry.name, entry.value)) this.#verdicts.set(entry.name, obstacle)
     if (memory.wasStored(entry)) memory.close((each) => each === entry)
@@ -191,7 +198,7 @@ export class Challenges {
   }
 
   /** Whether the reading shows all stand-ins that a TXT record at `name` needs. */
-  #isCovered(name: string, records: readonly StandingRecord[], refusals: readonly Refusal[]): boolean {
+  #isCovered(name: string, records: readonly StandingRecord[], refusals: readonly DnsRefusal[]): boolean {
     const shadow = this.#shadows.get(name)
     if (shadow === undefined) return true
     const standing = new Set(records.filter(isAddress).map((record) => `${record.name} ${record.type}`))
@@ -212,7 +219,7 @@ export class Challenges {
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<Omit<Verdict, 'name'> | null> {
+  ): Promise<Omit<ChallengeWriteResult, 'name'> | null> {
     const { name, add, remove } = edit
     if (add.length + remove.length === 0) return { result: 'written', detail: '' }
     try {

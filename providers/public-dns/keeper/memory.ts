@@ -24,7 +24,7 @@ export interface Observed {
 }
 
 /** What the cluster knows about its own doings in a zone. */
-export interface Remembered extends Observed {
+export interface ZoneState extends Observed {
   readonly cluster: string
   /** An operator has confirmed the first plan, or a setting has skipped that. */
   readonly isConfirmed: boolean
@@ -55,7 +55,7 @@ export class ZoneMemory {
   }
 
   /** @throws ConsensusError as `ConsensusClient.read` */
-  async load(consistency: Consistency, signal: AbortSignal): Promise<Remembered> {
+  async load(consistency: Consistency, signal: AbortSignal): Promise<ZoneState> {
     const { view } = await this.#client.read(consistency, { signal })
     const cluster = this.#client.status().clusterId ?? ''
     const found = parse(view.kvGet(this.#key)?.value)
@@ -65,7 +65,7 @@ export class ZoneMemory {
   }
 
   /** Tells whose a record is: by its marker, or in a zone without markers by the values that the cluster wrote. */
-  ownership({ cluster, names }: Remembered): (record: StandingRecord) => Ownership {
+  ownership({ cluster, names }: ZoneState): (record: StandingRecord) => Ownership {
     const written = new Set(names.flatMap(({ name, values }) => values.map((value) => `${name} ${value}`)))
     return ({ name, value, owner }) => {
       if (owner === null) return written.has(`${name} ${value}`) ? 'ours' : 'foreign'
@@ -80,7 +80,7 @@ export class ZoneMemory {
    * @throws ConsensusError as `ConsensusClient.propose`, DnsWriterError `DNS_FENCED`
    */
   async save(
-    before: Remembered,
+    before: ZoneState,
     zone: {
       readonly wishes: readonly Wish[]
       readonly records: readonly StandingRecord[]
@@ -103,7 +103,7 @@ export class ZoneMemory {
       isOfNode: ofNodes.has(name),
       values: this.#marks ? [] : [...new Set(records.map(({ value }) => value))].sort(),
     }))
-    const next: Remembered = {
+    const next: ZoneState = {
       cluster: before.cluster,
       isConfirmed: true,
       names: names.sort(byName),
@@ -132,15 +132,15 @@ export async function setUnderLease(
 }
 
 /** The names that were written for nodes. */
-export function nodeNames({ names }: Remembered): readonly string[] {
+export function nodeNames({ names }: ZoneState): readonly string[] {
   return names.filter(({ isOfNode }) => isOfNode).map(({ name }) => name)
 }
 
 /** Null for a value of another form: older agents let users write this key. */
-function parse(bytes: Uint8Array | undefined): Remembered | null {
+function parse(bytes: Uint8Array | undefined): ZoneState | null {
   if (bytes === undefined) return null
   try {
-    const found = JSON.parse(Buffer.from(bytes).toString()) as Remembered
+    const found = JSON.parse(Buffer.from(bytes).toString()) as ZoneState
     const hasNames = found.names.every(
       ({ name, values }) => typeof name === 'string' && Array.isArray(values),
     )

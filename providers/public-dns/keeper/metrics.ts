@@ -2,7 +2,7 @@ import type { Counter, Registry } from 'prom-client'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 
 /** Metrics of the zones. The gauges have values only on the holder of the lease. */
-export class DnsMetrics {
+export class PublicDnsMetrics {
   readonly rounds: Counter<'zone' | 'result'>
   readonly changes: Counter<'zone' | 'action' | 'result'>
 

@@ -11,16 +11,16 @@ import { raisedTtlNote, raisedTtls, withRaisedTtls } from '../plan/raised-ttls.t
 import { riskyWildcards, wildcardUse, withAllowedWildcards } from '../plan/wildcards.ts'
 import type {
   AddressSet,
+  DnsRefusal,
   DnsWriter,
   FencingContext,
-  Refusal,
   StandingRecord,
   ZoneReading,
 } from '../writer.ts'
 import { Challenges } from './challenges.ts'
 import { Journal } from './journal.ts'
 import { WRITER_LEASE } from './lease.ts'
-import { type GuardedCall, nodeNames, type Observed, type Remembered, ZoneMemory } from './memory.ts'
+import { type GuardedCall, nodeNames, type Observed, ZoneMemory, type ZoneState } from './memory.ts'
 import { type ChallengeRequest, type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
 import { type DeletionLimits, keyOf, SafetyLimits, type TimedStep } from './safety-limits.ts'
 
@@ -46,11 +46,11 @@ export interface ReconcilerCollaborators {
 }
 
 /** What a round found and did. */
-export type Outcome = Omit<PlanReport, 'zone' | 'provider' | 'error'>
+export type ReconcileOutcome = Omit<PlanReport, 'zone' | 'provider' | 'error'>
 
 /** A zone as it was read, and the plan for it. */
-interface Survey {
-  readonly remembered: Remembered
+interface ZoneSurvey {
+  readonly remembered: ZoneState
   readonly observed: Observed
   readonly adopt: ReadonlySet<string>
   readonly isConfirmed: boolean
@@ -132,7 +132,7 @@ export class Reconciler {
     request: DnsRequest | null,
     signal: AbortSignal,
     challenges: ChallengeRequest | null = null,
-  ): Promise<Outcome> {
+  ): Promise<ReconcileOutcome> {
     const { dryRun } = this.#options
     // The lease is taken before the zone is read: a plan is never applied under a later token than it was made with.
     const { lease } = this
@@ -173,7 +173,7 @@ export class Reconciler {
     adopt: ReadonlySet<string>,
     challenges: ChallengeRequest | null,
     signal: AbortSignal,
-  ): Promise<Survey> {
+  ): Promise<ZoneSurvey> {
     const { writer, policy } = this.#options
     const remembered = await this.#memory.load('default', signal)
     await this.#journal.load(remembered.cluster, signal)
@@ -258,7 +258,7 @@ export class Reconciler {
     }
   }
 
-  #observe(remembered: Remembered, wishes: readonly Wish[], records: readonly StandingRecord[]): Observed {
+  #observe(remembered: ZoneState, wishes: readonly Wish[], records: readonly StandingRecord[]): Observed {
     const { writer, policy } = this.#options
     if (writer.kind !== 'webhook') return {}
     const ownership = this.#memory.ownership(remembered)
@@ -272,7 +272,7 @@ export class Reconciler {
 
   /** Puts back the foreign addresses that a failed write has deleted. Answers whether it may have changed the zone. */
   #recover(
-    { remembered, reading: { records } }: Survey,
+    { remembered, reading: { records } }: ZoneSurvey,
     lease: HeldLease | null,
     signal: AbortSignal,
   ): Promise<boolean> {
@@ -297,11 +297,11 @@ export class Reconciler {
   }
 
   async #apply(
-    { remembered, observed, adopt, reading, wishes, steps: planned }: Survey,
+    { remembered, observed, adopt, reading, wishes, steps: planned }: ZoneSurvey,
     steps: readonly TimedStep[],
     lease: HeldLease | null,
     signal: AbortSignal,
-  ): Promise<readonly Refusal[]> {
+  ): Promise<readonly DnsRefusal[]> {
     const { records } = reading
     const { fencing, call } = this.#rights(remembered, lease, signal)
     // A step that waits may have been applied already, if the service lists it late.
@@ -320,7 +320,7 @@ export class Reconciler {
 
   /** @throws DnsRequestError unless this node still holds `lease` */
   #rights(
-    { cluster }: Remembered,
+    { cluster }: ZoneState,
     lease: HeldLease | null,
     signal: AbortSignal,
   ): { readonly fencing: Required<FencingContext>; readonly call: GuardedCall } {
@@ -335,7 +335,7 @@ export class Reconciler {
     return { fencing: { cluster, fencingToken, holds, protect }, call }
   }
 
-  async #desired(remembered: Remembered): Promise<Desired> {
+  async #desired(remembered: ZoneState): Promise<Desired> {
     const silent = await this.#with.silent()
     const { catalog, leases, isComplete } = this.#with
     const [unheard] = this.#unheard(true)
@@ -367,7 +367,10 @@ export const NOT_LIVE = {
 } as const
 
 /** @param refusals null if nothing was sent */
-function changesOf(steps: readonly TimedStep[], refusals: readonly Refusal[] | null): Outcome['changes'] {
+function changesOf(
+  steps: readonly TimedStep[],
+  refusals: readonly DnsRefusal[] | null,
+): ReconcileOutcome['changes'] {
   const refused = new Map(refusals?.map(({ change, why }) => [keyOf(change), why]))
   const shown = (set: AddressSet | null) =>
     set && { values: set.values, ttlSeconds: set.ttlSeconds, proxied: set.proxied }

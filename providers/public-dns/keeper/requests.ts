@@ -43,7 +43,7 @@ export interface ChallengeRequest {
  * - `refused`: the service does not allow it. `unable`: nothing can be written to this zone as it is set up.
  * - `unavailable`: a later attempt may succeed.
  */
-export interface Verdict {
+export interface ChallengeWriteResult {
   readonly name: string
   readonly result: 'written' | 'alias' | 'delegated' | 'hides' | 'refused' | 'unable' | 'unavailable'
   readonly detail: string
@@ -56,8 +56,8 @@ export interface ChallengeReport {
   readonly zone: string
   readonly provider: DnsWriter['kind']
   /** The verdict about the whole request, if the zone carried out none of it. */
-  readonly failure: Omit<Verdict, 'name'> | null
-  readonly verdicts: readonly Verdict[]
+  readonly failure: Omit<ChallengeWriteResult, 'name'> | null
+  readonly verdicts: readonly ChallengeWriteResult[]
   /** As `DnsWriter.nameServers`; empty if the service cannot tell them. */
   readonly nameServers: readonly NameServer[]
 }

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import type { Problem } from '../plan/desired.ts'
-import type { Plan, Step } from '../plan/planner.ts'
-import type { Change, Refusal } from '../writer.ts'
+import type { Step, ZonePlan } from '../plan/planner.ts'
+import type { DnsChange, DnsRefusal } from '../writer.ts'
 import { subjectOf } from '../writing/obstacles.ts'
 
 /** When names that nobody asks for are deleted. */
@@ -38,7 +38,7 @@ export class SafetyLimits {
 
   /** @param unheard failed nodes whose services this node does not know */
   judge(
-    plan: Plan,
+    plan: ZonePlan,
     unheard: readonly string[],
     now: number,
   ): { readonly steps: readonly TimedStep[]; readonly problems: readonly Problem[] } {
@@ -78,7 +78,7 @@ export class SafetyLimits {
   }
 
   /** Notes that these steps were sent. One that is in the next plan again has had no effect. */
-  tried(steps: readonly Step[], refusals: readonly Refusal[], now: number): void {
+  tried(steps: readonly Step[], refusals: readonly DnsRefusal[], now: number): void {
     if (refusals.length < steps.length) this.#failed.clear()
     for (const { name } of steps) this.#failed.delete(name)
     for (const { change, kind, why } of refusals)
@@ -104,7 +104,7 @@ export class SafetyLimits {
 }
 
 /** The same text for the same change. */
-export function keyOf({ before, after }: Change): string {
+export function keyOf({ before, after }: DnsChange): string {
   return [before, after].map((set) => set && [set.name, set.ttlSeconds, set.proxied, ...set.values]).join(' ')
 }
 

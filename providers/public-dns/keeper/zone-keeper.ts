@@ -7,10 +7,10 @@ import { Breaker } from './breaker.ts'
 import { checkChallenges, NO_TEXTS } from './challenge-check.ts'
 import { type ChallengeOutcome, carryOut, NOTHING_TO_DO, notCarriedOut } from './challenge-rounds.ts'
 import { WRITER_LEASE } from './lease.ts'
-import type { DnsMetrics } from './metrics.ts'
+import type { PublicDnsMetrics } from './metrics.ts'
 import {
   NOT_LIVE,
-  type Outcome,
+  type ReconcileOutcome,
   Reconciler,
   type ReconcilerCollaborators,
   type ReconcilerOptions,
@@ -34,7 +34,7 @@ export interface ZoneOptions extends ReconcilerOptions {
 }
 
 interface ZoneCollaborators extends ReconcilerCollaborators {
-  readonly metrics: DnsMetrics
+  readonly metrics: PublicDnsMetrics
 }
 
 /** After a change the zone is read again this soon, and then after twice the time, up to the interval. */
@@ -62,7 +62,7 @@ export class ZoneKeeper {
   #rounds = 0
   #dueAt = Number.NEGATIVE_INFINITY
   /** The outcome of the last round, or why it made no plan. */
-  #last: Outcome | string = 'the zone has not been read yet'
+  #last: ReconcileOutcome | string = 'the zone has not been read yet'
   #told: ReadonlySet<string> = new Set()
 
   constructor(options: ZoneOptions, collaborators: ZoneCollaborators) {
@@ -239,7 +239,7 @@ export class ZoneKeeper {
     request: DnsRequest | null,
     signal: AbortSignal,
     challenges?: ChallengeRequest,
-  ): Promise<Outcome> {
+  ): Promise<ReconcileOutcome> {
     const { log, metrics, now } = this.#with
     const { name: zone, intervalMs } = this.options
     const fencingToken = this.#reconciler.lease?.fencingToken

@@ -1,4 +1,4 @@
-import type { AddressSet, Change, StandingRecord } from '../writer.ts'
+import type { AddressSet, DnsChange, StandingRecord } from '../writer.ts'
 import type { Problem, Wish } from './desired.ts'
 import { ancestry } from './names.ts'
 
@@ -6,14 +6,14 @@ import { ancestry } from './names.ts'
 export type Ownership = 'ours' | 'inherited' | 'foreign'
 
 /** One change, and what people call it. */
-export type Step = Change & {
+export type Step = DnsChange & {
   readonly action: 'create' | 'update' | 'adopt' | 'delete'
   readonly name: string
   readonly type: AddressSet['type']
 }
 
 /** What separates a zone from the wishes of the cluster. */
-export interface Plan {
+export interface ZonePlan {
   /** They leave each name with an address. */
   readonly steps: readonly Step[]
   /** The deletions of our names that nobody asks for. The caller decides when they are due. */
@@ -36,7 +36,7 @@ interface PlanInput {
 const TYPES = ['A', 'AAAA'] as const
 
 /** Compares the wishes with the zone. Pure. No step touches a foreign record, unless its name is to be adopted. */
-export function planZone(input: PlanInput): Plan {
+export function planZone(input: PlanInput): ZonePlan {
   const standing = Map.groupBy(input.records, ({ name }) => name)
   const steps: Step[] = []
   const problems: Problem[] = []

@@ -1,4 +1,4 @@
-import type { Change, FencingContext, Refusal } from '../writer.ts'
+import type { DnsChange, DnsRefusal, FencingContext } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { leftOverMarkers, markedBy, withOwners } from '../writing/markers.ts'
 import {
@@ -22,10 +22,10 @@ const UPDATE_BYTES_MAX = 64_000
 /** Raises the fence, applies the changes that were planned from `records`, and removes left-over markers. @throws DnsWriterError */
 export async function applyChanges(
   connection: Connection,
-  changes: readonly Change[],
+  changes: readonly DnsChange[],
   records: readonly WireRecord[],
   fencing: FencingContext,
-): Promise<readonly Refusal[]> {
+): Promise<readonly DnsRefusal[]> {
   const { zone } = connection
   const { cluster } = fencing
   const standing = indexSets(records)
@@ -62,8 +62,11 @@ export async function applyChanges(
 }
 
 /** Reads back, because BIND answers NOERROR when it drops the addresses beyond a limit of its update policy. */
-async function findDropped(connection: Connection, applied: readonly Change[]): Promise<readonly Refusal[]> {
-  const refusals: Refusal[] = []
+async function findDropped(
+  connection: Connection,
+  applied: readonly DnsChange[],
+): Promise<readonly DnsRefusal[]> {
+  const refusals: DnsRefusal[] = []
   for (const change of applied) {
     const { before, after } = change
     if (after === null || after.values.length <= (before?.values.length ?? 0)) continue

@@ -1,4 +1,4 @@
-import type { Change } from '../writer.ts'
+import type { DnsChange } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { bookkeepingName, markersIn, markerText, type StandingMarker } from '../writing/markers.ts'
 import { bystanders, subjectOf } from '../writing/obstacles.ts'
@@ -40,7 +40,7 @@ export function updateDenial(rcode: string, what: string): Denial {
 
 /** Makes a change and its markers, if the addresses and markers still stand as they were read. */
 export function updateFor(
-  change: Change,
+  change: DnsChange,
   standing: SetLookup<WireRecord>,
   zone: string,
   cluster: string,

@@ -1,12 +1,12 @@
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import type {
   AddressSet,
-  Change,
   CheckStep,
+  DnsChange,
+  DnsRefusal,
   DnsWriter,
   FencingContext,
   NameServer,
-  Refusal,
   TextEdit,
   ZoneReading,
 } from '../writer.ts'
@@ -78,11 +78,11 @@ export class Rfc2136Writer implements DnsWriter {
   }
 
   async apply(
-    changes: readonly Change[],
+    changes: readonly DnsChange[],
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<readonly Refusal[]> {
+  ): Promise<readonly DnsRefusal[]> {
     const records = this.#readings.get(reading)
     if (records === undefined && changes.length > 0)
       throw new TypeError('the reading is no answer of this writer')

@@ -1,4 +1,4 @@
-import type { Change, Refusal } from '../writer.ts'
+import type { DnsChange, DnsRefusal } from '../writer.ts'
 import { type Obstacle, subjectOf } from '../writing/obstacles.ts'
 
 /** How many single creations, updates or deletions may fail in a round in which nothing has succeeded. */
@@ -12,10 +12,10 @@ interface History {
   record: 'good' | 'bad' | 'unknown'
 }
 
-type Send = (batch: readonly Change[]) => Promise<Obstacle | null>
+type Send = (batch: readonly DnsChange[]) => Promise<Obstacle | null>
 
-const keyOf = (change: Change): string => `${subjectOf(change).name} ${subjectOf(change).type}`
-const actionOf = ({ before, after }: Change): string =>
+const keyOf = (change: DnsChange): string => `${subjectOf(change).name} ${subjectOf(change).type}`
+const actionOf = ({ before, after }: DnsChange): string =>
   before === null ? 'create' : after === null ? 'delete' : 'update'
 
 /**
@@ -26,8 +26,8 @@ export class Failures {
   readonly #histories = new Map<string, History>()
 
   /** The likeliest to succeed come first, so that bad records do not use up the attempts of every round. */
-  inOrder(changes: readonly Change[]): readonly Change[] {
-    const rank = (change: Change): number => {
+  inOrder(changes: readonly DnsChange[]): readonly DnsChange[] {
+    const rank = (change: DnsChange): number => {
       const { failures, record } = this.#historyOf(change)
       return failures + Number(record === 'bad')
     }
@@ -61,7 +61,7 @@ export class Failures {
    * @param hasWritten whether the plugin took any write of the round
    * @param marks whether markers went first, whose names suit every service
    */
-  judge(refusals: readonly Refusal[], hasWritten: boolean, marks: boolean): readonly Refusal[] {
+  judge(refusals: readonly DnsRefusal[], hasWritten: boolean, marks: boolean): readonly DnsRefusal[] {
     const failed = refusals
       .filter(({ kind }) => kind === 'failed')
       .map(({ change }) => ({ name: subjectOf(change).name, history: this.#note(change) }))
@@ -74,13 +74,13 @@ export class Failures {
     return refusals.map((refusal) => (refusal.kind === 'failed' ? { ...refusal, kind: 'denied' } : refusal))
   }
 
-  #historyOf(change: Change): History {
+  #historyOf(change: DnsChange): History {
     const isWildcard = subjectOf(change).name.startsWith('*')
     const { failures = 0, record = isWildcard ? 'bad' : 'unknown' } = this.#histories.get(keyOf(change)) ?? {}
     return { failures, record: change.before === null ? record : 'good' }
   }
 
-  #note(change: Change): History {
+  #note(change: DnsChange): History {
     const history = this.#historyOf(change)
     if (this.#histories.size >= REMEMBERED_MAX) this.#histories.clear()
     this.#histories.set(keyOf(change), history)

@@ -1,8 +1,8 @@
 import type {
   AddressSet,
-  Change,
+  DnsChange,
+  DnsRefusal,
   FencingContext,
-  Refusal,
   StandingRecord,
   TextEdit,
   ZoneReading,
@@ -70,10 +70,10 @@ export class Round {
 
   /** @throws DnsWriterError */
   async apply(
-    changes: readonly Change[],
+    changes: readonly DnsChange[],
     reading: ZoneReading,
     failures: Failures,
-  ): Promise<readonly Refusal[]> {
+  ): Promise<readonly DnsRefusal[]> {
     const { zone } = this.#plugin
     const { cluster } = this.#fencing
     await this.#list()
@@ -82,7 +82,7 @@ export class Round {
       indexSets(reading.records),
       indexSets(ownedRecords(this.#records, zone, this.#marks)),
     ]
-    const hasForeign = (change: Change): boolean => {
+    const hasForeign = (change: DnsChange): boolean => {
       const { name, type } = subjectOf(change)
       return (
         bystanders(change, first).length > 0 ||
@@ -145,7 +145,7 @@ export class Round {
   }
 
   /** Each marker has a name of its own, because some plugins keep only one value for a name. */
-  async #mark(batch: readonly Change[]): Promise<Obstacle | null> {
+  async #mark(batch: readonly DnsChange[]): Promise<Obstacle | null> {
     if (!this.#marks) return null
     const { zone } = this.#plugin
     const { cluster } = this.#fencing
@@ -191,7 +191,7 @@ export class Round {
     return obstacle
   }
 
-  async #change(batch: readonly Change[], first: SetLookup<PluginRecord>): Promise<Obstacle | null> {
+  async #change(batch: readonly DnsChange[], first: SetLookup<PluginRecord>): Promise<Obstacle | null> {
     const sets = batch.map((change) => {
       const subject = subjectOf(change)
       const others = bystanders(change, first)
@@ -245,7 +245,7 @@ export class Round {
 
   /** Writes one change, and puts back what the plugin should not have deleted. */
   async #putAlone(
-    change: Change,
+    change: DnsChange,
     endpoints: readonly Endpoint[],
     first: SetLookup<PluginRecord>,
   ): Promise<Obstacle | null> {
@@ -319,7 +319,7 @@ export class Round {
 }
 
 /** Records with a routing policy, such as weights, are several sets under one name. A write would merge them. */
-function policyObstacle(change: Change, standing: SetLookup<PluginRecord>): Obstacle | null {
+function policyObstacle(change: DnsChange, standing: SetLookup<PluginRecord>): Obstacle | null {
   const { name, type } = subjectOf(change)
   const hasPolicy = standing(name, type).some(({ endpoint }) => endpoint.setIdentifier)
   return hasPolicy ? { kind: 'conflict', why: `${name} has records with a routing policy` } : null
@@ -333,7 +333,7 @@ function areHostEntries(records: readonly PluginRecord[]): boolean {
   )
 }
 
-function hostEntryObstacle(change: Change, standing: SetLookup<PluginRecord>): Obstacle | null {
+function hostEntryObstacle(change: DnsChange, standing: SetLookup<PluginRecord>): Obstacle | null {
   const { name, type } = subjectOf(change)
   const [other] = bystanders(change, standing)
   if (other === undefined || !areHostEntries(standing(name, type))) return null

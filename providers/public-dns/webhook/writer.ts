@@ -1,10 +1,10 @@
 import type {
   AddressSet,
-  Change,
   CheckStep,
+  DnsChange,
+  DnsRefusal,
   DnsWriter,
   FencingContext,
-  Refusal,
   TextEdit,
   ZoneReading,
 } from '../writer.ts'
@@ -75,11 +75,11 @@ export class WebhookWriter implements DnsWriter {
   }
 
   async apply(
-    changes: readonly Change[],
+    changes: readonly DnsChange[],
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<readonly Refusal[]> {
+  ): Promise<readonly DnsRefusal[]> {
     if (changes.length === 0 && leftOverMarkers(this.#lastRead, this.zone, fencing.cluster).length === 0)
       return []
     return new Round(this.#plugin, this.marks, fencing, signal).apply(changes, reading, this.#failures)

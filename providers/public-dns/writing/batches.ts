@@ -1,13 +1,13 @@
-import type { Change, Refusal } from '../writer.ts'
+import type { DnsChange, DnsRefusal } from '../writer.ts'
 import { type Obstacle, subjectOf } from './obstacles.ts'
 
 interface Sender {
   /** What is known to stand against a change without asking the service. */
-  obstacle(change: Change): Obstacle | null
+  obstacle(change: DnsChange): Obstacle | null
   /** Only changes of one group share a batch. Groups go in the order of their first changes. */
-  groupOf?(change: Change): unknown
+  groupOf?(change: DnsChange): unknown
   /** Applies a batch. Answers null, or why the service did not take it. */
-  send(batch: readonly Change[]): Promise<Obstacle | null>
+  send(batch: readonly DnsChange[]): Promise<Obstacle | null>
 }
 
 /**
@@ -15,12 +15,12 @@ interface Sender {
  * their own, unless another change of their name was refused: a name that moves from A to AAAA must never have neither.
  */
 export async function applyInBatches(
-  changes: readonly Change[],
+  changes: readonly DnsChange[],
   sender: Sender,
-): Promise<readonly Refusal[]> {
-  const refusals: Refusal[] = []
+): Promise<readonly DnsRefusal[]> {
+  const refusals: DnsRefusal[] = []
   const unserved = new Set<string>()
-  const passes = (unit: readonly Change[], obstacle: Obstacle | null): boolean => {
+  const passes = (unit: readonly DnsChange[], obstacle: Obstacle | null): boolean => {
     if (obstacle === null) return true
     for (const change of unit) {
       refusals.push({ change, ...obstacle })
@@ -28,11 +28,11 @@ export async function applyInBatches(
     }
     return false
   }
-  const obstacleOf = (change: Change): Obstacle | null =>
+  const obstacleOf = (change: DnsChange): Obstacle | null =>
     change.after === null && unserved.has(subjectOf(change).name)
       ? { kind: 'conflict', why: 'the record stays until the other change of its name is taken' }
       : sender.obstacle(change)
-  const attempt = async (units: readonly (readonly Change[])[]): Promise<void> => {
+  const attempt = async (units: readonly (readonly DnsChange[])[]): Promise<void> => {
     const batch = units.filter((unit) => passes(unit, unit.map(obstacleOf).find(Boolean) ?? null))
     const [first] = batch
     if (first === undefined) return

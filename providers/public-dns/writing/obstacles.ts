@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
-import type { AddressSet, Change, Refusal, StandingRecord } from '../writer.ts'
+import type { AddressSet, DnsChange, DnsRefusal, StandingRecord } from '../writer.ts'
 import { isBookkeeping } from './markers.ts'
 import { isWithin, type ListedRecord, type SetLookup } from './records.ts'
 
 /** Why a change cannot be made. */
-export type Obstacle = Omit<Refusal, 'change'>
+export type Obstacle = Omit<DnsRefusal, 'change'>
 
 /** The obstacle of a change whose plan is out of date. */
 export const EDITED: Obstacle = {
@@ -15,7 +15,7 @@ export const EDITED: Obstacle = {
 const NAME = /^(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/
 
 /** The set that tells the name and type of a change. */
-export function subjectOf(change: Change): AddressSet {
+export function subjectOf(change: DnsChange): AddressSet {
   return change.after === null ? change.before : change.after
 }
 
@@ -25,14 +25,18 @@ export function isWritableName(name: string, zone: string): boolean {
 }
 
 /** The records of the change's name and type that it must leave alone. */
-export function bystanders<T extends ListedRecord>(change: Change, standing: SetLookup<T>): readonly T[] {
+export function bystanders<T extends ListedRecord>(change: DnsChange, standing: SetLookup<T>): readonly T[] {
   const { name, type } = subjectOf(change)
   const replaced = new Set(change.before?.values)
   return standing(name, type).filter(({ value }) => !replaced.has(value))
 }
 
 /** What in the zone stands against a change; null if nothing does. */
-export function obstacleTo(change: Change, standing: SetLookup<ListedRecord>, zone: string): Obstacle | null {
+export function obstacleTo(
+  change: DnsChange,
+  standing: SetLookup<ListedRecord>,
+  zone: string,
+): Obstacle | null {
   const { name, type, values } = subjectOf(change)
   if (!isWritableName(name, zone))
     return { kind: 'denied', why: `${name} is no host name in the zone ${zone}` }
@@ -54,7 +58,7 @@ export function obstacleTo(change: Change, standing: SetLookup<ListedRecord>, zo
 
 /** For services with one TTL for each name and type: refuses a change of the TTL alone, if it would also change a foreign record. */
 export function sharedTtlObstacle(
-  change: Change,
+  change: DnsChange,
   standing: SetLookup<StandingRecord>,
   cluster: string,
 ): Obstacle | null {
@@ -70,7 +74,7 @@ export function sharedTtlObstacle(
 
 /** Whether a change's name and type have other values or owners now than when it was planned. */
 export function wasEdited(
-  change: Change,
+  change: DnsChange,
   planned: SetLookup<StandingRecord>,
   now: SetLookup<StandingRecord>,
 ): boolean {

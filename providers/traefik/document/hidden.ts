@@ -2,7 +2,7 @@ import { Collector } from '../../../runtime/snapshot-map.ts'
 import type { Steps } from '../../../runtime/steps.ts'
 import { RuleError } from '../errors.ts'
 import type { Contribution } from '../instance/contribution.ts'
-import { type Part, type PartMap, perPart } from '../parts/part.ts'
+import { type DocumentPart, type PartMap, perPart } from '../parts/part.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { conditionsOf, covers } from '../rules/covers.ts'
 import { parseRule, type Rule } from '../rules/parse.ts'
@@ -141,7 +141,7 @@ function projectOf({ instance }: Contribution): string | undefined {
 }
 
 /** Leaves out routers below a parent, which meet only their siblings, and those of services that are gone. */
-function routersOf({ contributions, document }: Part): readonly Router[] {
+function routersOf({ contributions, document }: DocumentPart): readonly Router[] {
   const declarations = contributions.flatMap((owner) =>
     owner.gone
       ? []

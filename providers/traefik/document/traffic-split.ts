@@ -1,5 +1,5 @@
 import { compareText } from '../../../runtime/text.ts'
-import type { Placement } from '../instance/placement.ts'
+import type { TrafficPlacement } from '../instance/placement.ts'
 import type { Protocol } from '../instance/servers.ts'
 import { isObject, type Json, type JsonObject, newObject } from '../syntax/json.ts'
 import { isOlder } from '../syntax/schema-node.ts'
@@ -49,7 +49,7 @@ export function composeService(
   return { services: composer.services, remarks: composer.remarks, avoided: composer.avoided }
 }
 
-type Key = keyof Placement
+type Key = keyof TrafficPlacement
 
 class Composer {
   readonly services = new Map<string, JsonObject>()
@@ -234,7 +234,7 @@ class Composer {
 /** Groups copies by a number. Leaves out those without one. */
 function groups(
   copies: readonly Copy[],
-  by: (placement: Placement, node: string) => number | undefined,
+  by: (placement: TrafficPlacement, node: string) => number | undefined,
 ): Map<number, readonly Copy[]> {
   const result = new Map<number, Copy[]>()
   for (const copy of copies) {

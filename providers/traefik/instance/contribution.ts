@@ -8,11 +8,11 @@ import { isConfigLabel, isTraefikLabel, type Labels } from '../syntax/labels.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { checkTargets } from '../targets/rules.ts'
-import { complete, type InstanceOptions, type Work } from './defaults.ts'
+import { complete, type InstanceContext, type InstanceOptions } from './defaults.ts'
 import { faultsOf, lacksUsers } from './faults.ts'
 import { type Loss, lossesOf } from './losses.ts'
 import { type Mistake, misplacedGuards, readLabels } from './mistakes.ts'
-import { labelsOf, type Placement, placementOf } from './placement.ts'
+import { labelsOf, placementOf, type TrafficPlacement } from './placement.ts'
 
 /** What one instance adds to the document. */
 export interface Contribution {
@@ -35,7 +35,7 @@ export interface Contribution {
   readonly servers: ReadonlyMap<string, readonly JsonObject[]>
   /** The host names to which its labels send Traefik, if it is a container. */
   readonly hostNames: readonly string[]
-  readonly placement: Placement
+  readonly placement: TrafficPlacement
   /** Why it gets no traffic, for people; null if it does. */
   readonly excluded: string | null
   /** It stands in for instances that are gone, so its routers yield to all others. */
@@ -73,7 +73,7 @@ export function contributionOf(
   }
 }
 
-function contribute(work: Work): Contribution {
+function contribute(work: InstanceContext): Contribution {
   const { instance, labels, servers, ports, implied, problems } = work
   const release = work.options.release ?? NEWEST_RELEASE
   const report = (code: TraefikProblem['code'], label: string, what: string) =>
@@ -142,7 +142,7 @@ function suffixedIn({ key: from, section, kind, value }: Declared): Contribution
   })
 }
 
-function whyNoTraffic({ node, status, checks }: CatalogInstance, placement: Placement): string | null {
+function whyNoTraffic({ node, status, checks }: CatalogInstance, placement: TrafficPlacement): string | null {
   if (placement.drain === true) return 'constellation.drain says so'
   if (node.cordoned) return 'its node is cordoned'
   if (!node.alive) return 'its node has failed'
@@ -153,7 +153,7 @@ function whyNoTraffic({ node, status, checks }: CatalogInstance, placement: Plac
     : `it is critical: check ${JSON.stringify(failed.name)} fails`
 }
 
-function reportUnused({ instance, labels, mistakes, problems }: Work): void {
+function reportUnused({ instance, labels, mistakes, problems }: InstanceContext): void {
   for (const label of labels.keys()) {
     if (!isTraefikLabel(label) || isConfigLabel(label) || IGNORED.test(label)) continue
     if (mistakes.some((each) => each.label === label)) continue

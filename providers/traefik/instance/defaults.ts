@@ -32,7 +32,7 @@ export interface InstanceOptions {
 }
 
 /** A contribution while it is being made. `Contribution` explains the fields. */
-export interface Work {
+export interface InstanceContext {
   readonly instance: CatalogInstance
   readonly labels: Labels
   readonly options: InstanceOptions
@@ -45,7 +45,7 @@ export interface Work {
 }
 
 /** Adds the defaults to `config`, and moves the servers out of it. @throws LabelError if the service has no usable name */
-export function complete(config: JsonObject, work: Work): void {
+export function complete(config: JsonObject, work: InstanceContext): void {
   const name = normalize(work.instance.service.name)
   if (name === '')
     throw new LabelError('traefik.enable', 'needs a service name with a letter or a digit in it')
@@ -59,7 +59,12 @@ export function complete(config: JsonObject, work: Work): void {
   }
 }
 
-function completeServices(protocol: Protocol, section: JsonObject, name: string, work: Work): void {
+function completeServices(
+  protocol: Protocol,
+  section: JsonObject,
+  name: string,
+  work: InstanceContext,
+): void {
   if (protocol !== 'http' && section.routers === undefined && section.services === undefined) return
   const { instance } = work
   if (section.services === undefined) {
@@ -88,7 +93,7 @@ function takeServers(
   protocol: Protocol,
   key: string,
   { servers: written, ...rest }: JsonObject,
-  work: Work,
+  work: InstanceContext,
 ): JsonObject {
   const label = `traefik.${key}.loadbalancer`
   const balancer = Object.assign(newObject(), rest)
@@ -108,7 +113,7 @@ function takeServers(
   return balancer
 }
 
-function isSpoilt(key: string, { mistakes }: Work): boolean {
+function isSpoilt(key: string, { mistakes }: InstanceContext): boolean {
   return mistakes.some(({ spoils }) => spoils === key)
 }
 
@@ -124,7 +129,7 @@ function parentsIn(section: JsonObject): ReadonlySet<string> {
  */
 const STRATEGIES: Readonly<Record<string, string>> = { wrr: '3.4', p2c: '3.4', hrw: '3.6', leasttime: '3.6' }
 
-function checkStrategy(balancer: JsonObject, label: string, work: Work): void {
+function checkStrategy(balancer: JsonObject, label: string, work: InstanceContext): void {
   const { strategy } = balancer
   if (strategy === undefined) return
   const known = Object.hasOwn(STRATEGIES, String(strategy)) ? STRATEGIES[String(strategy)] : undefined
@@ -141,7 +146,7 @@ function checkStrategy(balancer: JsonObject, label: string, work: Work): void {
   work.problems.push(problem('version', work.instance, `${label}.strategy`, what))
 }
 
-function completeRouters(protocol: Protocol, section: JsonObject, name: string, work: Work): void {
+function completeRouters(protocol: Protocol, section: JsonObject, name: string, work: InstanceContext): void {
   const { instance, problems } = work
   const services = Object.keys(isObject(section.services) ? section.services : {})
   const label = `traefik.${protocol}.routers`
@@ -191,7 +196,7 @@ function completeRouters(protocol: Protocol, section: JsonObject, name: string, 
 }
 
 /** Takes entry points and TLS from the settings if labels give neither, because the two belong together. */
-function completeHttpRouter(router: JsonObject, key: string, name: string, work: Work): void {
+function completeHttpRouter(router: JsonObject, key: string, name: string, work: InstanceContext): void {
   const { domain, entryPoints, certResolver } = work.options
   if ((router.rule ?? '') === '') {
     const host = domain === undefined || domain === null ? name : `${name.toLowerCase()}.${domain}`

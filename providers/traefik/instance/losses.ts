@@ -2,7 +2,7 @@ import { mayOverlap, type Scope, scopeOf } from '../rules/scope.ts'
 import type { Declared } from '../syntax/declared.ts'
 import { objectAt, textsOf } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
-import type { Work } from './defaults.ts'
+import type { InstanceContext } from './defaults.ts'
 import type { Mistake } from './mistakes.ts'
 
 /** Why an object is left out. */
@@ -32,7 +32,7 @@ const LIKE_A_RULE = /^[\s!(]*(\w+\(|(Host|Path)(Regexp|Prefix)?(Strip)?:)/
  * would get the requests of a lost router without its protection. If the router for Host(`a`) && PathPrefix(`/admin`) went
  * alone, the one for Host(`a`) would serve /admin to everybody.
  */
-export function lossesOf(declared: readonly Declared[], work: Work): ReadonlyMap<string, Loss> {
+export function lossesOf(declared: readonly Declared[], work: InstanceContext): ReadonlyMap<string, Loss> {
   const lost = new Map<string, Loss>()
   if (work.mistakes.length === 0) return lost
   const lose = (key: string, cause: Mistake, how = '') => {
@@ -79,7 +79,7 @@ export function lossesOf(declared: readonly Declared[], work: Work): ReadonlyMap
 function meantByStrays(
   declared: readonly Declared[],
   needs: ReadonlyMap<string, ReadonlySet<string>>,
-  { mistakes }: Work,
+  { mistakes }: InstanceContext,
 ): readonly (readonly [key: string, cause: Mistake])[] {
   const used = new Set([...needs.values()].flatMap((needed) => [...needed]))
   const strays = mistakes.filter(
@@ -97,7 +97,7 @@ function needsOf({ section, kind, value }: Declared): ReadonlySet<string> {
   return new Set(referencesOf(kind, value).names.map((to) => `${section}.${to.kind}.${ownName(to.name)}`))
 }
 
-function mayProtect({ key, section, value }: Declared, { mistakes, labels }: Work): boolean {
+function mayProtect({ key, section, value }: Declared, { mistakes, labels }: InstanceContext): boolean {
   if (value.middlewares ?? value.parentRefs ?? objectAt(value, 'tls').options) return true
   // A service of another provider, such as noop@internal, may be there to turn requests away.
   if (ownName(String(value.service)).includes('@')) return true
@@ -110,7 +110,7 @@ function mayProtect({ key, section, value }: Declared, { mistakes, labels }: Wor
 }
 
 /** Goes by the labels, because a default may stand in the place of a misspelt one. */
-function claimOf({ key, section, value }: Declared, { labels, mistakes, ports }: Work): Claim {
+function claimOf({ key, section, value }: Declared, { labels, mistakes, ports }: InstanceContext): Claim {
   const prefix = `traefik.${key}.`.toLowerCase()
   const own = [...labels.keys()].filter((label) => label.toLowerCase().startsWith(prefix))
   const wrong = mistakes.filter(({ spoils }) => spoils === key).map(({ label }) => label)

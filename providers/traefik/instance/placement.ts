@@ -5,7 +5,7 @@ import type { Labels } from '../syntax/labels.ts'
 import { parseInteger } from '../syntax/scalars.ts'
 
 /** The share of traffic that a healthy copy of a service gets, from its labels `constellation.*`. */
-export interface Placement {
+export interface TrafficPlacement {
   /**
    * Copies of a higher tier get traffic only while no lower tier has a healthy copy; "priority" = the priority of the
    * node.
@@ -31,7 +31,7 @@ const PREFIX = 'constellation.'
 const TIER_MAX = 1000
 const WEIGHT_MAX = 1000
 
-type Reader = (label: string, text: string) => Placement
+type Reader = (label: string, text: string) => TrafficPlacement
 
 const READERS: Readonly<Record<string, Reader>> = {
   tier: (label, text) => ({
@@ -56,12 +56,12 @@ export function isPlacementLabel(label: string): boolean {
 
 /** Reads the `constellation.*` labels about traffic and ignores all others. Leaves out those with a bad value. */
 export function placementOf(labels: Labels): {
-  readonly placement: Placement
+  readonly placement: TrafficPlacement
   readonly errors: readonly LabelError[]
   /** The first error in a label that may be meant to keep requests away from the copy. */
   readonly unsure: LabelError | null
 } {
-  let placement: Placement = {}
+  let placement: TrafficPlacement = {}
   const errors: LabelError[] = []
   for (const [label, text] of labels) {
     const reader = isPlacementLabel(label) ? READERS[label.slice(PREFIX.length).toLowerCase()] : undefined

@@ -3,14 +3,14 @@ import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { canonicalJson, type JsonObject, objectAt, sameJson } from '../syntax/json.ts'
 import { type Encoded, Encoder, type Member, type Objects } from './objects.ts'
-import { type Part, type PartMap, partOf, prefersLocal, renderGroup } from './part.ts'
+import { type DocumentPart, type PartMap, partOf, prefersLocal, renderGroup } from './part.ts'
 import { isLendable } from './ties.ts'
 
 /** The parts put together. */
 export interface Assembled extends Encoded {
   readonly parts: PartMap
   readonly objects: Objects
-  readonly counts: Part['counts']
+  readonly counts: DocumentPart['counts']
   /** Whether a poller that names its node may get other bytes. */
   readonly hasVariants: boolean
 }
@@ -27,7 +27,7 @@ export class Assembly {
   #given: PartMap = new SnapshotMap()
   #parts: PartMap = new SnapshotMap()
   /** The part without instances: what every document has. */
-  #frame: Part | null = null
+  #frame: DocumentPart | null = null
   readonly #sums = { routers: 0, services: 0, servers: 0, variants: 0 }
   #last: Assembled | null = null
 
@@ -40,7 +40,7 @@ export class Assembly {
   *update(given: PartMap, options: RenderOptions): Steps<Assembled> {
     const hasFrame = this.#frame?.recipe.options === options
     if (this.#last !== null && given === this.#given && hasFrame) return this.#last
-    const [ended, begun] = [new Set<Part>(), new Map<Part, Part>()]
+    const [ended, begun] = [new Set<DocumentPart>(), new Map<DocumentPart, DocumentPart>()]
     if (!hasFrame) {
       const nodes = { priorities: new Map(), silent: new Set<string>() }
       const recipe = { group: [], borrowed: [], options, nodes, cache: undefined }
@@ -70,12 +70,12 @@ export class Assembly {
     return this.#last
   }
 
-  *#forPoller(part: Part): Steps<Part> {
+  *#forPoller(part: DocumentPart): Steps<DocumentPart> {
     if (this.#local === undefined || !prefersLocal(part)) return part
     return partOf(part.recipe, this.#local, yield* renderGroup(part.recipe, this.#local))
   }
 
-  #count(part: Part, by: 1 | -1): void {
+  #count(part: DocumentPart, by: 1 | -1): void {
     for (const what of ['routers', 'services', 'servers'] as const) this.#sums[what] += by * part.counts[what]
     if (prefersLocal(part)) this.#sums.variants += by
   }
@@ -113,7 +113,7 @@ interface Placed {
   readonly value: JsonObject
 }
 
-function* objectsOf(parts: Iterable<Part>): Generator<Placed> {
+function* objectsOf(parts: Iterable<DocumentPart>): Generator<Placed> {
   for (const { document } of parts) {
     for (const section in document) {
       for (const kind in objectAt(document, section)) {

@@ -1,7 +1,7 @@
 import { STEP_OBJECTS, type Steps, visiting } from '../../../runtime/steps.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { Contribution } from '../instance/contribution.ts'
-import type { Changes } from '../view/changes.ts'
+import type { ContributionChanges } from '../view/changes.ts'
 import { Multimap } from './multimap.ts'
 import { isLendable, type Ties, tiesOf, wordingOf } from './ties.ts'
 
@@ -35,7 +35,7 @@ export class Groups {
     return this.#wordings.has(key)
   }
 
-  *take(changes: Changes): Steps<Regrouping> {
+  *take(changes: ContributionChanges): Steps<Regrouping> {
     const ended = new Set<Group>()
     const seeds = new Set<Member>()
     const boundBefore = new Map<string, boolean>()

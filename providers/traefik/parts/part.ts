@@ -23,7 +23,7 @@ export interface Recipe {
 }
 
 /** The share of one group in the document. */
-export interface Part extends Pick<Rendered, 'problems' | 'counts' | 'ordered'> {
+export interface DocumentPart extends Pick<Rendered, 'problems' | 'counts' | 'ordered'> {
   readonly recipe: Recipe
   /** The node of the poller for which it was rendered. */
   readonly local: string | undefined
@@ -37,7 +37,7 @@ export interface Part extends Pick<Rendered, 'problems' | 'counts' | 'ordered'> 
 }
 
 /** The part of each service, by its name. Several services may share one. */
-export type PartMap = SnapshotMap<Part>
+export type PartMap = SnapshotMap<DocumentPart>
 
 /** Brings borrowed objects into a rendering. It is a stand-in, so their problems stay with their owners. */
 const [LENDER] = standIns({ name: '', sets: [{ labels: {}, nodes: [''] }] }) as [CatalogInstance]
@@ -55,7 +55,7 @@ export function* renderGroup(recipe: Recipe, local: string | undefined): Steps<R
 }
 
 /** What is kept of a rendering. */
-export function partOf(recipe: Recipe, local: string | undefined, rendered: Rendered): Part {
+export function partOf(recipe: Recipe, local: string | undefined, rendered: Rendered): DocumentPart {
   const { problems, counts, ordered, trace } = rendered
   const withoutServer = explainEmpty(rendered)
   return {
@@ -73,12 +73,12 @@ export function partOf(recipe: Recipe, local: string | undefined, rendered: Rend
 
 /** For a `Collector` over a {@link PartMap} that is to ask each part once. */
 export function perPart<R>(
-  pick: (part: Part) => readonly R[],
-): (part: Part, service: string) => readonly R[] {
+  pick: (part: DocumentPart) => readonly R[],
+): (part: DocumentPart, service: string) => readonly R[] {
   return (part, service) => (part.services[0] === service ? pick(part) : NONE)
 }
 
 /** Whether the part differs from one poller to another. */
-export function prefersLocal({ recipe }: Part): boolean {
+export function prefersLocal({ recipe }: DocumentPart): boolean {
   return recipe.group.some(({ placement }) => placement.localFirst === true)
 }

@@ -6,20 +6,20 @@ import { RenderCache } from '../document/render-cache.ts'
 import type { Declared } from '../syntax/declared.ts'
 import { sameJson } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
-import type { Changes } from '../view/changes.ts'
+import type { ContributionChanges } from '../view/changes.ts'
 import { type Group, Groups } from './groups.ts'
 import { Multimap } from './multimap.ts'
-import { type Part, type PartMap, partOf, type Recipe, renderGroup } from './part.ts'
+import { type DocumentPart, type PartMap, partOf, type Recipe, renderGroup } from './part.ts'
 import { isLendable } from './ties.ts'
 
 /** A group with fewer instances is rendered from scratch, in one step. */
 const CACHED_MIN = 16
 
 /** Keeps a rendered part for each group of instances, and renders those again that a change can affect. */
-export class Parts {
+export class DocumentParts {
   readonly #groups = new Groups()
   /** `asked`: the keys that the group has tried to borrow. */
-  readonly #rendered = new Map<Group, { readonly part: Part; readonly asked: readonly string[] }>()
+  readonly #rendered = new Map<Group, { readonly part: DocumentPart; readonly asked: readonly string[] }>()
   /** The lendable objects of all groups, by key. */
   readonly #lent = new Map<string, Declared>()
   readonly #askers = new Multimap<Group>()
@@ -27,7 +27,7 @@ export class Parts {
   #map: PartMap = new SnapshotMap();
 
   /** Applies the changes. Answers the same map as before if they affect nothing. */
-  *update(changes: Changes, options: RenderOptions, nodes: Recipe['nodes']): Steps<PartMap> {
+  *update(changes: ContributionChanges, options: RenderOptions, nodes: Recipe['nodes']): Steps<PartMap> {
     const { ended, begun } = yield* this.#groups.take(changes)
     const due = new Set<Group>()
     // Lenders go first, so that few groups have to be rendered twice.
@@ -68,7 +68,7 @@ export class Parts {
     return this.#map
   }
 
-  *#render(given: Omit<Recipe, 'borrowed'>, due: Set<Group>): Steps<Part> {
+  *#render(given: Omit<Recipe, 'borrowed'>, due: Set<Group>): Steps<DocumentPart> {
     const { group } = given
     const own = new Set<string>()
     const wanted = new Set<string>()

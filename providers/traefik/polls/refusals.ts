@@ -4,7 +4,7 @@ const ADDRESSES_MAX = 16
 const SERVED_MAX = 256
 
 /** Why the polls of a Traefik are answered with 4xx. */
-export interface Refusal {
+export interface PollRefusal {
   readonly address: string
   /** The Traefik runs on this host. */
   readonly isLocal: boolean
@@ -15,10 +15,10 @@ export interface Refusal {
 }
 
 /** `isStranger`: it is on another host and has never got a document here. Anybody who reaches the agent can be that. */
-export type ListedRefusal = Refusal & { readonly isStranger: boolean }
+export type ListedRefusal = PollRefusal & { readonly isStranger: boolean }
 
 /** The Traefiks that are being refused. A Traefik tries again within a second, so one refusal alone is somebody's trial. */
-export class Refusals {
+export class PollRefusals {
   readonly #now: () => number
   readonly #last = new Map<string, { refusal: ListedRefusal; at: number; isCertain: boolean }>()
   /** The addresses that have got a document, the latest last. */
@@ -30,7 +30,7 @@ export class Refusals {
   }
 
   /** @param hadDocument it has polled successfully before, so it is no trial */
-  add(refusal: Refusal, hadDocument: boolean): void {
+  add(refusal: PollRefusal, hadDocument: boolean): void {
     const at = this.#now()
     const before = this.#last.get(refusal.address)
     const isCertain = hadDocument || (before !== undefined && at - before.at < BACKOFF_MS_MAX)

@@ -2,14 +2,14 @@ import { isIP } from 'node:net'
 import { mayReachAgent, staysOnMachine } from '../../../discovery/agent-listeners.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { isIn, LOOPBACK_RANGE, parseRange } from '../../reach/addresses.ts'
-import type { Work } from '../instance/defaults.ts'
+import type { InstanceContext } from '../instance/defaults.ts'
 import { problem } from '../problem.ts'
 import type { Declared } from '../syntax/declared.ts'
 import { childObject, isObject, objectAt } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
 import type { TargetRules } from './allowed.ts'
 import { leadsToAgent, UNTRUSTED_HEADER } from './own-objects.ts'
-import { ANY_SERVER, type Target, targetsOf } from './targets.ts'
+import { ANY_SERVER, type LabelTarget, targetsOf } from './targets.ts'
 
 const NO_RULES: TargetRules = { agents: [], loopbackPorts: null, loopbackNames: [] }
 /** These addresses are on loopback, but agents carry their connections to services. */
@@ -21,7 +21,7 @@ const UNREADABLE = 'must name a host and the number of a port, such as 10.0.0.1:
  * `UNTRUSTED_HEADER`, because Traefik follows their redirects to any host, with any method.
  * @returns the host names that the labels of a container name, which may resolve to loopback
  */
-export function checkTargets(objects: readonly Declared[], work: Work): readonly string[] {
+export function checkTargets(objects: readonly Declared[], work: InstanceContext): readonly string[] {
   const names = new Set<string>()
   for (const object of objects) {
     checkReferences(object, work)
@@ -46,12 +46,12 @@ export function isPrivateLoopback(host: string): boolean {
   return staysOnMachine(host) && !isIn(TUNNELS, host)
 }
 
-function agentRefusal(place: HostPort, { options, instance }: Work): string | null {
+function agentRefusal(place: HostPort, { options, instance }: InstanceContext): string | null {
   if (!mayReachAgent((options.targets ?? NO_RULES).agents, place, instance.node.record)) return null
   return `may lead to an agent, since agents listen at port ${place.port}; use another port, or for the web UI the setting providers.traefik.ui_host`
 }
 
-function checkLoopback(object: Declared, label: string, place: HostPort, work: Work): void {
+function checkLoopback(object: Declared, label: string, place: HostPort, work: InstanceContext): void {
   const { loopbackPorts, loopbackNames } = work.options.targets ?? NO_RULES
   const isLocal = isPrivateLoopback(place.host) || loopbackNames.includes(place.host)
   if (!isLocal || loopbackPorts?.includes(place.port)) return
@@ -67,13 +67,17 @@ function checkLoopback(object: Declared, label: string, place: HostPort, work: W
 }
 
 /** What is remembered of an instance that is gone does not show whether it was a container, so it counts as one. */
-function isNamedByContainer({ field }: Target, label: string, { instance, labels, isGone }: Work): boolean {
+function isNamedByContainer(
+  { field }: LabelTarget,
+  label: string,
+  { instance, labels, isGone }: InstanceContext,
+): boolean {
   if (instance.service.source?.kind !== 'docker' && !isGone) return false
   // Any other server is where Docker has published the port.
   return field !== 'loadBalancer.server' || /\.url$/i.test(label) || labels.has('constellation.address')
 }
 
-function checkReferences(object: Declared, work: Work): void {
+function checkReferences(object: Declared, work: InstanceContext): void {
   for (const { name } of referencesOf(object.kind, object.value).names) {
     if (!leadsToAgent(ownName(name))) continue
     refuse(
@@ -91,13 +95,13 @@ function markHealthCheck({ section, value }: Declared): void {
   childObject(check, 'headers')[UNTRUSTED_HEADER] = '1'
 }
 
-function refuse({ key }: Declared, label: string, message: string, { mistakes }: Work): void {
+function refuse({ key }: Declared, label: string, message: string, { mistakes }: InstanceContext): void {
   if (!mistakes.some((each) => each.code === 'forbidden' && each.label === label))
     mistakes.push({ code: 'forbidden', label, message, spoils: key })
 }
 
 /** The label that gives a target, as it is spelt. For a server that is its URL, if it has one. */
-function labelOf({ key }: Declared, { field }: Target, { labels }: Work): string {
+function labelOf({ key }: Declared, { field }: LabelTarget, { labels }: InstanceContext): string {
   const path = `traefik.${key}.${field}`.toLowerCase()
   const written = [...labels.keys()].filter((label) => label.toLowerCase().startsWith(path))
   return written.find((label) => /\.(url|endpoints)$/i.test(label)) ?? written[0] ?? path

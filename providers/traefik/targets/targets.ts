@@ -4,7 +4,7 @@ import type { Declared } from '../syntax/declared.ts'
 import { isObject, type Json, type JsonObject, objectAt, textsOf } from '../syntax/json.ts'
 
 /** A place to which an object makes Traefik connect. */
-export interface Target {
+export interface LabelTarget {
   /** The field that names it, such as `forwardAuth.address`. */
   readonly field: string
   /** Its host is canonical. Null if the text has no host and port in a form that Go is sure to read as we do. */
@@ -26,7 +26,10 @@ const HOST_AND_PORT = /^(\[[^\]]*\]|[^:]*)(?::(\d*))?$/
  * to `syntax/schema.ts` must be added here.
  * @param servers those of the object, if it is a load balancer
  */
-export function targetsOf({ kind, value }: Declared, servers: readonly JsonObject[] = []): readonly Target[] {
+export function targetsOf(
+  { kind, value }: Declared,
+  servers: readonly JsonObject[] = [],
+): readonly LabelTarget[] {
   if (kind === 'middlewares') return calledBy(value)
   const targets = servers.map(({ url, address }) => ({
     field: 'loadBalancer.server',
@@ -35,7 +38,7 @@ export function targetsOf({ kind, value }: Declared, servers: readonly JsonObjec
   return [...targets, ...checkedBy(objectAt(value, 'loadBalancer', 'healthCheck'), targets)]
 }
 
-function checkedBy({ path, port }: JsonObject, servers: readonly Target[]): readonly Target[] {
+function checkedBy({ path, port }: JsonObject, servers: readonly LabelTarget[]): readonly LabelTarget[] {
   // Traefik resolves the path against the URL of the server, so a whole URL replaces the host.
   const elsewhere = textsOf(path)
     .filter((text) => URL_PARTS.test(text))
@@ -46,7 +49,7 @@ function checkedBy({ path, port }: JsonObject, servers: readonly Target[]): read
   return [...elsewhere, ...hosts.map((host) => ({ field, place: { host, port: Number(port) } }))]
 }
 
-function calledBy(middleware: JsonObject): readonly Target[] {
+function calledBy(middleware: JsonObject): readonly LabelTarget[] {
   const auth = textsOf(objectAt(middleware, 'forwardAuth').address).filter((text) => URL_PARTS.test(text))
   const { redis } = objectAt(middleware, 'rateLimit')
   const endpoints = textsOf(objectAt(redis).endpoints)
@@ -61,7 +64,7 @@ function calledBy(middleware: JsonObject): readonly Target[] {
 }
 
 /** Only a plugin knows what its options mean, so every option that reads as a URL or as `HOST:PORT` counts. */
-function inPlugin(value: Json | undefined, field: string): readonly Target[] {
+function inPlugin(value: Json | undefined, field: string): readonly LabelTarget[] {
   if (Array.isArray(value)) return value.flatMap((item) => inPlugin(item, field))
   if (isObject(value))
     return Object.entries(value).flatMap(([key, each]) => inPlugin(each, `${field}.${key}`))

@@ -2,7 +2,7 @@ import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { Contribution } from '../instance/contribution.ts'
 
 /** New contributions by {@link identity}; `undefined` for an instance that is gone. An entry may repeat what is known. */
-export type Changes = ReadonlyMap<string, Contribution | undefined>
+export type ContributionChanges = ReadonlyMap<string, Contribution | undefined>
 
 /** Names an instance in the whole cluster. */
 export function identity({ instance }: Contribution): string {
@@ -28,7 +28,7 @@ export class Servers {
   }
 
   /** Applies the changes. Returns the load balancers that have lost their last server, with the instances that had them. */
-  *take(changes: Changes): Steps<ReadonlyMap<string, readonly Contribution[]>> {
+  *take(changes: ContributionChanges): Steps<ReadonlyMap<string, readonly Contribution[]>> {
     const lost = new Map<string, readonly Contribution[]>()
     yield* visiting(changes, ([id, next]) => {
       const old = this.#byIdentity.get(id)

@@ -2,7 +2,7 @@ import { lacksRequirement } from '../../../discovery/catalog/requirements.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { Contribution } from '../instance/contribution.ts'
-import { type Changes, identity, Servers } from './changes.ts'
+import { type ContributionChanges, identity, Servers } from './changes.ts'
 
 /** How much may vanish at once, and how long a larger loss is held back. */
 export interface GuardOptions {
@@ -23,7 +23,7 @@ const END_MS = 10_000
  * server at all. A load balancer is not held if it has a server left, if its node was cordoned or lacks what the copy requires,
  * or if its copy is being drained.
  */
-export class Guard {
+export class LossGuard {
   readonly #clock: Clock
   #options: GuardOptions
   readonly #given = new Servers()
@@ -54,7 +54,7 @@ export class Guard {
   }
 
   /** The changes that pass, and those that the beginning or the end of a hold makes. */
-  *apply(changes: Changes): Steps<Changes> {
+  *apply(changes: ContributionChanges): Steps<ContributionChanges> {
     const [given, lost] = [this.#given, this.#lost]
     const good = given.balancerCount + lost.size
     for (const [key, members] of yield* given.take(changes)) lost.set(key, members)

@@ -3,7 +3,7 @@ import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { type Contribution, contributionOf } from '../instance/contribution.ts'
-import { type Changes, identity } from './changes.ts'
+import { type ContributionChanges, identity } from './changes.ts'
 import { type Remembered, standIns } from './remembered.ts'
 
 /** Reading the labels of an instance takes about 0.1 ms. */
@@ -24,7 +24,7 @@ export class Labels {
 }
 
 /** What the document is made from. */
-export interface Sources {
+export interface DocumentSources {
   readonly labels: Labels
   readonly services: ServiceMap
   /** Services whose routers outlive their instances. `version` changes whenever `remembered` does. */
@@ -32,19 +32,19 @@ export interface Sources {
 }
 
 /** Turns what has changed in the catalog and in the memory of routes into changes of contributions. */
-export class Reader {
-  #last: Sources | null = null
+export class LabelReader {
+  #last: DocumentSources | null = null
   readonly #byService = new Map<string, readonly Contribution[]>()
   /** The services that have only stand-ins. */
   readonly #gone = new Map<string, Remembered>()
 
   /** Whether these are the sources of the last `read`. */
-  hasRead({ labels, services, memory }: Sources): boolean {
+  hasRead({ labels, services, memory }: DocumentSources): boolean {
     const last = this.#last
     return last?.labels === labels && last.services === services && last.memory.version === memory.version
   }
 
-  *read(sources: Sources): Steps<Changes> {
+  *read(sources: DocumentSources): Steps<ContributionChanges> {
     const { labels, services, memory } = sources
     const last = this.#last?.labels === labels ? this.#last : null
     this.#last = sources

@@ -4,11 +4,11 @@ import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { type Assembled, Assembly } from '../parts/assembly.ts'
-import type { Part, PartMap, Recipe } from '../parts/part.ts'
-import { Parts } from '../parts/parts.ts'
-import type { Changes } from './changes.ts'
-import { Guard, type GuardOptions } from './guard.ts'
-import { Reader, type Sources } from './reader.ts'
+import type { DocumentPart, PartMap, Recipe } from '../parts/part.ts'
+import { DocumentParts } from '../parts/parts.ts'
+import type { ContributionChanges } from './changes.ts'
+import { type GuardOptions, LossGuard } from './guard.ts'
+import { type DocumentSources, LabelReader } from './reader.ts'
 import { type PortProbe, Restarts } from './restarts.ts'
 
 const STEP_LINES = 16
@@ -34,11 +34,11 @@ export interface Rendering {
  * render each of them as if it were the whole cluster, and replaces their objects in the document.
  */
 export class Renderer {
-  readonly guard: Guard
+  readonly guard: LossGuard
   readonly #with: RendererCollaborators
-  readonly #reader = new Reader()
+  readonly #reader = new LabelReader()
   readonly #restarts: Restarts
-  readonly #parts = new Parts()
+  readonly #parts = new DocumentParts()
   readonly #assembly = new Assembly()
   #nodes: { readonly text: string; readonly value: Recipe['nodes'] } | null = null
   #reported: PartMap = new SnapshotMap()
@@ -47,11 +47,11 @@ export class Renderer {
   constructor(guard: GuardOptions, collaborators: RendererCollaborators) {
     this.#with = collaborators
     this.#restarts = new Restarts(collaborators.probe)
-    this.guard = new Guard(guard, collaborators.clock)
+    this.guard = new LossGuard(guard, collaborators.clock)
   }
 
   /** Answers the same object as before if nothing has changed. One update must end before the next begins. */
-  *update(sources: Sources, { priorities, silent }: Recipe['nodes']): Steps<Rendering> {
+  *update(sources: DocumentSources, { priorities, silent }: Recipe['nodes']): Steps<Rendering> {
     const last = this.#last
     const nowMs = this.#with.clock.now()
     const text = JSON.stringify([[...priorities], [...silent]])
@@ -81,7 +81,7 @@ export class Renderer {
     return this.#last
   }
 
-  *#changes(sources: Sources, nowMs: number): Steps<Changes> {
+  *#changes(sources: DocumentSources, nowMs: number): Steps<ContributionChanges> {
     const read = yield* this.#reader.read(sources)
     const hasNode = sources.labels.options.retries ? this.#with.hasNode : null
     return yield* this.guard.apply(yield* this.#restarts.apply(read, hasNode, nowMs))
@@ -89,7 +89,7 @@ export class Renderer {
 
   /** Logs each problem once, when it appears. */
   *#report(before: PartMap, after: PartMap): Steps<void> {
-    const [ended, begun] = [new Set<Part>(), new Set<Part>()]
+    const [ended, begun] = [new Set<DocumentPart>(), new Set<DocumentPart>()]
     yield* visiting(after.changesSince(before), ([, now, was]) => {
       if (now?.problems.length) begun.add(now)
       if (was?.problems.length) ended.add(was)

@@ -2,7 +2,7 @@ import { splitHostPort } from '../../../discovery/health/probes/address.ts'
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { Contribution } from '../instance/contribution.ts'
-import { type Changes, Servers } from './changes.ts'
+import { type ContributionChanges, Servers } from './changes.ts'
 
 /** An agent takes at most 9 s to stop, and a few to start. */
 const RESTART_MS = 20_000
@@ -52,7 +52,11 @@ export class Restarts {
    * ends of such delays.
    * @param hasNode null: nothing is kept
    */
-  *apply(changes: Changes, hasNode: ((name: string) => boolean) | null, nowMs: number): Steps<Changes> {
+  *apply(
+    changes: ContributionChanges,
+    hasNode: ((name: string) => boolean) | null,
+    nowMs: number,
+  ): Steps<ContributionChanges> {
     yield* visiting(changes, ([id, next]) => this.#note(id, next, hasNode))
     yield* this.#given.take(changes)
     this.#lookedAtMs = nowMs

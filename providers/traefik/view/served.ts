@@ -7,7 +7,7 @@ import type { Ordered } from '../document/resolvers.ts'
 import type { EmptyBalancer } from '../explain.ts'
 import type { Assembled } from '../parts/assembly.ts'
 import type { Objects } from '../parts/objects.ts'
-import { type Part, type PartMap, perPart, renderGroup } from '../parts/part.ts'
+import { type DocumentPart, type PartMap, perPart, renderGroup } from '../parts/part.ts'
 import { isLendable } from '../parts/ties.ts'
 import type { TraefikProblem } from '../problem.ts'
 
@@ -103,7 +103,7 @@ export class TraefikDocument {
     }
   }
 
-  #partsBut(own: Part): readonly Part[] {
+  #partsBut(own: DocumentPart): readonly DocumentPart[] {
     return [...this.parts].flatMap(([service, part]) =>
       part !== own && part.services[0] === service ? part : [],
     )

@@ -7,7 +7,7 @@ import { atOnce, begin, inTurns, ownTurn, SharedSteps, type Steps, visiting } fr
 import type { RenderOptions } from '../document/render.ts'
 import { Assembly } from '../parts/assembly.ts'
 import type { GuardOptions } from './guard.ts'
-import { Labels, type Sources, STEP_INSTANCES } from './reader.ts'
+import { type DocumentSources, Labels, STEP_INSTANCES } from './reader.ts'
 import { textToRemember } from './remembered.ts'
 import { Renderer, type Rendering } from './renderer.ts'
 import type { PortProbe } from './restarts.ts'
@@ -33,7 +33,7 @@ interface TraefikViewCollaborators {
   readonly silent?: () => ReadonlySet<string>
   /** Tries the port of a last copy on a failed node. Without it, such a copy is not kept. */
   readonly probe?: PortProbe
-  readonly memory?: Sources['memory']
+  readonly memory?: DocumentSources['memory']
 }
 
 /** Most documents kept for Traefiks that name their node. */
@@ -42,7 +42,7 @@ const VARIANTS_MAX = 256
 const HELD_BURST = 5
 /** Fewer missing services than this do not make the document untrustworthy. */
 const MISSING_MIN = 3
-const NO_MEMORY: Sources['memory'] = { version: 0, remembered: new Map() }
+const NO_MEMORY: DocumentSources['memory'] = { version: 0, remembered: new Map() }
 
 /** The documents for the pollers that name one node, or none. */
 interface Variant {

@@ -12,7 +12,7 @@ import type { RaftPeer } from '../../../consensus/client.ts'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { endpointsOf } from '../../../providers/docker/catalog/endpoints.ts'
 import type { Container } from '../../../providers/docker/engine/container.ts'
-import type { Wishes } from '../../../providers/docker/labels/labels.ts'
+import type { ContainerWishes } from '../../../providers/docker/labels/labels.ts'
 import { renderContributions } from '../../../providers/traefik/document/render.ts'
 import { contributionOf } from '../../../providers/traefik/instance/contribution.ts'
 import { instance } from '../../providers/traefik/fixtures.ts'
@@ -121,7 +121,7 @@ export function container(labels: Record<string, string>, hostIp: string): reado
   const bindings = hostIp === 'exposed' ? [] : ports.map((port) => ({ ...port, hostIp, hostPort: 8080 }))
   const [main, endpoints] = endpointsOf(
     { ports, bindings, networks: [], networkMode: 'bridge' } as unknown as Container,
-    { port: null, address: null, network: null, tags: [] } as unknown as Wishes,
+    { port: null, address: null, network: null, tags: [] } as unknown as ContainerWishes,
     { nodeAddress: '10.0.0.1', routableNetworks: new Set(), lookUp: () => undefined },
   )
   const plain = instance({

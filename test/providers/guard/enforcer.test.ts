@@ -9,10 +9,10 @@ import {
   readHeartbeat,
   writeRecord,
 } from '../../../providers/guard/files.ts'
-import type { Running } from '../../../providers/guard/overdue.ts'
+import type { RunningContainer } from '../../../providers/guard/overdue.ts'
 import { until } from '../../until.ts'
 
-const SHOP: Running = { id: 'shop', name: 'shop', labels: { [LEASE_LABEL]: 'project/shop' } }
+const SHOP: RunningContainer = { id: 'shop', name: 'shop', labels: { [LEASE_LABEL]: 'project/shop' } }
 const never = new Promise<never>(() => {})
 
 /** A guard whose engine never ends a container. The deadline of the shop is at 10 s, and its kill at 12 s. */
@@ -28,7 +28,7 @@ async function guard(t: Test) {
     return never
   }
   const engine = {
-    running: async (): Promise<Running[]> => [SHOP],
+    running: async (): Promise<RunningContainer[]> => [SHOP],
     stop: (id: string, seconds: number) => call(`stop ${id} ${seconds}`),
     kill: (id: string) => call(`kill ${id}`),
     remove: (name: string) => call(`remove ${name}`),

@@ -1,10 +1,10 @@
 import t from 'tap'
 import { type Deadline, LEASE_LABEL } from '../../../providers/guard/files.ts'
-import { overdue, type Running } from '../../../providers/guard/overdue.ts'
+import { overdue, type RunningContainer } from '../../../providers/guard/overdue.ts'
 import { PROJECT_TIMING, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
 
 const RUN_ONCE = { 'Constellation.Run-Once': ' True' }
-const RUNNING: readonly Running[] = [
+const RUNNING: readonly RunningContainer[] = [
   { id: '1', name: 'shop', labels: { [LEASE_LABEL]: 'project/shop' } },
   { id: '2', name: 'job', labels: RUN_ONCE },
   { id: '3', name: 'other', labels: {} },

@@ -3,7 +3,7 @@ import { LEASE_PREFIX, NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
 import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
-import { fresh, put, type Records, remove } from '../../../providers/notify/outbox/records.ts'
+import { fresh, type OutboxRecords, put, remove } from '../../../providers/notify/outbox/records.ts'
 import {
   MemoryOutboxStore,
   type OutboxStore,
@@ -124,7 +124,7 @@ t.test('a read follows the changes, and lists the keys again only if it has miss
     context: { store },
   } = await benchWith('c', 'b', 'a')
   const entry = (id: string) => fresh('ntfy', messageOf(id), 1)
-  const ids = ({ outbox }: Records) => [...outbox.values()].map(({ message }) => message.id).join('')
+  const ids = ({ outbox }: OutboxRecords) => [...outbox.values()].map(({ message }) => message.id).join('')
   const first = (await store.read()).outbox.of('ntfy')
   const { view } = await client.read('stale')
   const listings = t.capture(view, 'kvList', view.kvList)

@@ -11,7 +11,7 @@ import type { DataHost } from '../../../providers/projects/data/data-host.ts'
 import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { Marks } from '../../../providers/projects/data/marks.ts'
-import type { Places } from '../../../providers/projects/data/places.ts'
+import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../providers/projects/data/survey.ts'
 import type { DataPlace, Project } from '../../../providers/projects/project.ts'
@@ -55,7 +55,7 @@ export class TestHost implements DataHost {
   }
 
   /** Opens the data for the newest version. */
-  open(project: Project): Promise<Places> {
+  open(project: Project): Promise<DataLocations> {
     return this.data.open(project, project.versions.at(-1) as Version, NEVER)
   }
 
@@ -105,7 +105,7 @@ export class TestHost implements DataHost {
   }
 
   /** All that a copy must keep, by the keys of the places. */
-  contents(places: Places): Record<string, string[]> {
+  contents(places: DataLocations): Record<string, string[]> {
     return Object.fromEntries(
       Object.entries(places).map(([key, place]) => [key, listing(Buffer.from(this.pathOf(place)))]),
     )

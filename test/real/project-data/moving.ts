@@ -3,7 +3,7 @@ import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, writeFi
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { Wire } from '../../../providers/projects/data/move/wire.ts'
-import type { Places } from '../../../providers/projects/data/places.ts'
+import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import type { DataPlace } from '../../../providers/projects/project.ts'
 import { FRAMES } from '../../../runtime/framed-socket.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
@@ -21,7 +21,7 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
   async function running(t: Test, name: string, volumes = ['db:/a'], bytes = 1000, image = 'localhost/bb:1') {
     const shape = await shapeOf({ db: { image, volumes } })
     const project = await n1.deploy(projectOf(name, shape))
-    const places: Places = project.homes[0]?.places ?? {}
+    const places: DataLocations = project.homes[0]?.places ?? {}
     for (const place of Object.values(places)) fill(n1.pathOf(place), bytes)
     return {
       shape,
@@ -130,7 +130,7 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       async () => Object.keys((await n1.marks.read('undone', AbortSignal.timeout(9000))).left).length > 0,
     )
     await t.rejects(n1.open(project), OUTDATED, 'a start without the data makes them outdated too')
-    const again = (chosen: Places) => ({
+    const again = (chosen: DataLocations) => ({
       ...moves.project,
       homes: [{ node: 'n1', places: chosen, acceptedAt: new Date().toISOString() }],
     })

@@ -1,15 +1,15 @@
 /** A command with its arguments. */
-export type Command = readonly [program: string, ...args: string[]]
+export type FirewallCommand = readonly [program: string, ...args: string[]]
 
 /** The active firewall of this host, as it was when it was read. */
 export interface Firewall {
   readonly name: string
   /** The commands that let a TCP port in, now and after a reboot. None if it has a rule for the port, however narrow. */
-  toOpen(port: number): readonly Command[]
+  toOpen(port: number): readonly FirewallCommand[]
 }
 
 /** Runs a command and answers its output; null if the program is missing or fails, as it does for a user who is not root. */
-export type Ask = (...command: Command) => Promise<string | null>
+export type Ask = (...command: FirewallCommand) => Promise<string | null>
 
 /** Whether `80`, `80-90` or `80:90` holds the port. */
 export function covers(range: string, port: number): boolean {

@@ -1,4 +1,4 @@
-import { type Ask, type Command, covers, type Firewall } from './firewall.ts'
+import { type Ask, covers, type Firewall, type FirewallCommand } from './firewall.ts'
 
 /** The services of firewalld that stand for a port of ours. */
 const SERVICES: Readonly<Record<number, string>> = { 80: 'http', 443: 'https' }
@@ -32,7 +32,7 @@ function hasRule(rules: string, port: number): boolean {
 }
 
 /** `--reload` would also end what the operator has allowed for now only. The lasting rule comes first, so that a repetition mends a failure. */
-function opening(zone: string, port: number): readonly Command[] {
+function opening(zone: string, port: number): readonly FirewallCommand[] {
   const rule = [`--zone=${zone}`, `--add-port=${port}/tcp`]
   return [
     ['firewall-cmd', '--permanent', ...rule],

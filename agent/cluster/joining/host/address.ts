@@ -9,7 +9,7 @@ import type { Config } from '../../../config/types.ts'
 import { dialAddress, MESH_PORT } from '../../../config/values.ts'
 import { INNER_BRIDGE } from '../../own-address/interfaces.ts'
 import { JoinError } from '../errors.ts'
-import type { Changes } from './installation.ts'
+import type { ConfigChanges } from './installation.ts'
 
 /** An IP address of this host. */
 export interface OwnAddress {
@@ -101,7 +101,7 @@ function dialable(text: string, defaultPort: number, shown: string): HostPort {
 }
 
 /** A place as settings. Loopback is advertised in so many words, which tells it from the default that nobody chose. */
-export function placeSettings(place: MeshPlace): Changes {
+export function placeSettings(place: MeshPlace): ConfigChanges {
   const [listen, advertise] = [formatHostPort(place.listen), formatHostPort(place.advertise)]
   const isImplied = listen === advertise && !isLoopback(place.listen.host)
   return { 'mesh.listen': listen, 'mesh.advertise': isImplied ? null : advertise }

@@ -20,7 +20,7 @@ export const USUAL_FILE = '/etc/constellation/constellation.yaml'
 export const SYSTEMD_RUNS = '/run/systemd/system'
 
 /** The flags that say where the agent of this host keeps its things. */
-export interface Places {
+export interface InstallationPaths {
   readonly config?: string
   readonly dataDir?: string
   readonly node?: string
@@ -29,7 +29,7 @@ export interface Places {
 }
 
 /** New values of settings. Null takes a setting out of the file. */
-export type Changes = Readonly<Record<string, string | boolean | readonly string[] | null>>
+export type ConfigChanges = Readonly<Record<string, string | boolean | readonly string[] | null>>
 
 type Surroundings = Pick<ConfigSources, 'env' | 'tables'>
 
@@ -40,10 +40,10 @@ export class Installation {
   /** As it was when this object was made, with the address that the agent has moved to. */
   readonly config: Config
   readonly #surroundings: Surroundings
-  readonly #places: Places
+  readonly #places: InstallationPaths
 
   /** @throws ConfigError */
-  constructor(places: Places, { env, tables }: Surroundings) {
+  constructor(places: InstallationPaths, { env, tables }: Surroundings) {
     this.#surroundings = { env, tables }
     this.#places = places
     this.file = resolve(places.config ?? (env.CONSTELLATION_CONFIG || USUAL_FILE))
@@ -86,12 +86,12 @@ export class Installation {
    * The text of the configuration with these changes and those of the flags. Comments and other settings stay. Null if nothing
    * differs. @throws JoinError if a variable would override a change
    */
-  async edited(changes: Changes): Promise<string | null> {
+  async edited(changes: ConfigChanges): Promise<string | null> {
     const bytes = await readIfThere(this.file)
     const document = editable(bytes === null ? '' : decodeText(bytes))
     const before = JSON.stringify(document)
     const { node, dataDir } = this.#places
-    const all: Changes = {
+    const all: ConfigChanges = {
       ...(node === undefined ? {} : { 'node.name': node }),
       ...(bytes === null || dataDir !== undefined ? { data_dir: this.config.dataDir } : {}),
       // The unit hands over a key that only root may read, and the agent could not open that file itself.
@@ -120,7 +120,7 @@ export class Installation {
   }
 
   /** Writes changes into the configuration. False if there were none. @throws JoinError as `edited` */
-  async configure(changes: Changes): Promise<boolean> {
+  async configure(changes: ConfigChanges): Promise<boolean> {
     const text = await this.edited(changes)
     if (text === null) return false
     await makeDirectory(dirname(this.file))

@@ -10,7 +10,7 @@ import { OWN_LEVEL } from '../../levels/table.ts'
 import { JoinError, refusal } from '../errors.ts'
 import { call } from '../exchange.ts'
 import { type Application, DIAL_BACK_NAME, NEWCOMER, type Reply } from '../messages.ts'
-import { clusterTag, isPrepared, proofKey, type Token } from '../token.ts'
+import { clusterTag, isPrepared, type JoinToken, proofKey } from '../token.ts'
 import { type MeshPlace, ownAddresses } from './address.ts'
 import { diagnose, showsNat } from './diagnosis.ts'
 
@@ -21,13 +21,13 @@ export type Redeemed = Reply & { readonly isHidden: boolean }
 
 /** A newcomer as it talks to the members that its token names. Every method throws JoinError. */
 export class JoinClient {
-  readonly #token: Token
+  readonly #token: JoinToken
   readonly #privateKey: Ed25519PrivateKey
   readonly #wishes: Wishes
   /** The member that answered last comes first. */
   #addresses: readonly string[]
 
-  constructor(token: Token, privateKey: Ed25519PrivateKey, wishes: Wishes) {
+  constructor(token: JoinToken, privateKey: Ed25519PrivateKey, wishes: Wishes) {
     this.#token = token
     this.#privateKey = privateKey
     this.#wishes = wishes

@@ -5,10 +5,10 @@ import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { parseRing } from '../../../../discovery/keyring/ring-codec.ts'
 import { IDENTITY_FILE } from '../../../../discovery/mesh/identity.ts'
 import { refusal } from '../errors.ts'
-import { isPrepared, secretOf, type Token } from '../token.ts'
+import { isPrepared, type JoinToken, secretOf } from '../token.ts'
 import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
 import { sourceOf } from './diagnosis.ts'
-import type { Changes } from './installation.ts'
+import type { ConfigChanges } from './installation.ts'
 import { JoinClient, type Redeemed } from './join-client.ts'
 import { identityFor, keepIdentity, moveIn } from './move-in.ts'
 import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
@@ -30,7 +30,7 @@ export interface JoinOptions {
 }
 
 /** Makes this host a member of the cluster of the token. It may be repeated, also after a crash. @throws JoinError */
-export async function joinCluster(given: Token, options: JoinOptions, setup: Setup): Promise<void> {
+export async function joinCluster(given: JoinToken, options: JoinOptions, setup: Setup): Promise<void> {
   const { installation, unit, steps, say } = setup
   const { dataDir, mesh } = installation.config
   const named = namedPlace(options.advertise, mesh)
@@ -63,14 +63,14 @@ export async function joinCluster(given: Token, options: JoinOptions, setup: Set
   if (hosts === 2 && !isOnEtcd) say(TWO_HOSTS)
 }
 
-async function identify(token: Token, { installation }: Setup): Promise<string> {
+async function identify(token: JoinToken, { installation }: Setup): Promise<string> {
   const { dataDir, node } = installation.config
   const identity = await identityFor(dataDir, token.cluster)
   return await new JoinClient(token, identity, { name: node.name, replace: false }).identify()
 }
 
 /** Whether the cluster of the token was recovered from the one whose data this host has. */
-async function isSuperseded(data: OwnData, token: Token, { installation }: Setup): Promise<boolean> {
+async function isSuperseded(data: OwnData, token: JoinToken, { installation }: Setup): Promise<boolean> {
   if (data.clusterId === null) return false
   const { dataDir, node } = installation.config
   const identity = await identityFor(dataDir, token.cluster)
@@ -79,7 +79,7 @@ async function isSuperseded(data: OwnData, token: Token, { installation }: Setup
 }
 
 /** Sees that the agent of a host that belongs already runs. */
-async function stay(token: Token, { installation, unit, steps, say }: Setup): Promise<void> {
+async function stay(token: JoinToken, { installation, unit, steps, say }: Setup): Promise<void> {
   const { node, dataDir } = installation.config
   say(`${node.name} is already a member of this cluster.`)
   const keys = await keysOf(installation).catch(() => [])
@@ -99,7 +99,7 @@ async function stay(token: Token, { installation, unit, steps, say }: Setup): Pr
 
 /** Redeems the invitation and writes the files. Returns how many hosts the cluster has with this one. */
 async function enter(
-  token: Token,
+  token: JoinToken,
   options: JoinOptions & { readonly named: MeshPlace | null },
   setup: Setup,
 ): Promise<{ readonly hosts: number; readonly isOnEtcd: boolean }> {
@@ -116,7 +116,7 @@ async function enter(
     throw refusal(`invitation ${token.id} is for a host called ${name}: leave --node out`)
   }
   const place = options.named ?? placeAt(await sourceTowards(address), mesh)
-  const changesFor = (addresses: readonly string[]): Changes => ({
+  const changesFor = (addresses: readonly string[]): ConfigChanges => ({
     ...(name === node.name ? {} : { 'node.name': name }),
     'cluster.name': clusterName,
     'cluster.join': addresses,

@@ -15,7 +15,7 @@ import { type SeenRecord, seenFile } from '../../settings/record.ts'
 import { refusal } from '../errors.ts'
 import { pendingIdentityFile } from '../messages.ts'
 import { ownershipIn } from './files.ts'
-import type { Changes, Installation } from './installation.ts'
+import type { ConfigChanges, Installation } from './installation.ts'
 
 const ASIDE_PREFIX = 'before-join-'
 
@@ -42,7 +42,7 @@ interface NodeFiles {
   readonly ring: Ring
   readonly settings: SeenRecord | null
   readonly hasAccessControl?: boolean
-  readonly changes: Changes
+  readonly changes: ConfigChanges
 }
 
 /**

@@ -3,7 +3,7 @@ import { type ConsensusClient, INVITATION_PREFIX, type StateView } from '../../.
 import { Keyring, SIGNATURE_BYTES } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { JoinError, refusal } from '../errors.ts'
 import type { Invitation, Terms, Use } from '../messages.ts'
-import { ID_BYTES, secretOf, type Token } from '../token.ts'
+import { ID_BYTES, type JoinToken, secretOf } from '../token.ts'
 
 const DAY_MS = 24 * 60 * 60_000
 /** Most uses of all invitations that have not expired. It bounds the keys and the list. */
@@ -60,7 +60,7 @@ export class Invitations {
   async create(
     { uses, ttlMs, name }: Terms,
     clusterKey: Uint8Array,
-    prepared?: Pick<Token, 'id' | 'secret'>,
+    prepared?: Pick<JoinToken, 'id' | 'secret'>,
   ): Promise<Invitation> {
     const { client, now } = this.#with
     await this.#sweep()

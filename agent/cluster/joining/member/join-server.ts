@@ -30,13 +30,13 @@ import {
   clusterTag,
   formatToken,
   isInvitationId,
+  type JoinToken,
   proofKey,
   SECRET_BYTES,
   secretOf,
-  type Token,
 } from '../token.ts'
 import { Invitations } from './invitations.ts'
-import { claimName, type Host, type RosterSources, removeHost, roster } from './roster.ts'
+import { claimName, type RosterHost, type RosterSources, removeHost, roster } from './roster.ts'
 
 const JOIN_ADDRESSES_MAX = 5
 const DIAL_BACK_STEP_MS = 4_000
@@ -106,7 +106,7 @@ export class JoinServer {
 
   async #invite(
     message: GuestMessage,
-    prepared?: Pick<Token, 'id' | 'secret'>,
+    prepared?: Pick<JoinToken, 'id' | 'secret'>,
   ): Promise<OperatorResults['invite']> {
     const terms = termsOf(message)
     const [key] = this.#with.ring.keys()
@@ -218,7 +218,7 @@ async function dialBack(address: string, peer: string, application: GuestMessage
 }
 
 /** The address of a host behind NAT works in its own network only, so it is the last resort. */
-function addressesOf(hosts: readonly Host[], max: number): readonly string[] {
+function addressesOf(hosts: readonly RosterHost[], max: number): readonly string[] {
   const living = hosts.filter(({ isAlive, isStray }) => isAlive && !isStray)
   const dialable = living.filter(({ behindNat }) => !behindNat)
   return (dialable.length > 0 ? dialable : living).map(({ address }) => address).slice(0, max)

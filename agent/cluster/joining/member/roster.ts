@@ -10,7 +10,7 @@ import type { Use } from '../messages.ts'
 const REMOVAL = { attempts: 40, pauseMs: 500 }
 
 /** A node that belongs to the cluster. */
-export interface Host {
+export interface RosterHost {
   readonly id: string
   readonly name: string
   readonly address: string
@@ -29,7 +29,7 @@ export interface RosterSources {
 }
 
 /** The members, and the nodes of the Raft group that the membership has forgotten. This node comes first, then the voters. */
-export function roster({ client, membership, peerNames }: RosterSources): readonly Host[] {
+export function roster({ client, membership, peerNames }: RosterSources): readonly RosterHost[] {
   const { peers } = client.status()
   const voters = peers.filter(({ voter }) => voter)
   const members = membership.members().filter(({ status }) => status !== 'left')
@@ -38,7 +38,7 @@ export function roster({ client, membership, peerNames }: RosterSources): readon
 }
 
 /** What is known of the node with this id. */
-export function hostOf({ client, membership, peerNames }: RosterSources, id: string): Host {
+export function hostOf({ client, membership, peerNames }: RosterSources, id: string): RosterHost {
   const { name = id, address = '', status } = membership.get(id) ?? peerNames.get(id) ?? {}
   const { peers, clusterId } = client.status()
   const peer = peers.find((each) => each.id === id)
@@ -84,9 +84,9 @@ export function claimName(
     /** It is not dialled back, and its address may be that of a host in another network too. */
     readonly behindNat?: boolean
   },
-  hosts: readonly Host[],
+  hosts: readonly RosterHost[],
   invited: readonly Use[],
-): readonly Host[] {
+): readonly RosterHost[] {
   const original = hosts.find(({ id, isAlive }) => id === newcomer.peer && isAlive)
   if (original !== undefined && original.name !== newcomer.name)
     throw refusal(
@@ -99,7 +99,7 @@ export function claimName(
   const wanted = newcomer.name.toLowerCase()
   if (!taken.has(wanted)) return []
   const holders = others.filter(({ name }) => name.toLowerCase() === wanted)
-  const givesWay = ({ isStray, address }: Host): boolean =>
+  const givesWay = ({ isStray, address }: RosterHost): boolean =>
     isStray && newcomer.behindNat !== true && [null, address].includes(newcomer.address)
   const living = holders.find((host) => host.isAlive && !givesWay(host))
   if (living === undefined && newcomer.replace) return holders

@@ -1,5 +1,5 @@
 import type { Dns01Code } from '../../../../providers/certificates/dns-01/errors.ts'
-import type { Kind } from '../../../findings/catalog.ts'
+import type { FindingKind } from '../../../findings/catalog.ts'
 
 const about = { check: 'certificates', severity: 'fail' } as const
 
@@ -50,4 +50,4 @@ export const DNS_01_CODES = {
     remedy:
       'Let every node reach port 53 of the name servers, over UDP or TCP. If that cannot be, set `certificates.dns_wait` to the time that a new record needs, such as `60s`.',
   },
-} as const satisfies Record<Dns01Code, Kind>
+} as const satisfies Record<Dns01Code, FindingKind>

@@ -1,5 +1,5 @@
 import type { TokenFaultCode } from '../../../../providers/certificates/http-01/fetch-token.ts'
-import type { Kind } from '../../../findings/catalog.ts'
+import type { FindingKind } from '../../../findings/catalog.ts'
 
 const KIND = { check: 'certificates', severity: 'fail' } as const
 const BYPASS = '`allowACMEByPass: true` on the entry point of port 80'
@@ -61,4 +61,4 @@ export const HTTP_01_CODES = {
     remedy:
       'Set `certificates.challenge_port` on that node to a free port, and let Traefik reach it at the address at which it polls.',
   },
-} as const satisfies Record<TokenFaultCode, Kind>
+} as const satisfies Record<TokenFaultCode, FindingKind>

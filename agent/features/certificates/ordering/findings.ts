@@ -4,7 +4,7 @@ import type { OrderProblem, OrderStatus } from '../../../../providers/certificat
 import { isUrgent } from '../../../../providers/certificates/ordering/timing.ts'
 import type { OrderingView } from '../../../../providers/certificates/ordering/view.ts'
 import { abridged } from '../../../../runtime/text.ts'
-import type { Kind } from '../../../findings/catalog.ts'
+import type { FindingKind } from '../../../findings/catalog.ts'
 import { explained, type Finding, findingsOf } from '../../../findings/finding.ts'
 import { ORDERING_CODES } from './codes.ts'
 
@@ -25,7 +25,7 @@ interface Trouble {
  */
 export function orderingFindings(
   view: OrderingView,
-  codes: Readonly<Record<string, Kind>>,
+  codes: Readonly<Record<string, FindingKind>>,
 ): readonly Finding[] {
   const kinds = { ...codes, ...ORDERING_CODES }
   const finding = findingsOf<string>(kinds)

@@ -10,7 +10,7 @@ import { Listeners } from '../../../../runtime/listeners.ts'
 import { within } from '../../../../runtime/wait.ts'
 import { type GuardedCollaborators, GuardedLeases } from './guarded-leases.ts'
 
-type Standing = ReturnType<Fence['standing']>
+type FenceStanding = ReturnType<Fence['standing']>
 
 /** The user of the guard that stands for the claims of projects. */
 export const PROJECT_CLAIMS = 'projects'
@@ -77,7 +77,7 @@ export class ProjectFence implements Fence {
     this.#lookSoon()
   }
 
-  standing(name: string): Standing {
+  standing(name: string): FenceStanding {
     const standing = this.#standing(name)
     if (standing === 'may-run') this.#granted.add(name)
     return standing
@@ -119,7 +119,7 @@ export class ProjectFence implements Fence {
     return this.#leases.annotate(lease)
   }
 
-  #standing(name: string): Standing {
+  #standing(name: string): FenceStanding {
     const { guard, clock } = this.#with
     const { claims } = this.#leases
     if (this.#phase !== 'running') return this.#phase === 'away' ? 'unknown' : 'must-stop'

@@ -1,11 +1,11 @@
 import type { Host } from '../../../contract/host.ts'
 import { HttpError } from '../../../http/base/errors.ts'
-import type { Sources } from './readings.ts'
+import type { TemplateSources } from './readings.ts'
 
 /** A member whose record never comes, because it is refused, must not hold every template back. */
 const RECORDS_WAIT_MS = 10_000
 
-export interface Progress extends Pick<Sources, 'catalog'> {
+export interface Progress extends Pick<TemplateSources, 'catalog'> {
   readonly readiness: Pick<Host['readiness'], 'caughtUpIndex' | 'isStopping'>
   readonly membership: Pick<Host['membership'], 'members'>
   readonly clock: Pick<Host['clock'], 'now'>

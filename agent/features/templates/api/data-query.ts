@@ -6,7 +6,7 @@ import { knownCaller } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { DATA_BYTES_MAX, type Need } from '../data.ts'
 import { Completeness, type Progress } from './completeness.ts'
-import { type Encoded, encode, Readings, type Sources } from './readings.ts'
+import { type Encoded, encode, Readings, type TemplateSources } from './readings.ts'
 import { refusalOfNeed } from './rights.ts'
 
 const WAITING_MAX = 256
@@ -18,13 +18,13 @@ type Seen = { readonly version: number | null; readonly encoded: Encoded }[]
 
 /** Answers all that a template needs in one blocking query, so that it is of one moment and takes one connection. */
 export class DataQueries {
-  readonly #sources: Sources
+  readonly #sources: TemplateSources
   readonly #readings: Readings
   readonly #completeness: Completeness
   readonly #waiting = new Set<() => void>()
 
   /** `stopping`: ends the queries that wait. */
-  constructor(sources: Sources & Progress, stopping: AbortSignal) {
+  constructor(sources: TemplateSources & Progress, stopping: AbortSignal) {
     this.#sources = sources
     this.#readings = new Readings(sources)
     this.#completeness = new Completeness(sources)

@@ -16,7 +16,7 @@ const PREFIX_KEYS_MAX = 10_000
 const PREFIX_BYTES_MAX = 2 * 1024 * 1024
 
 /** What templates read of the agent. */
-export interface Sources extends Pick<Host, 'node' | 'views' | 'agentListeners'> {
+export interface TemplateSources extends Pick<Host, 'node' | 'views' | 'agentListeners'> {
   readonly catalog: Pick<
     Catalog,
     'nodes' | 'node' | 'services' | 'instances' | 'spellings' | 'indexOf' | 'onChange' | 'synced'
@@ -40,13 +40,13 @@ export function encode(reading: Reading | string): Encoded {
 
 /** Reads what templates need from this node's own view. It checks no rights. */
 export class Readings {
-  readonly #sources: Sources
+  readonly #sources: TemplateSources
   /** The catalog answers the same list until a service changes, so a change costs the encoding of one service. */
   readonly #encoded = new WeakMap<readonly CatalogInstance[], string>()
   /** With a plain hash of a secret, whoever sees it could try guesses. */
   readonly #salt = randomBytes(32)
 
-  constructor(sources: Sources) {
+  constructor(sources: TemplateSources) {
     this.#sources = sources
   }
 

@@ -9,7 +9,7 @@ import type { Routes } from '../../../http/route-table.ts'
 import { DATA_PATH, KINDS, NAME_CHARS_MAX, NEEDS_MAX, type Need, SECRET_PATH } from '../data.ts'
 import type { Progress } from './completeness.ts'
 import { DataQueries } from './data-query.ts'
-import type { Sources } from './readings.ts'
+import type { TemplateSources } from './readings.ts'
 import { EXPOSED, isExposed } from './rights.ts'
 
 const WAIT_MS_MAX = 600_000
@@ -28,7 +28,11 @@ const AnswerSchema = Type.Array(
 )
 
 /** What `constellation template` asks. `stopping`: aborts when the agent stops. */
-export function addTemplateRoutes(routes: Routes, sources: Sources & Progress, stopping: AbortSignal): void {
+export function addTemplateRoutes(
+  routes: Routes,
+  sources: TemplateSources & Progress,
+  stopping: AbortSignal,
+): void {
   const queries = new DataQueries(sources, stopping)
   routes.add({
     method: ['POST'],

@@ -2,7 +2,7 @@ import { glob, readFile, realpath } from 'node:fs/promises'
 import { dirname, matchesGlob, resolve } from 'node:path'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { CliError } from '../../../cli/errors.ts'
-import type { Target } from './target.ts'
+import type { TemplateTarget } from './target.ts'
 
 /** A comment, or nginx's `include PATTERN;`, or Caddy's `import PATTERN` on a line of its own. */
 const INCLUDE =
@@ -13,7 +13,7 @@ const INCLUDE =
  * fragment among all that it depends on, while the server's own files stay as they are. Lines keep their numbers for nginx.
  * @throws CliError if `main` cannot be read, or does not itself include the file
  */
-export async function withCandidate(main: string, out: string, target: Target): Promise<Buffer> {
+export async function withCandidate(main: string, out: string, target: TemplateTarget): Promise<Buffer> {
   const bytes = await readFile(main).catch((error) => {
     throw new CliError('CLI_FAILED', `--included-by: ${messageOf(error)}`)
   })
@@ -45,7 +45,7 @@ export async function withCandidate(main: string, out: string, target: Target): 
 async function filesOf(
   pattern: string,
   out: string,
-  { path, candidate }: Target,
+  { path, candidate }: TemplateTarget,
 ): Promise<readonly string[]> {
   const names = [resolve(out), path].filter((name) => matchesGlob(name, pattern))
   const found = [...new Set([...(await Array.fromAsync(glob(pattern))), ...names.slice(0, 1)])].sort()

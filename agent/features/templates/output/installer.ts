@@ -8,7 +8,7 @@ import { runUserCommand, type UserCommand } from '../../../../runtime/user-comma
 import { CliError } from '../../../cli/errors.ts'
 import type { Rendered } from '../reader.ts'
 import { withCandidate } from './including.ts'
-import { beside, explained, type Target, targetOf } from './target.ts'
+import { beside, explained, type TemplateTarget, targetOf } from './target.ts'
 
 /** In the words of the check: the path of what it is to look at. */
 const CANDIDATE = '{}'
@@ -24,7 +24,7 @@ export interface InstallOptions extends Pick<UserCommand, 'env' | 'timeoutMs'> {
 }
 
 /** `reloaded`: the file was right, but the command had not succeeded with it yet. */
-export type Outcome = 'unchanged' | 'written' | 'reloaded'
+export type InstallOutcome = 'unchanged' | 'written' | 'reloaded'
 
 /** Puts renderings in place: check, replace, run the command, and go back if that fails. A crash at any point loses nothing. */
 export class Installer {
@@ -38,7 +38,7 @@ export class Installer {
   }
 
   /** Makes this process the only writer of the file. @throws CliError, `CLI_BUSY` if there is another */
-  async claim(): Promise<Target> {
+  async claim(): Promise<TemplateTarget> {
     const { out } = this.#options
     try {
       const target = await targetOf(out)
@@ -60,7 +60,7 @@ export class Installer {
    * Makes the file hold `rendered`. The signal stops a check; once the file is replaced, the command may finish.
    * @throws CliError that says which file is in place
    */
-  async install({ text, hasSecret }: Rendered, signal: AbortSignal): Promise<Outcome> {
+  async install({ text, hasSecret }: Rendered, signal: AbortSignal): Promise<InstallOutcome> {
     const target = await this.claim()
     const { path, stats, candidate, pending } = target
     const mode = this.#options.mode ?? (hasSecret ? 0o600 : stats === null ? 0o644 : stats.mode & 0o7777)
@@ -87,7 +87,7 @@ export class Installer {
     }
   }
 
-  async #check(target: Target, signal: AbortSignal): Promise<void> {
+  async #check(target: TemplateTarget, signal: AbortSignal): Promise<void> {
     const { check, includedBy, out } = this.#options
     if (check.length === 0) return
     // Beside the original, because paths in it are relative to its folder.
@@ -108,7 +108,7 @@ export class Installer {
     }
   }
 
-  async #reload(target: Target): Promise<void> {
+  async #reload(target: TemplateTarget): Promise<void> {
     const { command, out } = this.#options
     const failure = command.length === 0 ? null : await this.#run(command, NEVER)
     if (failure === null) return confirm(target)
@@ -138,14 +138,14 @@ export class Installer {
 }
 
 /** Keeps the old file, so that going back needs no room on the disk. One that an earlier attempt has kept is the better one. */
-async function prepareReturn({ path, stats, previous, pending }: Target): Promise<void> {
+async function prepareReturn({ path, stats, previous, pending }: TemplateTarget): Promise<void> {
   if (!(await exists(pending))) await rm(previous, { force: true })
   if (stats !== null && !(await exists(previous)))
     await write(previous, await readFile(path), stats, stats.mode & 0o7777)
   await replaceFile(pending, '')
 }
 
-async function confirm({ previous, pending }: Target): Promise<void> {
+async function confirm({ previous, pending }: TemplateTarget): Promise<void> {
   await rm(previous, { force: true })
   await rm(pending, { force: true })
 }

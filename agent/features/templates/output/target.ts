@@ -17,7 +17,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 }
 
 /** The file that `--out` leads to. The others lie beside it, hidden from `include conf.d/*`. */
-export interface Target {
+export interface TemplateTarget {
   readonly path: string
   /** Null if there is no file yet. */
   readonly stats: Stats | null
@@ -34,7 +34,7 @@ export interface Target {
  * Follows links, so that `sites-enabled/site` stays a link, also to a file that is not there yet.
  * @throws CliError if it leads to no regular file, or through the link of another user; what the file system throws
  */
-export async function targetOf(out: string): Promise<Target> {
+export async function targetOf(out: string): Promise<TemplateTarget> {
   let path = resolve(out)
   for (let links = 0; links <= LINKS_MAX; links++) {
     path = join(await realpath(dirname(path)), basename(path))

@@ -24,7 +24,7 @@ const START_MS_MAX = 60_000
 const PAUSE_MS = 200
 
 /** The managed container as the engine has it. */
-export interface Found {
+export interface ManagedContainer {
   readonly isRunning: boolean
   readonly madeFrom: string
   readonly chosenImage: string | null
@@ -39,7 +39,7 @@ interface Inspected {
 }
 
 /** Null if there is none. @throws JoinError if no engine answers, or the name belongs to a container of the user */
-export async function findContainer(name = NAME): Promise<Found | null> {
+export async function findContainer(name = NAME): Promise<ManagedContainer | null> {
   const found = await inspect(name)
   if (found === null) return null
   const { [MADE_FROM]: madeFrom, [CHOSEN_IMAGE]: chosenImage } = found.Config.Labels ?? {}

@@ -4,7 +4,15 @@ import { refusal } from '../../../cluster/joining/errors.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { SetupHost } from '../../../contract/setup.ts'
 import { LB_SETTINGS } from '../../load-balancer/settings.ts'
-import { docker, FORMER, type Found, lastWords, NAME, runContainer, untilAnswering } from './container.ts'
+import {
+  docker,
+  FORMER,
+  lastWords,
+  type ManagedContainer,
+  NAME,
+  runContainer,
+  untilAnswering,
+} from './container.ts'
 import type { TraefikFolder } from './folder.ts'
 import { rollBack, withRollback } from './rollback.ts'
 import { RouteTrial } from './route-trial.ts'
@@ -20,7 +28,7 @@ export interface NewContainer {
 }
 
 interface Circumstances {
-  readonly former: Found
+  readonly former: ManagedContainer
   /** Only then must it serve what the former one did. A change of custom.yml may be meant to end that. */
   readonly hasNewImage: boolean
   /** As for `Visitors.of`. */

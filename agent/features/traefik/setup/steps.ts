@@ -14,10 +14,10 @@ import { TRAEFIK_SETTINGS, type TraefikConfig } from '../settings.ts'
 import { awaitsSecret, readSecret } from './certificates-secret.ts'
 import {
   FORMER,
-  type Found,
   findContainer,
   findImage,
   type Image,
+  type ManagedContainer,
   NAME,
   publishers,
   pull,
@@ -63,7 +63,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     throw new JoinError('JON_USAGE', `--traefik-image needs --traefik, and an image such as ${IMAGE}`)
   if (traefik === undefined) return null
   requireUnit(host.unit, '--traefik', `run it yourself: ${OWN_TRAEFIK}`)
-  const choose = (found: Found | null): string => String(named ?? found?.chosenImage ?? IMAGE)
+  const choose = (found: ManagedContainer | null): string => String(named ?? found?.chosenImage ?? IMAGE)
   return planContainer(choose, { isForced: true, pullsAgain: false }, host)
 }
 
@@ -78,7 +78,7 @@ export interface UpdateOptions {
 export async function planUpdate({ image, force }: UpdateOptions, host: SetupHost): Promise<SetupPlan> {
   if (image !== undefined && !isImageName(image))
     throw new JoinError('JON_USAGE', `--image needs an image such as ${IMAGE}`)
-  const choose = (found: Found | null): string => {
+  const choose = (found: ManagedContainer | null): string => {
     if (found !== null) return image ?? updatedImage(found.chosenImage)
     throw refusal(
       `this host has no container ${NAME}. "constellation setup --traefik" starts one. Give a Traefik of your own a newer release yourself, such as ${IMAGE}`,
@@ -95,7 +95,7 @@ interface Manner {
 }
 
 async function planContainer(
-  choose: (found: Found | null) => string,
+  choose: (found: ManagedContainer | null) => string,
   manner: Manner,
   host: SetupHost,
 ): Promise<SetupPlan> {
@@ -129,7 +129,7 @@ async function planContainer(
 }
 
 /** The managed container. After a replacement that a power cut has ended, it is the former one. */
-async function findProven(): Promise<Found | null> {
+async function findProven(): Promise<ManagedContainer | null> {
   return (await findContainer(FORMER)) ?? findContainer()
 }
 

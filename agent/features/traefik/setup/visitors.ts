@@ -5,7 +5,7 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { SetupHost } from '../../../contract/setup.ts'
-import type { Verdict } from '../../load-balancer/check-override.ts'
+import type { OverrideMode } from '../../load-balancer/check-override.ts'
 import { PUBLIC_DNS_SETTINGS } from '../../public-dns/settings.ts'
 import { ConnectionGate } from './connection-gate.ts'
 import { answersPing } from './container.ts'
@@ -157,7 +157,7 @@ export class Visitors {
   }
 
   /** False if the agent does not take it, as one of an earlier release that has not been restarted. */
-  #override(verdict: Verdict): Promise<boolean> {
+  #override(verdict: OverrideMode): Promise<boolean> {
     const send = (): Promise<boolean> =>
       this.#api.send('/api/v1/lb/check', { method: 'PUT', query: { verdict } }).then(
         ({ status }) => status === 200,

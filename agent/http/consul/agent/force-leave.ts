@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
 import { NO_NODE_FOUND } from '../../../../runtime/consul-texts.ts'
 import { setProjectHost } from '../../../security/access/project-hosts.ts'
-import { Changes } from '../../../security/access/state/changes.ts'
+import { AccessChanges } from '../../../security/access/state/changes.ts'
 import { badRequest, refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
 import { isLocalAdmin } from '../../base/local-admin.ts'
@@ -42,7 +42,7 @@ export function addForceLeaveRoute(routes: RouteTable, context: HttpContext): vo
         if (!endsProjects) throw refused(`agent: ${NO_NODE_FOUND} with name '${node}'`)
       }
       // A host that is gone for good cannot say that it runs no projects any more.
-      if (endsProjects) await setProjectHost(new Changes(context), node, false, leaderCall(reply))
+      if (endsProjects) await setProjectHost(new AccessChanges(context), node, false, leaderCall(reply))
     },
   })
 }

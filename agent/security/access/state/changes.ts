@@ -8,7 +8,7 @@ import { RestoreLock } from './restore-lock.ts'
 const ATTEMPTS_MAX = 100
 
 /** Decides from the present directory what to write, and refuses by throwing. It may be called several times. */
-export type Plan = (directory: Directory) => readonly KvOperation[]
+export type AccessEdit = (directory: Directory) => readonly KvOperation[]
 
 interface ChangesCollaborators {
   readonly consensus: Pick<ConsensusClient, 'read' | 'propose'>
@@ -16,7 +16,7 @@ interface ChangesCollaborators {
 }
 
 /** Changes the directory. A change is one entry of the log, and is applied only to the directory that it was planned for. */
-export class Changes {
+export class AccessChanges {
   readonly #with: ChangesCollaborators
   readonly #queue = new SerialQueue()
 
@@ -25,13 +25,13 @@ export class Changes {
   }
 
   /** Resolves with the directory once this node has the change. @throws AccessError, ConsensusError, what `plan` throws */
-  async make(plan: Plan, call: CallOptions): Promise<Directory> {
+  async make(plan: AccessEdit, call: CallOptions): Promise<Directory> {
     // Without a leader all changes fail here together, and not one after the other in the queue.
     await this.#with.access.current(call)
     return this.#queue.run(() => this.#attempt(plan, call))
   }
 
-  async #attempt(plan: Plan, call: CallOptions): Promise<Directory> {
+  async #attempt(plan: AccessEdit, call: CallOptions): Promise<Directory> {
     const { access, consensus } = this.#with
     for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
       const directory = await access.current(call)

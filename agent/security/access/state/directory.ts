@@ -3,16 +3,16 @@ import { parseRules, portableText, type Rule } from '../rules/parse.ts'
 import { Rights } from '../rules/rights.ts'
 import { BUILT_IN_POLICIES, BUILT_IN_TOKEN, BUILT_IN_TOKENS, identityRules } from './built-in.ts'
 import {
+  type AccessEntry,
+  type AccessRecords,
   decode,
-  type Entry,
   type Indexes,
   type Policy,
   type Purpose,
-  type Records,
   type Token,
 } from './records.ts'
 
-type Tables = { readonly [K in keyof Records]: ReadonlyMap<string, Records[K] & Indexes> }
+type Tables = { readonly [K in keyof AccessRecords]: ReadonlyMap<string, AccessRecords[K] & Indexes> }
 
 /** Whether a token has not expired. `now`: Unix milliseconds. */
 export function isValidAt({ expiresAt }: Token, now: number): boolean {
@@ -22,17 +22,17 @@ export function isValidAt({ expiresAt }: Token, now: number): boolean {
 /** The tokens, policies and roles of one moment. It never changes, so it keeps the rights that it has worked out. */
 export class Directory {
   /** By key. */
-  readonly entries: ReadonlyMap<string, Entry>
+  readonly entries: ReadonlyMap<string, AccessEntry>
   /** Log index of the last change; 0 if there was none. */
   readonly index: number
   /** By kind and id. */
   readonly records: Tables
   readonly #byHash = new Map<string, Token & Indexes>()
   readonly #rights = new Map<string, Rights>()
-  readonly #decoded: WeakMap<Entry, object | null>
+  readonly #decoded: WeakMap<AccessEntry, object | null>
 
   /** `before`: the entries that it has too are not decoded again. */
-  constructor(entries: readonly Entry[], before?: Directory) {
+  constructor(entries: readonly AccessEntry[], before?: Directory) {
     this.#decoded = before === undefined ? new WeakMap() : before.#decoded
     this.entries = new Map(entries.map((entry) => [entry.key, entry]))
     this.index = entries.reduce((max, { modifyIndex }) => Math.max(max, modifyIndex), 0)
@@ -48,7 +48,7 @@ export class Directory {
   }
 
   /** The log index at which a switch was turned on; null while it is off. */
-  onSince(name: Records['switch']['id']): number | null {
+  onSince(name: AccessRecords['switch']['id']): number | null {
     const found = this.records.switch.get(name)
     return found?.isOn === true ? found.modifyIndex : null
   }
@@ -65,7 +65,7 @@ export class Directory {
   }
 
   /** The policy or role of this name, in any case. */
-  named<K extends 'policy' | 'role'>(kind: K, name: string): (Records[K] & Indexes) | undefined {
+  named<K extends 'policy' | 'role'>(kind: K, name: string): (AccessRecords[K] & Indexes) | undefined {
     const wanted = name.toLowerCase()
     return this.records[kind].values().find((each) => each.name.toLowerCase() === wanted)
   }
@@ -92,17 +92,17 @@ export class Directory {
     }
   }
 
-  #table<K extends keyof Records>(
+  #table<K extends keyof AccessRecords>(
     kind: K,
-    builtIn: readonly Records[K][],
-  ): Map<string, Records[K] & Indexes> {
-    const table = new Map<string, Records[K] & Indexes>()
+    builtIn: readonly AccessRecords[K][],
+  ): Map<string, AccessRecords[K] & Indexes> {
+    const table = new Map<string, AccessRecords[K] & Indexes>()
     for (const record of builtIn) table.set(record.id, { ...record, createIndex: 1, modifyIndex: 1 })
     const prefix = `${ACCESS_PREFIX}${kind}/`
     for (const entry of this.entries.values()) {
       if (!entry.key.startsWith(prefix)) continue
       if (!this.#decoded.has(entry)) this.#decoded.set(entry, decode(kind, entry))
-      const record = this.#decoded.get(entry) as (Records[K] & Indexes) | null
+      const record = this.#decoded.get(entry) as (AccessRecords[K] & Indexes) | null
       if (record !== null) table.set(record.id, record)
     }
     return table

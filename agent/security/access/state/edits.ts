@@ -7,9 +7,13 @@ import { type Directory, isValidAt } from './directory.ts'
 import { drop, hashSecret, type Policy, type Purpose, put, type Role, type Token } from './records.ts'
 
 /** The kinds of records that users make. */
-export type Kind = 'token' | 'policy' | 'role'
+export type AccessRecordKind = 'token' | 'policy' | 'role'
 
-export const RECORDS_MAX: Readonly<Record<Kind, number>> = { token: 10_000, policy: 1_000, role: 1_000 }
+export const RECORDS_MAX: Readonly<Record<AccessRecordKind, number>> = {
+  token: 10_000,
+  policy: 1_000,
+  role: 1_000,
+}
 /** How many expired tokens are deleted together with the writing of another. */
 const SWEPT_MAX = 64
 
@@ -42,7 +46,7 @@ export function putToken(directory: Directory, token: Token, now: number): reado
 }
 
 /** Deletes a record. @throws AccessError for a built-in one */
-export function dropRecord(kind: Kind, id: string): readonly KvOperation[] {
+export function dropRecord(kind: AccessRecordKind, id: string): readonly KvOperation[] {
   const builtIn = { token: BUILT_IN_TOKENS, policy: BUILT_IN_POLICIES, role: [] }[kind]
   if (builtIn.some((each) => each.id === id))
     throw invalid(`Delete operation not permitted on a builtin ${kind}`)
@@ -79,7 +83,7 @@ function requireName(directory: Directory, kind: 'policy' | 'role', { id, name }
     throw invalid(`Invalid ${title}: A ${title} with Name "${name}" already exists`)
 }
 
-function requireRoom({ records }: Directory, kind: Kind, id: string): void {
+function requireRoom({ records }: Directory, kind: AccessRecordKind, id: string): void {
   if (records[kind].has(id) || records[kind].size < RECORDS_MAX[kind]) return
   throw conflict(`there is no room for another ${kind}, the limit is ${RECORDS_MAX[kind]}: delete one first`)
 }

@@ -14,7 +14,7 @@ import { parseLike } from '../../../../consensus/records/json.ts'
 import { type Ownership, replaceFile } from '../../../../runtime/atomic-file.ts'
 import { KeptFile } from '../../../../runtime/kept-file.ts'
 import { Directory } from './directory.ts'
-import type { Entry } from './records.ts'
+import type { AccessEntry } from './records.ts'
 
 const FILE = 'access.json'
 const AWAITED = '"awaited"'
@@ -125,11 +125,13 @@ export class OwnCopy {
       this.seenIndex = view.appliedIndex
       return
     }
-    const entries = view.kvList(ACCESS_PREFIX).map(({ key, value, createIndex, modifyIndex }): Entry => {
-      const known = basis === 'leader' ? before.entries.get(key) : undefined
-      if (known?.modifyIndex === modifyIndex) return known
-      return { key, text: Buffer.from(value).toString(), createIndex, modifyIndex }
-    })
+    const entries = view
+      .kvList(ACCESS_PREFIX)
+      .map(({ key, value, createIndex, modifyIndex }): AccessEntry => {
+        const known = basis === 'leader' ? before.entries.get(key) : undefined
+        if (known?.modifyIndex === modifyIndex) return known
+        return { key, text: Buffer.from(value).toString(), createIndex, modifyIndex }
+      })
     this.directory = new Directory(entries, before)
     // Only now: after a failure above, old rules must not pass for new ones.
     this.seenIndex = view.appliedIndex

@@ -56,7 +56,7 @@ export const PURPOSES = ['default', 'dns', 'agent'] as const
 export type Purpose = (typeof PURPOSES)[number]
 
 /** The records of access control by kind. Each is JSON in the key `constellation/access/KIND/ID`. */
-export interface Records {
+export interface AccessRecords {
   readonly policy: Policy
   readonly role: Role
   readonly token: Token
@@ -75,7 +75,7 @@ export interface Indexes {
 }
 
 /** A key below `ACCESS_PREFIX` with its value as text. */
-export interface Entry extends Indexes {
+export interface AccessEntry extends Indexes {
   readonly key: string
   readonly text: string
 }
@@ -89,7 +89,7 @@ export const REVISION_KEY = `${ACCESS_PREFIX}revision`
 export const RESTORING_KEY = `${ACCESS_PREFIX}restoring`
 
 const GRANTS = { description: '', policies: [''], identities: [{ kind: '', name: '', datacenters: [''] }] }
-const EXAMPLES: Readonly<Record<keyof Records, object>> = {
+const EXAMPLES: Readonly<Record<keyof AccessRecords, object>> = {
   policy: { id: '', name: '', description: '', rules: '', datacenters: [''] },
   role: { id: '', name: '', ...GRANTS },
   token: { id: '', secretHash: '', roles: [''], local: false, createdAt: 0, expiresAt: 0, ...GRANTS },
@@ -104,26 +104,29 @@ export function hashSecret(secret: string): string {
 }
 
 /** The key of a record. */
-export function recordKey(kind: keyof Records, id: string): string {
+export function recordKey(kind: keyof AccessRecords, id: string): string {
   return `${ACCESS_PREFIX}${kind}/${encodeURIComponent(id)}`
 }
 
 /** The operation that writes a record. */
-export function put<K extends keyof Records>(kind: K, record: Records[K]): KvOperation {
+export function put<K extends keyof AccessRecords>(kind: K, record: AccessRecords[K]): KvOperation {
   const value = Buffer.from(JSON.stringify({ ...record, createIndex: undefined, modifyIndex: undefined }))
   return { verb: 'set', key: recordKey(kind, record.id), value, flags: 0n }
 }
 
 /** The operation that deletes a record. */
-export function drop(kind: keyof Records, id: string): KvOperation {
+export function drop(kind: keyof AccessRecords, id: string): KvOperation {
   return { verb: 'delete', key: recordKey(kind, id) }
 }
 
 /** The record in an entry; null if there is none, because an older release let anybody write these keys. */
-export function decode<K extends keyof Records>(kind: K, entry: Entry): (Records[K] & Indexes) | null {
+export function decode<K extends keyof AccessRecords>(
+  kind: K,
+  entry: AccessEntry,
+): (AccessRecords[K] & Indexes) | null {
   const { key, text, createIndex, modifyIndex } = entry
   try {
-    const record = JSON.parse(text) as Records[K]
+    const record = JSON.parse(text) as AccessRecords[K]
     const isValid = isLike(EXAMPLES[kind], record) && key === recordKey(kind, record.id)
     return isValid ? { ...record, createIndex, modifyIndex } : null
   } catch {

@@ -1,4 +1,4 @@
-import { clock, joined, listed, type Standing, worstFirst } from './words.ts'
+import { clock, joined, listed, type StatusLabel, worstFirst } from './words.ts'
 
 interface Certificate {
   readonly id: string
@@ -44,7 +44,7 @@ export interface HealthAnswer {
 }
 
 /** A certificate, or an order that has none yet. */
-export interface CertificateRow extends Standing {
+export interface CertificateRow extends StatusLabel {
   readonly name: string
   /** Its other names. */
   readonly also: readonly string[]
@@ -139,7 +139,11 @@ function rowOf(
   }
 }
 
-function standingOf({ state }: Certificate, order: Order | undefined, health: Health | undefined): Standing {
+function standingOf(
+  { state }: Certificate,
+  order: Order | undefined,
+  health: Health | undefined,
+): StatusLabel {
   const isUnused = health?.end === null
   if (state === 'expired') return { tone: isUnused ? 'off' : 'bad', word: 'expired' }
   if (state === 'not-yet-valid') return { tone: 'off', word: 'not yet valid' }

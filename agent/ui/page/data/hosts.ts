@@ -1,9 +1,9 @@
 import type { Host, Lease, Overview, Trouble } from '../../model.ts'
 import { findingStanding } from './services.ts'
-import { joined, listed, type Standing, worstFirst } from './words.ts'
+import { joined, listed, type StatusLabel, worstFirst } from './words.ts'
 
 /** A host with what the lists say about it. */
-export interface HostRow extends Host, Standing {
+export interface HostRow extends Host, StatusLabel {
   /** Such as "leads, writes DNS". */
   readonly duties: string
   /** Who does not hear it; empty if all do. */
@@ -12,7 +12,7 @@ export interface HostRow extends Host, Standing {
 }
 
 const ROLES: Readonly<Record<string, string>> = { leader: 'leads', voter: 'votes' }
-const STATUSES: Readonly<Record<string, Standing>> = {
+const STATUSES: Readonly<Record<string, StatusLabel>> = {
   failed: { tone: 'bad', word: 'failed' },
   suspect: { tone: 'warn', word: 'suspected' },
   unknown: { tone: 'warn', word: 'unknown' },
@@ -46,7 +46,7 @@ export function judgeHosts({
   return rows.sort(worstFirst)
 }
 
-function standingOf(host: Host, doubts: string, finding: Trouble | undefined): Standing {
+function standingOf(host: Host, doubts: string, finding: Trouble | undefined): StatusLabel {
   const gone = STATUSES[host.status]
   if (gone !== undefined) return gone
   if (finding?.severity === 'fail') return findingStanding(finding)

@@ -1,6 +1,6 @@
 import { dataName } from '../../../../providers/projects/version.ts'
 import type { Api } from './api.ts'
-import { clock, counted, joined, listed, type Standing } from './words.ts'
+import { clock, counted, joined, listed, type StatusLabel } from './words.ts'
 
 export interface Placement {
   readonly on:
@@ -71,7 +71,7 @@ interface Remark {
 }
 
 /** What it reads of the plan of a deploy. */
-export interface Plan {
+export interface DeployPlan {
   readonly version: number
   readonly changesNothing: boolean
   readonly hosts: readonly string[]
@@ -93,7 +93,7 @@ export interface Secret {
 }
 
 /** By the state of a project, of a copy, or of the revision that it follows. Any other is on its way, or at rest on purpose. */
-const TONES: Readonly<Record<string, Standing['tone']>> = {
+const TONES: Readonly<Record<string, StatusLabel['tone']>> = {
   running: 'good',
   ready: 'good',
   current: 'good',
@@ -106,7 +106,7 @@ const TONES: Readonly<Record<string, Standing['tone']>> = {
   unreachable: 'bad',
 }
 
-export function standingOf(state: string): Standing {
+export function standingOf(state: string): StatusLabel {
   return { tone: TONES[state] ?? 'off', word: state.replace('-', ' ') }
 }
 
@@ -148,7 +148,7 @@ function hostsOf(words: readonly string[]): Placement['on'] {
 }
 
 /** One line for each thing that a deploy will do. */
-export function planLines({ services, images, data, notes }: Plan): string[] {
+export function planLines({ services, images, data, notes }: DeployPlan): string[] {
   return [
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
     ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),

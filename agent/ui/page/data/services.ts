@@ -1,7 +1,7 @@
 import type { Copy, Service, Trouble } from '../../model.ts'
-import { joined, listed, needsLook, type Standing, worstFirst } from './words.ts'
+import { joined, listed, needsLook, type StatusLabel, worstFirst } from './words.ts'
 
-export const COPY_STANDINGS: Readonly<Record<Copy['state'], Standing>> = {
+export const COPY_STANDINGS: Readonly<Record<Copy['state'], StatusLabel>> = {
   passing: { tone: 'good', word: 'healthy' },
   warning: { tone: 'warn', word: 'warning' },
   critical: { tone: 'bad', word: 'failing' },
@@ -10,7 +10,7 @@ export const COPY_STANDINGS: Readonly<Record<Copy['state'], Standing>> = {
 }
 
 /** A service with what the lists say about it. */
-export interface ServiceRow extends Service, Standing {
+export interface ServiceRow extends Service, StatusLabel {
   /** The copy that explains its state best; undefined if no copy is at fault. */
   readonly culprit: Copy | undefined
   readonly finding: Trouble | undefined
@@ -34,7 +34,7 @@ export function judgeServices(
   return rows.sort(worstFirst)
 }
 
-function judge({ copies }: Service): Standing & Pick<ServiceRow, 'culprit'> {
+function judge({ copies }: Service): StatusLabel & Pick<ServiceRow, 'culprit'> {
   const wanted = copies.filter(({ state }) => state !== 'out')
   const usable = wanted.filter(isUsable)
   const serving = usable.filter(({ route }) => !route?.broken)
@@ -47,7 +47,7 @@ function judge({ copies }: Service): Standing & Pick<ServiceRow, 'culprit'> {
   return { ...COPY_STANDINGS[culprit?.state ?? 'passing'], culprit }
 }
 
-export function findingStanding({ severity }: Trouble): Standing {
+export function findingStanding({ severity }: Trouble): StatusLabel {
   return severity === 'fail' ? { tone: 'bad', word: 'failure' } : { tone: 'warn', word: 'warning' }
 }
 

@@ -1,4 +1,4 @@
-import { counted, joined, type Standing, size } from './words.ts'
+import { counted, joined, type StatusLabel, size } from './words.ts'
 
 export interface Revision {
   readonly id: string
@@ -11,7 +11,7 @@ export interface Revision {
 }
 
 /** A folder of `files sync`, or of a mount. */
-export interface Target {
+export interface TargetReport {
   readonly folder: string
   readonly revision: string | null
   readonly error: string | null
@@ -41,7 +41,7 @@ export interface SourceSummary {
     readonly node: string
     readonly state: string
     readonly text: string
-    readonly targets: readonly Target[]
+    readonly targets: readonly TargetReport[]
   }[]
   readonly text: string
   readonly usedBy: readonly string[]
@@ -68,7 +68,7 @@ export interface SourceDiff {
 }
 
 /** By the state of a host. Any other is on its way, or out on purpose. */
-const TONES: Readonly<Record<string, Standing['tone']>> = {
+const TONES: Readonly<Record<string, StatusLabel['tone']>> = {
   current: 'good',
   drifted: 'warn',
   stopped: 'warn',
@@ -79,12 +79,12 @@ const TONES: Readonly<Record<string, Standing['tone']>> = {
 }
 const UNITS = { day: 86_400_000, hour: 3_600_000, minute: 60_000 }
 
-export function hostStanding(state: string): Standing {
+export function hostStanding(state: string): StatusLabel {
   return { tone: TONES[state] ?? 'off', word: state }
 }
 
 /** The worst that can be said of a source. */
-export function sourceStanding({ fetch, revision, hosts, isRolledBack }: SourceSummary): Standing {
+export function sourceStanding({ fetch, revision, hosts, isRolledBack }: SourceSummary): StatusLabel {
   const has = (...states: string[]) => hosts.some(({ state }) => states.includes(state))
   if (fetch?.error) return { tone: 'bad', word: 'fetch fails' }
   if (revision === null) return { tone: 'off', word: fetch?.isPending ? 'fetching' : 'empty' }
@@ -97,7 +97,10 @@ export function sourceStanding({ fetch, revision, hosts, isRolledBack }: SourceS
   return isRolledBack ? { tone: 'off', word: 'rolled back' } : hostStanding('current')
 }
 
-export function targetStanding({ revision, error, drift, sync }: Target, wanted: Revision | null): Standing {
+export function targetStanding(
+  { revision, error, drift, sync }: TargetReport,
+  wanted: Revision | null,
+): StatusLabel {
   if (error !== null) return hostStanding('failed')
   if (sync === 'stopped') return hostStanding('stopped')
   return hostStanding(revision !== wanted?.id ? 'behind' : drift?.count ? 'drifted' : 'current')

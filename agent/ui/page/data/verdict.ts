@@ -7,7 +7,7 @@ const HEADLINE_CHARS_MAX = 100
 const LEADERLESS = /^no-(quorum|leader)$/
 
 /** The answer to "is all well?". */
-interface Verdict {
+interface ClusterVerdict {
   readonly headline: string
   readonly detail?: string
   /** Commands stand between backticks. */
@@ -23,7 +23,7 @@ export function verdictOf(
   { findings, raft }: Pick<Overview, 'findings' | 'raft'>,
   hosts: readonly HostRow[],
   services: readonly ServiceRow[],
-): Verdict {
+): ClusterVerdict {
   const [first, ...rest] = (findings ?? []).toSorted((a, b) => weight(b) - weight(a))
   const explained = new Set(services.filter(needsLook).map(({ name }) => name))
   const others = rest.filter(({ service }) => service === null || !explained.has(service))

@@ -1,19 +1,19 @@
 /** A state: its colour and shape, and the word beside them. */
-export interface Standing {
+export interface StatusLabel {
   readonly tone: 'bad' | 'warn' | 'off' | 'good'
   readonly word: string
 }
 
-const TONES: readonly Standing['tone'][] = ['bad', 'warn', 'off', 'good']
+const TONES: readonly StatusLabel['tone'][] = ['bad', 'warn', 'off', 'good']
 const NAMES = new Intl.Collator('en', { numeric: true })
 const NUMBERS = new Intl.NumberFormat('en')
 
 /** Failures first, then by name with n2 before n10. */
-export function worstFirst(a: Standing & { name: string }, b: Standing & { name: string }): number {
+export function worstFirst(a: StatusLabel & { name: string }, b: StatusLabel & { name: string }): number {
   return TONES.indexOf(a.tone) - TONES.indexOf(b.tone) || NAMES.compare(a.name, b.name)
 }
 
-export function needsLook({ tone }: Standing): boolean {
+export function needsLook({ tone }: StatusLabel): boolean {
   return tone === 'bad' || tone === 'warn'
 }
 
@@ -35,8 +35,8 @@ export function joined(parts: readonly (string | false | null | undefined)[], by
 }
 
 /** "2 need a look · 21 are healthy". */
-export function tally(all: readonly Standing[]): string {
-  const part = ({ length }: readonly Standing[], one: string, many: string) =>
+export function tally(all: readonly StatusLabel[]): string {
+  const part = ({ length }: readonly StatusLabel[], one: string, many: string) =>
     length > 0 && counted(length, one, many)
   return joined([
     part(all.filter(needsLook), 'needs a look', 'need a look'),

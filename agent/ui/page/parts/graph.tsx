@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import type { Copy, Router, Service } from '../../model.ts'
 import { COPY_STANDINGS } from '../data/services.ts'
-import { joined, type Standing } from '../data/words.ts'
+import { joined, type StatusLabel } from '../data/words.ts'
 import { Named, State } from './text.tsx'
 
 /** Who routes to whom: routers, their load balancer, its copies. These are lists, which the styles join with lines. */
@@ -54,7 +54,7 @@ function routerNode({ name, rule, entryPoints, middlewares }: Router): VNode {
 }
 
 function copyNode({ id, node, address, state, route }: Copy): VNode {
-  const standing: Standing = route?.broken
+  const standing: StatusLabel = route?.broken
     ? { tone: state === 'out' ? 'off' : 'bad', word: 'no traffic' }
     : COPY_STANDINGS[state]
   return (

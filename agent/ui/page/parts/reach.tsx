@@ -10,11 +10,11 @@ import type {
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { type Loaded, useLoad } from '../data/load.ts'
-import { counted, joined, listed, type Standing, worstFirst } from '../data/words.ts'
+import { counted, joined, listed, type StatusLabel, worstFirst } from '../data/words.ts'
 import { Await, Section, Table } from './layout.tsx'
 import { Named, Prose, State } from './text.tsx'
 
-const WAYS: Readonly<Record<PortReach['way'], Standing>> = {
+const WAYS: Readonly<Record<PortReach['way'], StatusLabel>> = {
   direct: { tone: 'good', word: 'direct' },
   tunnel: { tone: 'good', word: 'tunnel' },
   none: { tone: 'off', word: 'no way' },
@@ -77,7 +77,7 @@ export function ServiceReachSections({ name }: { readonly name: string }): VNode
   )
 }
 
-function standingOf({ way, problem }: PortReach, any: CopyUse | null): Standing {
+function standingOf({ way, problem }: PortReach, any: CopyUse | null): StatusLabel {
   if (problem !== null) return { ...WAYS[way], tone: 'bad' }
   return any?.failure ? { ...WAYS[way], tone: 'warn' } : WAYS[way]
 }

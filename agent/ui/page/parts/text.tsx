@@ -1,9 +1,9 @@
 import type { VNode } from 'preact'
 import type { Check } from '../../model.ts'
 import { url } from '../data/api.ts'
-import { clock, type Standing } from '../data/words.ts'
+import { clock, type StatusLabel } from '../data/words.ts'
 
-export function State({ of: { tone, word } }: { readonly of: Standing }): VNode {
+export function State({ of: { tone, word } }: { readonly of: StatusLabel }): VNode {
   return <span class={`state ${tone}`}>{word}</span>
 }
 

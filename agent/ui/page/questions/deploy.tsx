@@ -1,6 +1,6 @@
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
-import { type Plan, placementOf, planLines, remarkText } from '../data/projects.ts'
+import { type DeployPlan, placementOf, planLines, remarkText } from '../data/projects.ts'
 import { listed } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
 
@@ -57,7 +57,7 @@ export function deploy(api: Api, name = ''): Question {
         placement: placementOf(field('on'), field('copies')),
       }
       const project = field('name').trim()
-      const { plan } = await api.put<{ plan: Plan }>(url`api/v1/projects/${project}`, {
+      const { plan } = await api.put<{ plan: DeployPlan }>(url`api/v1/projects/${project}`, {
         ...request,
         dryRun: true,
       })
@@ -67,7 +67,7 @@ export function deploy(api: Api, name = ''): Question {
   }
 }
 
-function confirm(api: Api, project: string, request: object, plan: Plan): Question {
+function confirm(api: Api, project: string, request: object, plan: DeployPlan): Question {
   return {
     title: `Deploy version ${plan.version} of ${project}?`,
     says: `It will run on ${listed(plan.hosts)}.`,

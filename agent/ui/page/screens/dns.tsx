@@ -4,7 +4,7 @@ import type { Answers, DnsResponse, PlanReport } from '../../../../providers/pub
 import { type Api, url } from '../data/api.ts'
 import { type Question, useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
-import { counted, joined, type Standing } from '../data/words.ts'
+import { counted, joined, type StatusLabel } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Head, Section, Table } from '../parts/layout.tsx'
 import { Prose, State } from '../parts/text.tsx'
@@ -57,7 +57,7 @@ function Zone({ status: { zone, provider, state, detail } }: { readonly status: 
     on,
     restMs: 3000,
   })
-  const standing: Standing = {
+  const standing: StatusLabel = {
     tone: state === 'in-sync' ? 'good' : state === 'failing' ? 'bad' : 'warn',
     word: state.replace('-', ' '),
   }

@@ -7,7 +7,7 @@ import type { FetchJob, FetchResult, TreeBuilder } from '../fetcher.ts'
 import { NETWORK, type Network, OriginHttpClient } from '../http/client.ts'
 import type { HttpDownload } from '../http/download.ts'
 import { Bucket, S3ObjectChanged } from './bucket.ts'
-import { bareEtag, type Listing, list, type S3Object } from './listing.ts'
+import { bareEtag, list, type S3Listing, type S3Object } from './listing.ts'
 
 export const DOWNLOADS_AT_ONCE = 4
 const REUSES_AT_ONCE = 2048
@@ -45,7 +45,7 @@ export async function fetchS3(
 /** Answers the first object that has moved. No download is under way afterwards. */
 async function takeAll(
   bucket: Bucket,
-  { objects, folders }: Listing,
+  { objects, folders }: S3Listing,
   tree: TreeBuilder,
   isAmazon: boolean,
 ): Promise<S3ObjectChanged | null> {

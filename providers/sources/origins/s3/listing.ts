@@ -18,7 +18,7 @@ export interface S3Object {
 }
 
 /** What lies below the prefix. */
-export interface Listing {
+export interface S3Listing {
   readonly objects: readonly S3Object[]
   readonly folders: readonly string[]
   readonly stamp: string
@@ -31,7 +31,7 @@ const PAGES_MAX = 5000
  * Lists the objects below the prefix, page by page.
  * @throws SourceError `SRC_REFUSED` for a key that is no path, beyond the limits, and if there is no file
  */
-export async function list(bucket: Bucket, bytesMax: number): Promise<Listing> {
+export async function list(bucket: Bucket, bytesMax: number): Promise<S3Listing> {
   const { prefix } = bucket.location
   const objects: S3Object[] = []
   const folders: string[] = []

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { obstacles, type Surroundings } from '../../../../agent/features/reboot/obstacles.ts'
+import { obstacles, type RebootContext } from '../../../../agent/features/reboot/obstacles.ts'
 import { countServices, worseServices } from '../../../../agent/features/reboot/own-services.ts'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 
@@ -21,7 +21,7 @@ const voters = (...healthy: boolean[]) =>
 const CORDONED = { _node_cordon: 'critical' }
 
 /** The obstacles of n1, one of three voters. */
-function found(changes: Partial<Surroundings>, ...instances: CatalogInstance[]): string {
+function found(changes: Partial<RebootContext>, ...instances: CatalogInstance[]): string {
   return obstacles({
     self: node('n1'),
     others: [node('n2'), node('n3')],

@@ -2,7 +2,7 @@ import t from 'tap'
 import { ApiClient, type ApiRequest } from '../../../../agent/cli/api-client.ts'
 import { Completeness } from '../../../../agent/features/templates/api/completeness.ts'
 import { DATA_PATH, type Need } from '../../../../agent/features/templates/data.ts'
-import { Reader } from '../../../../agent/features/templates/reader.ts'
+import { TemplateReader } from '../../../../agent/features/templates/reader.ts'
 import { safety } from '../../../safety.ts'
 import { parse, service, valueIn, type World } from './fixtures.ts'
 
@@ -24,7 +24,7 @@ function reading(world: World, showsSecrets = true) {
       path === DATA_PATH ? JSON.stringify(answer) : (world.secrets?.[path.split('/').at(-1) ?? ''] ?? '')
     return { status: 200, body: Buffer.from(body), index: 0, indexText: '', deniesByDefault: false }
   }
-  const reader = new Reader(api, { showsSecrets })
+  const reader = new TemplateReader(api, { showsSecrets })
   return { reader, asked, render: (source: string) => reader.render(parse(source), signal) }
 }
 

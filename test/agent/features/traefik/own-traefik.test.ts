@@ -4,10 +4,10 @@ import t, { type Test } from 'tap'
 import { RoutesCheck } from '../../../../agent/features/load-balancer/routes-check.ts'
 import { refusalFindings } from '../../../../agent/features/traefik/own-findings.ts'
 import { OwnTraefik } from '../../../../agent/features/traefik/own-traefik.ts'
-import type { Refusal } from '../../../../providers/traefik/polls/refusals.ts'
+import type { PollRefusal } from '../../../../providers/traefik/polls/refusals.ts'
 import { silent } from '../../../consensus/cluster.ts'
 
-const REFUSAL: Refusal = {
+const REFUSAL: PollRefusal = {
   address: '127.0.0.1',
   isLocal: true,
   status: 403,

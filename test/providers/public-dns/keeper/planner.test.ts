@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import type { Wish } from '../../../../providers/public-dns/plan/desired.ts'
-import { type Plan, planZone } from '../../../../providers/public-dns/plan/planner.ts'
+import { planZone, type ZonePlan } from '../../../../providers/public-dns/plan/planner.ts'
 import type { StandingRecord } from '../../../../providers/public-dns/writer.ts'
 import { fc } from '../../../fast-check.ts'
 import { MemoryWriter, standing, ZONE } from './world.ts'
@@ -20,7 +20,7 @@ function wish(values: readonly string[]): Wish {
   return { name: NAME, source: 'lb', sets }
 }
 
-function plan(wishes: readonly Wish[], records: readonly StandingRecord[], adopts = false): Plan {
+function plan(wishes: readonly Wish[], records: readonly StandingRecord[], adopts = false): ZonePlan {
   return planZone({
     zone: ZONE,
     wishes,

@@ -3,17 +3,17 @@ import { Registry } from 'prom-client'
 import { LEASE_PREFIX, type LeaseInfo } from '../../../../consensus/client.ts'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 import type { DnsWriterError } from '../../../../providers/public-dns/errors.ts'
-import { DnsMetrics } from '../../../../providers/public-dns/keeper/metrics.ts'
+import { PublicDnsMetrics } from '../../../../providers/public-dns/keeper/metrics.ts'
 import type { DnsRequest, PlanReport } from '../../../../providers/public-dns/keeper/requests.ts'
 import { ZoneKeeper, type ZoneOptions } from '../../../../providers/public-dns/keeper/zone-keeper.ts'
 import type { ZonePolicy } from '../../../../providers/public-dns/plan/desired.ts'
 import type {
   AddressSet,
-  Change,
   CheckStep,
+  DnsChange,
+  DnsRefusal,
   DnsWriter,
   FencingContext,
-  Refusal,
   StandingRecord,
   ZoneReading,
 } from '../../../../providers/public-dns/writer.ts'
@@ -85,11 +85,11 @@ export class MemoryWriter implements DnsWriter {
   records: StandingRecord[] = []
   reads = 0
   /** Every change that it was given. */
-  readonly changes: Change[] = []
+  readonly changes: DnsChange[] = []
   failure: DnsWriterError | null = null
   duringRead = (): void => {}
   afterApply = (): void => {}
-  refuses = (_change: Change): boolean => false
+  refuses = (_change: DnsChange): boolean => false
 
   async read(names: readonly string[]): Promise<ZoneReading> {
     this.reads += 1
@@ -106,10 +106,10 @@ export class MemoryWriter implements DnsWriter {
   }
 
   async apply(
-    changes: readonly Change[],
+    changes: readonly DnsChange[],
     _reading: unknown,
     { cluster }: Pick<FencingContext, 'cluster'>,
-  ): Promise<readonly Refusal[]> {
+  ): Promise<readonly DnsRefusal[]> {
     this.changes.push(...changes)
     for (const { before, after } of changes.filter((change) => !this.refuses(change))) {
       this.records = this.records.filter(
@@ -198,7 +198,7 @@ export class World {
     this.token += 1
     this.keeper = new ZoneKeeper(this.options, {
       ...this.collaborators,
-      metrics: new DnsMetrics(new Registry(), () => []),
+      metrics: new PublicDnsMetrics(new Registry(), () => []),
     })
     return this.keeper
   }

@@ -1,9 +1,9 @@
 import type {
   AddressSet,
-  Change,
+  DnsChange,
+  DnsRefusal,
   DnsWriter,
   FencingContext,
-  Refusal,
 } from '../../../../providers/public-dns/writer.ts'
 import { ZONE } from '../servers/test-zone.ts'
 
@@ -23,15 +23,15 @@ export function set(name: string, ...values: string[]): AddressSet {
   }
 }
 
-export const create = (name: string, ...values: string[]): Change => ({
+export const create = (name: string, ...values: string[]): DnsChange => ({
   before: null,
   after: set(name, ...values),
 })
-export const drop = (name: string, ...values: string[]): Change => ({
+export const drop = (name: string, ...values: string[]): DnsChange => ({
   before: set(name, ...values),
   after: null,
 })
-export const move = (name: string, from: string, to: string): Change => ({
+export const move = (name: string, from: string, to: string): DnsChange => ({
   before: set(name, from),
   after: set(name, to),
 })
@@ -43,9 +43,9 @@ export function fencing(fencingToken = 10, cluster = 'home'): FencingContext {
 /** Reads the zone and applies the changes. */
 export async function write(
   writer: DnsWriter,
-  changes: readonly Change[],
+  changes: readonly DnsChange[],
   right = fencing(),
-): Promise<readonly Refusal[]> {
+): Promise<readonly DnsRefusal[]> {
   const names = changes.map(({ before, after }) => (after ?? before)?.name ?? '')
   return writer.apply(changes, await writer.read(names, signal), right, signal)
 }
@@ -63,4 +63,4 @@ export async function failures(writer: DnsWriter, names?: readonly string[]): Pr
   return failed.map(({ step, detail }) => `${step}: ${detail}`).join('\n')
 }
 
-export const kinds = (refusals: readonly Refusal[]): readonly string[] => refusals.map(({ kind }) => kind)
+export const kinds = (refusals: readonly DnsRefusal[]): readonly string[] => refusals.map(({ kind }) => kind)
