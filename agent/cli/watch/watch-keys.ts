@@ -2,11 +2,40 @@ import { counted } from '../../../runtime/words.ts'
 import type { ApiClient } from '../api-client.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'
-import { changeLine, KeyChanges, type WatchedChange } from './changes.ts'
-import type { CommandRunner } from './command-runner.ts'
+import { changeLine, contentHash, KeyChanges, type WatchedChange } from './changes.ts'
+import type { CommandInput, CommandRunner } from './command-runner.ts'
 import { type FollowListener, follow } from './follow.ts'
-import { KeyBatch } from './key-batch.ts'
 import { watching } from './watching.ts'
+
+/**
+ * Changes of keys for the next run of a command. Only the last change of each key counts, and none if the key is again as the
+ * command knows it.
+ */
+class KeyBatch {
+  #pending = new Map<string, WatchedChange>()
+  /** Hash of the content that the command knows, by key. */
+  readonly #told = new Map<string, string>()
+
+  add(changes: readonly WatchedChange[]): void {
+    for (const change of changes) this.#pending.set(change.key, change)
+  }
+
+  /** Takes the batch, one line of JSON per key, which the command then knows. Null if there is no news. */
+  take(): CommandInput | null {
+    const batch = [...this.#pending.values()].filter((change) => this.#isNews(change))
+    this.#pending = new Map()
+    return batch.length === 0 ? null : { input: batch.map((change) => `${changeLine(change)}\n`).join('') }
+  }
+
+  /** True if the command knows another content of the key. Notes that it now knows this one. */
+  #isNews({ event, key, fields }: WatchedChange): boolean {
+    if (event === 'delete') return this.#told.delete(key)
+    const hash = contentHash(fields)
+    if (this.#told.get(key) === hash) return false
+    this.#told.set(key, hash)
+    return true
+  }
+}
 
 /** Most bytes of a value in a line. */
 const PREVIEW_BYTES_MAX = 60

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type KeyRecord, textToKey } from '../../../consensus/client.ts'
-import type { PartDecision, RestoreTarget } from '../../cluster/snapshot/decision.ts'
+import { type KeyRecord, keyToText, textToKey } from '../../../consensus/client.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import { named, type PartDecision, type RestoreTarget } from '../../cluster/snapshot/decision.ts'
 import { amountsOf } from '../../security/secrets/amounts.ts'
 import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
 import {
@@ -11,7 +12,6 @@ import {
   seal,
   unseal,
 } from '../../security/secrets/seal.ts'
-import { decideNames, valueKeyOf } from './secret-names.ts'
 
 const OR_KEEP = 'or go on without them with --secrets keep (?secrets=keep over HTTP)'
 
@@ -138,4 +138,43 @@ function isSame(saved: KeyRecord, own: KeyRecord | undefined, clusterKeys: reado
 function open({ key, value }: KeyRecord, clusterKeys: readonly Uint8Array[]): Secret | null {
   const kind = kindOf(nameOf(key))
   return unseal(kind, decodeSealed(kind, value), clusterKeys)
+}
+
+/**
+ * Decides which sealed value each name of `constellation secrets` has after a restore. A value that no name points to is deleted
+ * within seconds, and may be the only copy of a password that is in use. So a name keeps its value unless `replaces`.
+ * @param opens whether the cluster can read the sealed value in this key after the restore
+ */
+function decideNames(
+  saved: readonly KeyRecord[],
+  present: readonly KeyRecord[],
+  opens: (key: string) => boolean,
+  replaces: boolean,
+): {
+  readonly records: readonly KeyRecord[]
+  readonly remarks: readonly string[]
+  readonly isChanged: boolean
+} {
+  const records = new Map(present.map((each) => [each.key, each]))
+  const [added, replaced, kept]: [string[], string[], string[]] = [[], [], []]
+  for (const record of saved) {
+    const own = records.get(record.key)
+    if (!opens(valueKeyOf(record)) || (own && valueKeyOf(own) === valueKeyOf(record))) continue
+    const stays = own !== undefined && !replaces && opens(valueKeyOf(own))
+    if (!stays) records.set(record.key, record)
+    const names = stays ? kept : own === undefined ? added : replaced
+    names.push(keyToText(record.key.slice(SECRET_NAMES_PREFIX.length)))
+  }
+  const remarks = [
+    ...named('back again', added),
+    ...named('now has the value of the snapshot', replaced),
+    ...named('differs from the snapshot and stays, unless --secrets restore', kept),
+  ]
+  return { records: [...records.values()], remarks, isChanged: added.length + replaced.length > 0 }
+}
+
+/** The key of the sealed value to which the record of a name points. */
+function valueKeyOf({ value }: KeyRecord): string {
+  const { revision } = fieldsOf(parseJson(Buffer.from(value).toString()))
+  return kindOf(`project-secret/${revision}`).key
 }

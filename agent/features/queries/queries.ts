@@ -1,15 +1,17 @@
 import type { Catalog, CatalogInstance, CatalogNode } from '../../../discovery/catalog/types.ts'
+import { hasTag } from '../../../discovery/dns/instances.ts'
 import type { QueryNames } from '../../../discovery/dns/query-names.ts'
 import { parseGoDuration } from '../../../runtime/duration.ts'
 import { shuffle } from '../../../runtime/shuffle.ts'
 import type { Host } from '../../contract/host.ts'
 import { ConsulCatalog } from '../../http/consul/consul-service.ts'
+import { nodeMeta } from '../../http/consul/json.ts'
+import { instancesOf } from '../../http/reads/catalog-lookups.ts'
 import { sortedNear } from '../../http/reads/near.ts'
 import type { Caller } from '../../security/access/caller.ts'
 import { visibleCatalog } from '../../security/access/visible-catalog.ts'
-import { matchingInstances } from './instances.ts'
 import { OwnCopy } from './own-copy.ts'
-import type { Query } from './query.ts'
+import type { Query, ServiceQuery } from './query.ts'
 import { StoredTokens } from './stored-tokens.ts'
 import { QueryWriter } from './writer.ts'
 
@@ -93,4 +95,29 @@ export class Queries implements QueryNames {
   isAbove(name: string): boolean {
     return this.copy.table.isAbove(name)
   }
+}
+
+/** The healthy instances that a query asks for, sorted by node and id. */
+function matchingInstances(catalog: Catalog, query: ServiceQuery): readonly CatalogInstance[] {
+  const tags = (query.Tags ?? []).map((tag) => tag.toLowerCase())
+  return instancesOf(catalog, query.Service).filter(
+    (instance) =>
+      isHealthy(instance, query) &&
+      // No proxy of a service mesh can be registered.
+      (!query.Connect || instance.service.connectNative === true) &&
+      (query.NodeMeta === null || hasAll(nodeMeta(instance.node.record), query.NodeMeta)) &&
+      (query.ServiceMeta === null || hasAll(instance.service.meta, query.ServiceMeta)) &&
+      tags.every((tag) => (tag.startsWith('!') ? !hasTag(instance, tag.slice(1)) : hasTag(instance, tag))),
+  )
+}
+
+function isHealthy({ checks }: CatalogInstance, { OnlyPassing, IgnoreCheckIDs }: ServiceQuery): boolean {
+  return checks.every(
+    ({ id, status }) =>
+      status === 'passing' || (status === 'warning' && !OnlyPassing) || IgnoreCheckIDs?.includes(id),
+  )
+}
+
+function hasAll(meta: Readonly<Record<string, string>>, wanted: Readonly<Record<string, string>>): boolean {
+  return Object.entries(wanted).every(([key, value]) => meta[key] === value)
 }

@@ -7,8 +7,9 @@ import type { AuditConfig } from '../../config/types.ts'
 import type { Caller } from '../access/caller.ts'
 import type { Deed, Sink } from './entry.ts'
 import { FileSink } from './file-sink.ts'
-import { journalSink } from './journal-sink.ts'
 import { type AuditMatches, type Search, search } from './search.ts'
+
+const GENERATION_CHARS = 1024 * 1024
 
 interface AuditOptions extends AuditConfig {
   readonly node: string
@@ -119,4 +120,19 @@ export class AuditLog {
 function quote(text: string, charsMax: number): string {
   const cut = shorten(text, charsMax)
   return NEEDS_ESCAPES.test(cut) ? visible(JSON.stringify(cut)) : `"${cut}"`
+}
+
+/** Writes the audit log to a stream that the journal reads. The agent may not read the journal, so it remembers the latest lines. */
+function journalSink(stream: { write(text: string): unknown }): Sink {
+  let [newer, older] = ['', '']
+  return {
+    append(line) {
+      stream.write(line)
+      newer += line
+      if (newer.length >= GENERATION_CHARS) [newer, older] = ['', newer]
+    },
+    problem: () => null,
+    newestFirst: () => [(older + newer).split('\n').reverse()],
+    close() {},
+  }
 }

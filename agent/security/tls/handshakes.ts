@@ -1,11 +1,10 @@
 import type { Socket } from 'node:net'
-import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { createServer, type PeerCertificate, type Server, type TLSSocket } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Counter } from 'prom-client'
 import type { TlsConfig } from '../../config/types.ts'
 import type { Peer } from '../access/caller.ts'
-import { clientNames } from './client-names.ts'
 import type { Credentials, ServerSecrets } from './credentials.ts'
 
 interface HandshakeOptions extends Pick<TlsConfig, 'clientCaFile' | 'clientAuth' | 'clientRoles'> {
@@ -167,4 +166,15 @@ export class Handshakes {
 
 function endsOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`
+}
+
+/** The names in the certificate of a client: its common names, then its alternative names of the kinds DNS, URI and email. */
+function clientNames({ subject, subjectaltname = '' }: PeerCertificate): readonly string[] {
+  // Node writes a name with a comma or a quote as a JSON string and escapes the comma, so one name cannot pose as two.
+  const alternatives = subjectaltname.split(', ').flatMap((entry) => {
+    const name = /^(?:DNS|URI|email):(.+)$/s.exec(entry)?.[1]
+    if (name === undefined) return []
+    return name.startsWith('"') ? (JSON.parse(name) as string) : name
+  })
+  return [subject?.CN ?? [], alternatives].flat()
 }

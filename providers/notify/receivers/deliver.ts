@@ -1,9 +1,9 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { asDeliveryError, type DeliveryError } from '../errors.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { email } from './email.ts'
-import { heartbeatObjection, serviceObjection } from './objections.ts'
 import { send } from './request.ts'
 import { readUrl } from './secrets.ts'
 import { serverAt } from './server.ts'
@@ -67,4 +67,21 @@ async function open(
   }
   const requestOf = await SERVICES[name](receiver)
   return (message, signal) => send({ ...requestOf(message), objection: serviceObjection }, signal)
+}
+
+/** Why a heartbeat with this body in a 2xx did not count. The two texts are those of healthchecks.io. */
+function heartbeatObjection(body: string): string | undefined {
+  if (body.startsWith('OK (not found)')) return 'it knows no such check: correct its URL'
+  if (body.startsWith('OK (rate limited)'))
+    return 'it ignored the heartbeat as one too many: raise notify.heartbeat.every'
+  return statedFailure(body)
+}
+
+/** The same for a push or chat service. None of them answers with HTML, but a login page or a web client in its place does. */
+function serviceObjection(body: string): string | undefined {
+  return /^\s*<(!doctype )?html/i.test(body) ? 'with a web page: check its URL' : statedFailure(body)
+}
+
+function statedFailure(body: string): string | undefined {
+  return fieldsOf(parseJson(body)).ok === false ? 'its answer reports a failure: check its URL' : undefined
 }

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { quoted } from '../../../../providers/sources/entry.ts'
 import { buildManifest, type Manifest } from '../../../../providers/sources/manifest.ts'
 import { short } from '../../../../providers/sources/source.ts'
@@ -13,7 +15,6 @@ import { excluding } from './exclude.ts'
 import { cacheFileOf, HashCache } from './hash-cache.ts'
 import { checkSize } from './limits.ts'
 import { entriesIn, scan } from './scan.ts'
-import { refuseSyncFolder } from './sync-folder.ts'
 import { askTerms, type UploadResult, upload } from './upload.ts'
 import { topOf, walk } from './walk.ts'
 
@@ -106,4 +107,13 @@ function linesOf(
       ? `Would push ${revision} to "${name}": ${counts}; ${sent} to send`
       : `${source === 'added' ? `Created "${name}" with ${revision}` : `Pushed ${revision} to "${name}"`}: ${counts}; sent ${sent}`,
   ]
+}
+
+/** A push of a folder of `files sync` would nest all its releases, and its state, in the source. @throws CliError */
+function refuseSyncFolder(folder: string): void {
+  if (!['.constellation', 'releases'].every((name) => existsSync(join(folder, name)))) return
+  throw new CliError(
+    'CLI_FAILED',
+    `${quoted(folder)} is a folder of \`files sync\`, with all its releases; its files are in ${quoted(join(folder, 'current'))}`,
+  )
 }

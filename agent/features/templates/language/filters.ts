@@ -4,9 +4,9 @@ import type { Service } from '../data.ts'
 import type { Rendering } from './context.ts'
 import { Unprintable } from './errors.ts'
 import { argument, FORMATS, type Format, identifier, isPlain, shell } from './escaping.ts'
-import { parseJsonText } from './parse-json.ts'
+import { mapOf } from './scope.ts'
 import { sitesOf } from './sites.ts'
-import { Escaped, Missing, UNREAD } from './values.ts'
+import { Escaped, Missing, PLACEHOLDER_PREFIX, Placeholder, UNREAD } from './values.ts'
 
 /** Most characters of a rendering, and so of any text on the way there. */
 export const OUTPUT_CHARS_MAX = 16 * 1024 * 1024
@@ -138,4 +138,24 @@ function textOf(given: unknown): string {
   if (typeof value === 'number' && !Number.isFinite(value))
     throw new Unprintable('this divides by zero, or is too large')
   return String(value)
+}
+
+/**
+ * The filter `parse_json`.
+ * @param exact the values that no filter may alter; if `text` is among them, so are the values within it
+ * @throws Error that quotes nothing of the text, which may be secret
+ */
+function parseJsonText(text: string, exact: Set<unknown>): unknown {
+  if (text.startsWith(PLACEHOLDER_PREFIX)) return new Placeholder(text)
+  const isExact = exact.has(text)
+  const revive = (_name: string, parsed: unknown, { source = '' }: { source?: string } = {}): unknown => {
+    const value = /^-?\d+$/.test(source) && !Number.isSafeInteger(parsed) ? source : parsed
+    if (isExact) exact.add(value)
+    return isObject(value) ? mapOf(value) : value
+  }
+  try {
+    return JSON.parse(text, revive)
+  } catch {
+    throw new Error('this text is not JSON')
+  }
 }
