@@ -52,6 +52,7 @@ t.test('imports that would let rooms meet are refused', async (t) => {
     ['agent/a-new-folder/*', '../../consensus/state/keys.ts'],
     ['agent/http/api/*', '../../features/reboot/routes.ts'],
     ['agent/config/*', '../features/all.ts'],
+    ['agent/ui/page/*', '../../features/projects/part.ts'],
     ['agent/wiring/*', '../features/notify/part.ts'],
     ['agent/agent.ts', './features/notify/part.ts'],
     ['agent/features/reboot/*', '../../wiring/facts.ts'],

@@ -1,5 +1,6 @@
 import t from 'tap'
-import { originText, type SourceSummary, sourceStanding } from '../../../agent/ui/page/data/sources.ts'
+import type { SourceSummary } from '../../../agent/features/sources/api/answers.ts'
+import { originText, sourceStanding } from '../../../agent/ui/page/data/sources.ts'
 
 const fetch = { isPending: false, error: null, node: 'n1', since: null }
 

@@ -1,3 +1,4 @@
+import type { HealthAnswer } from '../../../features/certificates/health/model.ts'
 import { clock, joined, listed, type StatusLabel, worstFirst } from './words.ts'
 
 interface Certificate {
@@ -29,19 +30,7 @@ export interface CertificateList {
   readonly orders: readonly Order[]
 }
 
-interface Health {
-  readonly id: string
-  readonly end: string | null
-  readonly isRenewed: boolean
-  readonly servedBy: readonly string[]
-  readonly notServedBy: readonly string[]
-}
-
-/** What it reads of /api/v1/certificates/health. */
-export interface HealthAnswer {
-  readonly hosts: readonly { readonly node: string; readonly state: string }[]
-  readonly certificates: readonly Health[]
-}
+type Health = HealthAnswer['certificates'][number]
 
 /** A certificate, or an order that has none yet. */
 export interface CertificateRow extends StatusLabel {

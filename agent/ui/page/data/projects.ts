@@ -1,96 +1,11 @@
+import type { Placement } from '../../../../providers/projects/project.ts'
 import { dataName } from '../../../../providers/projects/version.ts'
+import type { DeployPlan, SecretList } from '../../../features/projects/api/answers.ts'
 import type { Api } from './api.ts'
 import { clock, counted, joined, listed, type StatusLabel } from './words.ts'
 
-export interface Placement {
-  readonly on:
-    | { readonly kind: 'any' }
-    | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
-    | { readonly kind: 'meta'; readonly meta: Readonly<Record<string, string>> }
-  readonly copies: { readonly min: number; readonly max: number }
-  readonly cpu: number | null
-  readonly isOnce: boolean
-  readonly failsBack: boolean
-}
-
-export interface ProjectSummary {
-  readonly name: string
-  readonly state: string
-  readonly text: string
-  readonly wanted: string
-  readonly version: number | null
-  readonly placement: Placement
-  readonly hosts: readonly string[]
-}
-
-/** What the web UI reads of /api/v1/projects. */
-export interface ProjectList {
-  readonly projects: readonly ProjectSummary[]
-  readonly hosts: readonly string[]
-  readonly mayBeStale: boolean
-}
-
-/** What it reads of /api/v1/projects/NAME. */
-export interface ProjectDetail {
-  readonly summary: ProjectSummary
-  readonly copies: readonly {
-    readonly node: string
-    readonly role: string
-    readonly state: string
-    readonly text: string
-  }[]
-  readonly rollout: { readonly to: number; readonly step: string } | null
-  readonly data: readonly {
-    readonly key: string
-    readonly scope: string
-    readonly places: readonly { readonly node: string; readonly place: string }[]
-  }[]
-  readonly follows?: {
-    readonly source: string
-    readonly path: string
-    readonly state: string
-    readonly text: string
-    readonly refusals: readonly string[]
-  }
-  readonly mounts?: readonly { readonly volume: string; readonly source: string }[]
-  readonly history: readonly {
-    readonly number: number
-    readonly at: string
-    readonly by: string
-    readonly cause: string
-    readonly isCurrent: boolean
-  }[]
-  readonly outcomes: readonly { readonly of: number | string; readonly text: string }[]
-  readonly mayBeStale: boolean
-}
-
-interface Remark {
-  readonly where: string | null
-  readonly message: string
-  readonly remedy?: string
-}
-
-/** What it reads of the plan of a deploy. */
-export interface DeployPlan {
-  readonly version: number
-  readonly changesNothing: boolean
-  readonly hosts: readonly string[]
-  readonly services: readonly { readonly name: string; readonly text: string }[]
-  readonly images: readonly { readonly name: string; readonly text: string }[]
-  readonly data: readonly { readonly key: string; readonly text: string }[]
-  readonly notes: readonly Remark[]
-  readonly refusals: readonly Remark[]
-  readonly confirmation: unknown
-}
-
-export interface Secret {
-  readonly name: string
-  readonly isLocked: boolean
-  readonly at: string
-  readonly by: string
-  readonly usedBy: readonly string[]
-  readonly sources: readonly string[]
-}
+export type Secret = SecretList['secrets'][number]
+type Remark = DeployPlan['notes'][number] & { readonly remedy?: string }
 
 /** By the state of a project, of a copy, or of the revision that it follows. Any other is on its way, or at rest on purpose. */
 const TONES: Readonly<Record<string, StatusLabel['tone']>> = {

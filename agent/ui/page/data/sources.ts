@@ -1,71 +1,6 @@
+import type { Revision, TargetReport } from '../../../../providers/sources/source.ts'
+import type { SourceSummary } from '../../../features/sources/api/answers.ts'
 import { counted, joined, type StatusLabel, size } from './words.ts'
-
-export interface Revision {
-  readonly id: string
-  readonly files: number
-  readonly bytes: number
-  readonly commit: string | null
-  readonly at: string
-  readonly by: string
-  readonly cause: 'fetch' | 'push' | 'rollback'
-}
-
-/** A folder of `files sync`, or of a mount. */
-export interface TargetReport {
-  readonly folder: string
-  readonly revision: string | null
-  readonly error: string | null
-  readonly drift: { readonly count: number; readonly paths: readonly string[] } | null
-  readonly sync?: 'stopped' | 'silent'
-}
-
-export interface SourceSummary {
-  readonly name: string
-  readonly origin: {
-    readonly url: string
-    readonly ref?: string | null
-    readonly path?: string | null
-    readonly endpoint?: string | null
-    readonly secret: string | null
-  } | null
-  readonly everyMs: number | null
-  readonly revision: Revision | null
-  readonly fetch: {
-    readonly isPending: boolean
-    readonly error: string | null
-    readonly node: string | null
-    readonly since: string | null
-  } | null
-  readonly isRolledBack: boolean
-  readonly hosts: readonly {
-    readonly node: string
-    readonly state: string
-    readonly text: string
-    readonly targets: readonly TargetReport[]
-  }[]
-  readonly text: string
-  readonly usedBy: readonly string[]
-}
-
-/** What the web UI reads of /api/v1/files. */
-export interface SourceList {
-  readonly sources: readonly SourceSummary[]
-  readonly mayBeStale: boolean
-}
-
-/** What it reads of /api/v1/files/NAME. The last of `history` is the current revision. */
-export interface SourceDetail extends SourceSummary {
-  readonly history: readonly Revision[]
-  readonly mayBeStale: boolean
-}
-
-/** What it reads of /api/v1/files/NAME/diff. */
-export interface SourceDiff {
-  readonly added: number
-  readonly changed: number
-  readonly removed: number
-  readonly changes: readonly { readonly path: string; readonly change: string }[]
-}
 
 /** By the state of a host. Any other is on its way, or out on purpose. */
 const TONES: Readonly<Record<string, StatusLabel['tone']>> = {
@@ -109,7 +44,7 @@ export function targetStanding(
 /** Such as "https://git.example/site.git · main · folder public · every minute". */
 export function originText({ origin, everyMs }: SourceSummary): string {
   if (origin === null) return 'a pushed folder'
-  const { url, endpoint, ref, path, secret } = origin
+  const { url, endpoint, ref, path, secret } = { endpoint: null, ref: null, path: null, ...origin }
   return joined([
     url,
     endpoint && `at ${endpoint}`,

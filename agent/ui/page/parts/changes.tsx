@@ -1,8 +1,10 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import type { Revision } from '../../../../providers/sources/source.ts'
+import type { SourceDiff } from '../../../features/sources/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useLoad } from '../data/load.ts'
-import { pathText, type Revision, type SourceDiff, short } from '../data/sources.ts'
+import { pathText, short } from '../data/sources.ts'
 import { counted, joined } from '../data/words.ts'
 import { Await, Section, Table } from './layout.tsx'
 

@@ -1,6 +1,7 @@
+import type { DeployPlan } from '../../../features/projects/api/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
-import { type DeployPlan, placementOf, planLines, remarkText } from '../data/projects.ts'
+import { placementOf, planLines, remarkText } from '../data/projects.ts'
 import { listed } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
 

@@ -1,6 +1,7 @@
+import type { ProjectDetail, ProjectSummary } from '../../../features/projects/api/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
-import { type ProjectDetail, type ProjectSummary, placementOf, type Secret } from '../data/projects.ts'
+import { placementOf, type Secret } from '../data/projects.ts'
 import { listed } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
 import { demandPrivacy } from './deploy.tsx'

@@ -1,6 +1,8 @@
+import type { Revision } from '../../../../providers/sources/source.ts'
+import type { SourceSummary } from '../../../features/sources/api/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
-import { type Revision, type SourceSummary, short } from '../data/sources.ts'
+import { short } from '../data/sources.ts'
 import { listed } from '../data/words.ts'
 
 function followers({ usedBy }: SourceSummary): string {

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import type { HealthAnswer } from '../../../features/certificates/health/model.ts'
 import { type Api, url } from '../data/api.ts'
 import { type Question, useApp } from '../data/app.ts'
 import {
   type CertificateList,
   type CertificateRow,
   certificateRows,
-  type HealthAnswer,
   unseenText,
 } from '../data/certificates.ts'
 import { useLoad } from '../data/load.ts'

@@ -1,16 +1,11 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { dataName } from '../../../../providers/projects/version.ts'
+import type { ProjectDetail, ProjectList } from '../../../features/projects/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
-import {
-  type ProjectDetail,
-  type ProjectList,
-  placementText,
-  readLogs,
-  standingOf,
-} from '../data/projects.ts'
+import { placementText, readLogs, standingOf } from '../data/projects.ts'
 import { joined } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Facts, Head, Section, Table } from '../parts/layout.tsx'

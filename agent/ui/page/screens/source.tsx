@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import type { SourceDetail } from '../../../features/sources/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
@@ -7,7 +8,6 @@ import {
   originText,
   pathText,
   revisionText,
-  type SourceDetail,
   short,
   sourceStanding,
   targetStanding,
