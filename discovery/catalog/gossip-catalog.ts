@@ -5,7 +5,7 @@ import type { Membership } from '../membership/types.ts'
 import type { Mesh } from '../mesh/types.ts'
 import { digestNumber } from './digest.ts'
 import { type LastResult, LocalRecord, type LocalRecordOptions } from './local-record.ts'
-import { CatalogMetrics } from './metrics.ts'
+import { createCatalogMetrics } from './metrics.ts'
 import { hostOf } from './node-view.ts'
 import { runIndexes } from './run-indexes.ts'
 import { readMeta } from './shapes.ts'
@@ -70,7 +70,7 @@ export class GossipCatalog {
     const random = collaborators.random ?? Math.random
     const indexes = runIndexes((collaborators.wall ?? Date.now)(), random())
     this.store = new CatalogStore({ membership, log, indexes })
-    const metrics = new CatalogMetrics(collaborators.metrics, {
+    const metrics = createCatalogMetrics(collaborators.metrics, {
       nodes: () => this.store.nodes().length,
       services: () => this.store.byService().size,
       digest: () => digestNumber(this.store.digest().digest),

@@ -1,4 +1,4 @@
-import type { Counter, Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
 import { MetricGroup } from '../../runtime/metrics.ts'
 
 /** Why a received message or record was rejected. */
@@ -17,33 +17,28 @@ export type RejectReason =
   | 'no-room'
 
 /** The metrics of the catalog. Without a registry they are not published. */
-export class CatalogMetrics {
-  readonly rejected: Counter<'reason'>
-  readonly deltas: Counter
-  readonly fetches: Counter<'result'>
-  readonly exchanges: Counter<'result'>
-
-  constructor(
-    registry: Registry | undefined,
-    readings: { nodes(): number; services(): number; digest(): number },
-  ) {
-    const catalog = new MetricGroup(registry, 'constellation_catalog_')
-    this.rejected = catalog.counter(
+export function createCatalogMetrics(
+  registry: Registry | undefined,
+  readings: { nodes(): number; services(): number; digest(): number },
+) {
+  const catalog = new MetricGroup(registry, 'constellation_catalog_')
+  catalog.readGauge('nodes', 'Nodes in the catalog', () => readings.nodes())
+  catalog.readGauge(
+    'digest',
+    'First 48 bits of the digest of the catalog: equal on all nodes once they agree',
+    () => readings.digest(),
+  )
+  catalog.readGauge('services', 'Names of services in the catalog', () => readings.services())
+  return {
+    rejected: catalog.counter(
       'rejected_total',
       'Catalog messages or records that were received and rejected, by reason',
       ['reason'],
-    )
-    this.deltas = catalog.counter('deltas_applied_total', 'Gossiped changes of other nodes that were applied')
-    this.fetches = catalog.counter('fetches_total', 'Whole records requested from other nodes', ['result'])
-    this.exchanges = catalog.counter('exchanges_total', 'Comparisons of the catalog with another node', [
-      'result',
-    ])
-    catalog.readGauge('nodes', 'Nodes in the catalog', () => readings.nodes())
-    catalog.readGauge(
-      'digest',
-      'First 48 bits of the digest of the catalog: equal on all nodes once they agree',
-      () => readings.digest(),
-    )
-    catalog.readGauge('services', 'Names of services in the catalog', () => readings.services())
-  }
+    ),
+    deltas: catalog.counter('deltas_applied_total', 'Gossiped changes of other nodes that were applied'),
+    fetches: catalog.counter('fetches_total', 'Whole records requested from other nodes', ['result']),
+    exchanges: catalog.counter('exchanges_total', 'Comparisons of the catalog with another node', ['result']),
+  } as const
 }
+
+export type CatalogMetrics = ReturnType<typeof createCatalogMetrics>

@@ -9,7 +9,7 @@ import { PolledCheck } from './polled-check.ts'
 import { ProbeQueue, type ProbeQueueOptions } from './probe-queue.ts'
 import { type Probe, type ProberOptions, systemProbe } from './probes/prober.ts'
 import { type KeptResult, ResultStore } from './result-store.ts'
-import { RunnerMetrics } from './runner-metrics.ts'
+import { createRunnerMetrics, type RunnerMetrics } from './runner-metrics.ts'
 import { TtlCheck } from './ttl-check.ts'
 import type { CheckDefinition, HealthRunner } from './types.ts'
 
@@ -87,7 +87,7 @@ export class CheckRunner implements HealthRunner {
     this.#store = new DefinitionStore(options, { log })
     this.#results = collaborators.results ?? new ResultStore(options, { log })
     this.#mayResume = collaborators.mayResume ?? (() => true)
-    this.#metrics = new RunnerMetrics(collaborators.metrics, this.#queue)
+    this.#metrics = createRunnerMetrics(collaborators.metrics, this.#queue)
   }
 
   /**

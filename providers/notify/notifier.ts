@@ -15,7 +15,7 @@ import { IDLE_MS, type NotifyContext } from './context.ts'
 import { afterQuorumCouldReturn } from './direct.ts'
 import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
-import { NotifyMetrics } from './metrics.ts'
+import { createNotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
 import { Outbox } from './outbox/outbox.ts'
 import { type QueueReport, queueOf, reportsOf, retryOf, type Selection } from './outbox/queue.ts'
@@ -67,7 +67,7 @@ export class Notifier {
     const { client, options, clock, log, leases } = collaborators
     this.#with = collaborators
     this.#store = new ReplicatedOutboxStore(client)
-    const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.receivers()).receivers)
+    const metrics = createNotifyMetrics(collaborators.metrics, async () => (await this.receivers()).receivers)
     const attempt = deliverWithPeers(options().receivers, collaborators)
     const counted: Deliver = async (to, message, signal) => {
       const error = await attempt(to, message, signal)

@@ -4,7 +4,7 @@ import { failure } from './errors.ts'
 import type { DnsQueries } from './queries.ts'
 
 /** Time, as the solver uses it. */
-export interface SolverClock {
+export interface SolverTiming {
   /** Monotonic milliseconds. */
   now(): number
   /** @throws the reason of the signal */
@@ -31,7 +31,7 @@ const PAUSE_MS = { min: 100, max: 2000 }
  */
 export async function awaitValues(
   { name, values, servers }: ExpectedTxtRecord,
-  { queries, waiting }: { readonly queries: DnsQueries; readonly waiting: SolverClock },
+  { queries, waiting }: { readonly queries: DnsQueries; readonly waiting: SolverTiming },
   signal: AbortSignal,
 ): Promise<void> {
   /** What each address has last answered. One that has shown the values is asked no more. */

@@ -9,7 +9,7 @@ import { dnsDigest } from '../acme/keys.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import { failure } from './errors.ts'
 import { HidingTest } from './hiding-test.ts'
-import { awaitValues, type ExpectedTxtRecord, type SolverClock } from './propagation.ts'
+import { awaitValues, type ExpectedTxtRecord, type SolverTiming } from './propagation.ts'
 import type { DnsQueries } from './queries.ts'
 import { addValues, removeValues, type TxtWriteResult } from './writing.ts'
 
@@ -30,7 +30,7 @@ export interface Dns01Options {
 interface Dns01Collaborators {
   readonly zones: Pick<ClusterZones, 'list' | 'changeChallenges'>
   readonly queries: DnsQueries
-  readonly waiting: SolverClock
+  readonly waiting: SolverTiming
   /** Whether the CA sees only the public DNS. */
   readonly isCaPublic: () => Promise<boolean>
 }

@@ -8,7 +8,7 @@ import {
 import type { DnsWriter, NameServer } from '../../public-dns/writer.ts'
 import type { ChallengeError } from '../ordering/solver.ts'
 import { type Dns01Code, failure } from './errors.ts'
-import type { SolverClock } from './propagation.ts'
+import type { SolverTiming } from './propagation.ts'
 
 /** The values for one name. */
 interface Addition extends Pick<ChallengeRequest, 'token' | 'despiteWildcardAt'> {
@@ -38,7 +38,7 @@ export interface WithheldRecord {
 /** What a request to the writer needs. */
 export interface WritingCollaborators {
   readonly zones: Pick<ClusterZones, 'changeChallenges'>
-  readonly waiting: SolverClock
+  readonly waiting: SolverTiming
 }
 
 /** Long enough for `dns_writer` to move, and for its next holder to learn the catalog. */

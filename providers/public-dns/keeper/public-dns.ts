@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { zoneOf } from '../plan/names.ts'
 import { WRITER_LEASE } from './lease.ts'
-import { PublicDnsMetrics } from './metrics.ts'
+import { createPublicDnsMetrics } from './metrics.ts'
 import type { ReconcilerCollaborators } from './reconciler.ts'
 import { type Answers, type DnsRequest, DnsRequestError, type DnsResponse } from './requests.ts'
 import type { ZoneKeeper, ZoneOptions } from './zone-keeper.ts'
@@ -37,7 +37,7 @@ export class PublicDns {
   ) {
     this.#node = options.node
     this.#with = collaborators
-    const metrics = new PublicDnsMetrics(collaborators.metrics, () =>
+    const metrics = createPublicDnsMetrics(collaborators.metrics, () =>
       this.writer === this.#node ? this.statuses() : [],
     )
     this.#zones = options.zones.map(

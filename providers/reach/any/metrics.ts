@@ -1,4 +1,4 @@
-import type { Counter, Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 
 /** The figures of one service at this moment. */
@@ -9,36 +9,30 @@ export interface ServiceFigures {
 }
 
 /** The metrics of the names below `any`. */
-export class AnyMetrics {
-  readonly connections: Counter<'result'>
-  readonly retries: Counter
-  readonly trips: Counter
-  readonly cut: Counter
-
-  constructor(registry: Registry | undefined, figures: () => readonly ServiceFigures[]) {
-    const group = new MetricGroup(registry, 'constellation_any_')
-    // No label names a service: reading metrics does not need the right to know them.
-    const sum = (field: keyof ServiceFigures) => (): number =>
-      figures().reduce((total, each) => total + each[field], 0)
-    this.connections = group.counter(
+export function createAnyMetrics(registry: Registry | undefined, figures: () => readonly ServiceFigures[]) {
+  const group = new MetricGroup(registry, 'constellation_any_')
+  // No label names a service: reading metrics does not need the right to know them.
+  const sum = (field: keyof ServiceFigures) => (): number =>
+    figures().reduce((total, each) => total + each[field], 0)
+  group.readGauge('connections', 'Connections that have a copy.', sum('open'))
+  group.readGauge('waiting_connections', 'Connections that have no copy yet.', sum('waiting'))
+  group.readGauge('open_breakers', 'Copies that have failed and not succeeded since.', sum('openBreakers'))
+  return {
+    connections: group.counter(
       'connections_total',
       'New connections to names below `any`: `ok`, `no_copy`, `failed` at each copy, `busy`, or `gone` before they had a copy.',
       ['result'],
-    )
-    this.retries = group.counter(
-      'retries_total',
-      'Further attempts for connections that had carried no byte.',
-    )
-    this.trips = group.counter(
+    ),
+    retries: group.counter('retries_total', 'Further attempts for connections that had carried no byte.'),
+    trips: group.counter(
       'breaker_trips_total',
       'Failures that opened the breaker of a copy, or kept it open.',
-    )
-    this.cut = group.counter(
+    ),
+    cut: group.counter(
       'cut_total',
       'Connections that were reset because their copy lost its tag or its claim.',
-    )
-    group.readGauge('connections', 'Connections that have a copy.', sum('open'))
-    group.readGauge('waiting_connections', 'Connections that have no copy yet.', sum('waiting'))
-    group.readGauge('open_breakers', 'Copies that have failed and not succeeded since.', sum('openBreakers'))
-  }
+    ),
+  } as const
 }
+
+export type AnyMetrics = ReturnType<typeof createAnyMetrics>

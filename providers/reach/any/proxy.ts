@@ -14,7 +14,7 @@ import type { ReachOptions } from '../options.ts'
 import { AddressBook, type AddressRange } from './address-book.ts'
 import type { Balancer, BalancerCollaborators } from './balancer.ts'
 import { claims } from './claims.ts'
-import { AnyMetrics } from './metrics.ts'
+import { createAnyMetrics } from './metrics.ts'
 import { type AnyName, AnyNames, nameId } from './names.ts'
 import type { PartitionGuard } from './partition-guard.ts'
 import type { RoutingContext } from './route.ts'
@@ -71,7 +71,7 @@ export class AnyProxy implements ProxyNames {
     const figures = () => [...this.#balancers.values()].map(({ balancer }) => balancer.figures)
     this.#forBalancers = {
       ...collaborators,
-      metrics: new AnyMetrics(collaborators.metrics, figures),
+      metrics: createAnyMetrics(collaborators.metrics, figures),
       distanceMs: (host) => (host === self.id ? -Infinity : (membership.rttMs(self.id, host) ?? Infinity)),
     }
   }

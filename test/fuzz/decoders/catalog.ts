@@ -14,7 +14,7 @@ import {
 } from '../../../discovery/catalog/codec.ts'
 import { CatalogError } from '../../../discovery/catalog/errors.ts'
 import { GossipCatalog } from '../../../discovery/catalog/gossip-catalog.ts'
-import { CatalogMetrics } from '../../../discovery/catalog/metrics.ts'
+import { createCatalogMetrics } from '../../../discovery/catalog/metrics.ts'
 import { RecordIntake } from '../../../discovery/catalog/record-intake.ts'
 import { Rejections } from '../../../discovery/catalog/rejections.ts'
 import { EntrySeals } from '../../../discovery/catalog/sealed-record.ts'
@@ -57,7 +57,7 @@ class Witness {
   readonly intake: RecordIntake
 
   constructor() {
-    const metrics = new CatalogMetrics(undefined, { nodes: () => 0, services: () => 0, digest: () => 0 })
+    const metrics = createCatalogMetrics(undefined, { nodes: () => 0, services: () => 0, digest: () => 0 })
     const mesh = new FakeNetwork().add('a')
     const rejections = new Rejections({ metrics, log })
     const seals = new EntrySeals()

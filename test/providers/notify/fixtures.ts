@@ -5,7 +5,7 @@ import type { DeliveryError } from '../../../providers/notify/errors.ts'
 import { Alerter } from '../../../providers/notify/incidents/alerter.ts'
 import type { Cause, Situation } from '../../../providers/notify/incidents/situation.ts'
 import type { Message, Notice } from '../../../providers/notify/message.ts'
-import { NotifyMetrics } from '../../../providers/notify/metrics.ts'
+import { createNotifyMetrics } from '../../../providers/notify/metrics.ts'
 import type { NotifyOptions } from '../../../providers/notify/options.ts'
 import { Sender } from '../../../providers/notify/outbox/sender.ts'
 import { ReplicatedOutboxStore } from '../../../providers/notify/outbox/store.ts'
@@ -83,7 +83,7 @@ export class Bench {
         return this.answer(name)
       },
       clock: { now: () => this.nowMs, wall: () => Date.UTC(2026, 6, 1, 12) + this.nowMs },
-      metrics: new NotifyMetrics(new Registry(), async () => []),
+      metrics: createNotifyMetrics(new Registry(), async () => []),
       log: pino({ level: 'silent' }),
     }
     this.replaceSender()

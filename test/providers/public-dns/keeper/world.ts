@@ -3,7 +3,7 @@ import { Registry } from 'prom-client'
 import { LEASE_PREFIX, type LeaseInfo } from '../../../../consensus/client.ts'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 import type { DnsWriterError } from '../../../../providers/public-dns/errors.ts'
-import { PublicDnsMetrics } from '../../../../providers/public-dns/keeper/metrics.ts'
+import { createPublicDnsMetrics } from '../../../../providers/public-dns/keeper/metrics.ts'
 import type { DnsRequest, PlanReport } from '../../../../providers/public-dns/keeper/requests.ts'
 import { ZoneKeeper, type ZoneOptions } from '../../../../providers/public-dns/keeper/zone-keeper.ts'
 import type { ZonePolicy } from '../../../../providers/public-dns/plan/desired.ts'
@@ -198,7 +198,7 @@ export class World {
     this.token += 1
     this.keeper = new ZoneKeeper(this.options, {
       ...this.collaborators,
-      metrics: new PublicDnsMetrics(new Registry(), () => []),
+      metrics: createPublicDnsMetrics(new Registry(), () => []),
     })
     return this.keeper
   }
