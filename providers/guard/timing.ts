@@ -6,7 +6,8 @@
  *
  *     killMs + the guard's tick + the engine's time for a kill + drift of clocks  <  ttlMs + lockDelayMs
  *
- * Both kinds leave four seconds between `killMs` and the right side. An absence adds the same time to both sides.
+ * The timings of projects and of run-once services both leave four seconds between `killMs` and the right side. When an agent
+ * announces its own restart (`absenceMs`), both sides grow by the same time.
  */
 export interface LeaseTiming {
   readonly renewMs: number
@@ -24,7 +25,7 @@ export interface LeaseTiming {
   readonly settleMs: number
 }
 
-/** Free after 17 s, which leaves 13 of 30 s for an election and for the start elsewhere. The scheduler names the one claimant. */
+/** The lease of a project is free 17 s after its last renewal. Claims need not settle, because the scheduler picks the only claimant. */
 export const PROJECT_TIMING: LeaseTiming = {
   renewMs: 1_000,
   validMs: 11_000,

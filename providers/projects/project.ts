@@ -3,16 +3,17 @@
  *
  * The model
  * - The record (`Project`) holds everything that was decided about a project, in one replicated key.
- * - A version (`version.ts`) is an immutable set of files, pinned images and secrets. A rollout changes from one version to another.
+ * - A version (`version.ts`) is an immutable set of files, image digests and secrets. A rollout changes from one version to another.
  * - A copy is all services of a project on one host. The record has an assignment for each host, which says what to prepare and
  *   run. The host answers with a report (`report.ts`) in a replicated key of its own.
- * - The mode (`mode.ts`) says whether a lost copy is replaced, and whether the project is single, that is, limited to one running copy.
+ * - The mode (`mode.ts`) says what happens to a lost copy: a floating copy is replaced, a guarded copy is replaced once the project's
+ *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *
  * Invariants
  * - A record changes only by compare-and-set.
  * - A report confirms an assignment only if both have the same generation.
- * - A single project starts on another host only after the old copy has stopped or lost its lease, or its host was given up for good.
+ * - A single project starts on another host only after the old copy has stopped or lost its lease, or a user has written its host off.
  * - A host never starts a project without the local data that the record lists for it.
  *
  * A deploy
@@ -32,7 +33,7 @@
  *   begins to update. Only a guarded copy stops, if its host cannot renew its lease for 11 s (`providers/guard/timing.ts`).
  * - A host with a copy, even the host that is updating: the rollout waits while the host is `away`, and continues without it once
  *   it is `lost` (`schedule/presence.ts`). The death alone causes no rollback. A floating copy is then replaced, and a guarded copy
- *   once its lease is free; the replacement runs the old version until its turn. A copy that is pinned or has local data catches up
+ *   once its lease is free; the replacement runs the old version, if any, until its turn. A copy that is pinned or has local data catches up
  *   when its host returns. If it is the only copy, the rollout waits for it.
  *
  * Files

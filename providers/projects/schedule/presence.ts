@@ -5,8 +5,8 @@ import type { Node } from './cluster.ts'
 /** How long after the first suspicion a silent host counts as lost. */
 const SILENT_MS = 6000
 /**
- * Gossip suspects a silent member for 4 s. A member that fails sooner than this limit has refused a connection, so its host and
- * containers are still running.
+ * A member that is declared failed within this time has refused a connection, so its host and containers are still running. A
+ * silent member would have stayed suspect for 4 s.
  */
 const REFUSAL_MS = 1500
 /** How long the scheduler waits if only the agent or the engine of a host has stopped, as during an upgrade. */
@@ -21,17 +21,17 @@ type Seen = Pick<Member, 'name' | 'status' | 'meta'>
 /** Decides whether a host is lost or only briefly away, from the gossip that this node has seen. Times are monotonic milliseconds. */
 export class Presence {
   /** When each member that is not up was first seen so, and whether only its agent has ended. */
-  #down = new Map<string, { readonly since: number; readonly hasCrashed: boolean }>()
+  #down = new Map<string, { readonly since: number; readonly isAgentOnly: boolean }>()
   #leaderlessSince: number | null = Number.NEGATIVE_INFINITY
   #settledAt = Number.POSITIVE_INFINITY
 
   /** Call it whenever a member changes. */
   see(member: Seen, now: number): void {
     if (isUp(member)) return void this.#down.delete(member.name)
-    const { since = now, hasCrashed = false } = this.#down.get(member.name) ?? {}
+    const { since = now, isAgentOnly = false } = this.#down.get(member.name) ?? {}
     this.#down.set(member.name, {
       since,
-      hasCrashed: hasCrashed || (member.status === 'failed' && now - since < REFUSAL_MS),
+      isAgentOnly: isAgentOnly || (member.status === 'failed' && now - since < REFUSAL_MS),
     })
   }
 
@@ -76,8 +76,8 @@ export class Presence {
   #statusOf(member: Seen, now: number): Node['status'] {
     if (isUp(member)) return 'up'
     if (member.status === 'suspect' || !this.isSettled(now)) return 'away'
-    const { since = now, hasCrashed = false } = this.#down.get(member.name) ?? {}
-    return now - since >= (member.status === 'failed' && !hasCrashed ? SILENT_MS : RESTART_MS)
+    const { since = now, isAgentOnly = false } = this.#down.get(member.name) ?? {}
+    return now - since >= (member.status === 'failed' && !isAgentOnly ? SILENT_MS : RESTART_MS)
       ? 'lost'
       : 'away'
   }

@@ -20,6 +20,7 @@ import { whyUnreadable } from './unreadable.ts'
  * `SchedulerView.lasted`, and start again from zero under a new scheduler.
  */
 const PREPARING_MS_MAX = 3_600_000
+/** Added to the time that all services of a copy may take to become healthy, one after the other. */
 const STARTING_SLACK_MS = 300_000
 /**
  * How long a rollback waits for a host to prepare the old version. A host that never ran that version may be blocked indefinitely, as
@@ -36,8 +37,10 @@ export function advanceRollout(project: Project, cluster: SchedulerView): Projec
   // its host returns. If all copies are lost, the rollout cannot advance, and waits without a time limit.
   const copies = copiesOf(project).filter(({ node }) => !isLost(cluster, node))
   if (rollout.step === 'rolling-back') return advanceRollback(project, rollout, copies, cluster)
-  const lack = whyUnreadable(project, rollout.to, cluster)
-  if (lack !== null) return abortRollout(project, rollout, lack, cluster.nowMs)
+  // All nodes share the cluster keys. If the scheduler's node cannot decrypt the files or secrets, as after a restore, it assumes
+  // that no host can.
+  const unreadable = whyUnreadable(project, rollout.to, cluster)
+  if (unreadable !== null) return abortRollout(project, rollout, unreadable, cluster.nowMs)
   if (copies.length === 0) return project
   return (rollout.step === 'preparing' ? prepare : update)(project, rollout, copies, cluster)
 }

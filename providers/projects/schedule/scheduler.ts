@@ -10,8 +10,8 @@
  * The scheduler runs on the node that holds the lease `projects`. That node need not be the Raft leader, but it needs a leader to
  * commit and to renew the lease.
  * - If only the leader dies, the scheduler pauses and keeps its timers. The new leader gives every lease its full time again.
- * - If the scheduler's node dies, its lease expires (`consensus/leases`, 3 s by default) and another node takes it. Preferred nodes
- *   have a head start (`agent/cluster/lease-eligibility`).
+ * - If the scheduler's node dies, its lease expires (`consensus/leases`, 3 s by default) and another node takes it. Nodes with a
+ *   lower `node.priority` have a head start (`leaseRank` in `agent/cluster/lease-eligibility/eligibility.ts`).
  * - If one node had both roles, the election comes first, then the full time of the lease, and then the takeover.
  *
  * A successor needs no handover, because all progress is in the records and reports. Its timers (`stopwatch.ts`) start from zero,

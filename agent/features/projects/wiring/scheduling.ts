@@ -39,7 +39,11 @@ export interface Scheduling {
 type FollowLoopFactory = (lease: HeldLease, signal: AbortSignal) => Loop
 
 /** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */
-export function setUpScheduling(host: Host, store: ProjectStore, following: FollowLoopFactory): Scheduling {
+export function setUpScheduling(
+  host: Host,
+  store: ProjectStore,
+  createSourceLoop: FollowLoopFactory,
+): Scheduling {
   const view = new ClusterView(host, store)
   host.run('the view of projects', view)
   offerCpu(host, store)
@@ -58,7 +62,7 @@ export function setUpScheduling(host: Host, store: ProjectStore, following: Foll
     host.leases.define(SCHEDULER_LEASE)
   })
   const task = (lease: HeldLease, signal: AbortSignal) =>
-    schedule(host, store, view, lease, following(lease, signal), signal)
+    schedule(host, store, view, lease, createSourceLoop(lease, signal), signal)
   host.run(
     'the scheduler of projects',
     // The lease cannot be renewed during an election. With `survivesLapse` the scheduler only pauses then, and keeps its timers.
@@ -72,7 +76,7 @@ async function schedule(
   store: ProjectStore,
   view: ClusterView,
   lease: HeldLease,
-  following: Loop,
+  sourceLoop: Loop,
   signal: AbortSignal,
 ): Promise<void> {
   const { client, clock, log } = host
@@ -98,7 +102,7 @@ async function schedule(
     if (await load.measure(stopped)) rounds.wake()
     return LOAD_EVERY_MS
   }
-  const loops = [rounds, following, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
+  const loops = [rounds, sourceLoop, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
   for (const loop of loops) loop.start()
   if (!signal.aborted) await once(signal, 'abort')
   await Promise.all(loops.map((loop) => loop.stop()))
