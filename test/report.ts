@@ -13,10 +13,14 @@ export interface Report {
   /** The first violations of a safety invariant (`safety.ts`), in the same form. They are not among `failures`. */
   readonly violations: readonly string[]
   readonly seconds: number
+  /** Whether the file started a process that ran beside its tests. */
+  readonly hasRealProcesses: boolean
 }
 
 /** What stands before the name of a file in the comment that tells where its tests begin. */
 export const BEGIN = 'file: '
+/** What stands before the name of a file in the line that says that the file has started a process. */
+export const STARTED_PROCESS = '# started a process: '
 
 /** These tests run in virtual time, so a busy machine explains no failure of theirs but a timeout. */
 const IS_SIMULATED = /^test\/(sim|swim-sim|linearizability)\//
@@ -26,27 +30,34 @@ const FAILURES_MAX = 5
 const DETAIL_LINES_MAX = 60
 const LINE_CHARS_MAX = 400
 
-/** Reads what the process of these test files printed. `code`: its exit code, null if a signal ended it. */
+/**
+ * Reads what the process of these test files printed. If the process ended early, the files that it did not reach have no report.
+ * @param code the exit code of the process; null if a signal ended it
+ */
 export function readReports(files: readonly string[], tap: string, code: number | null): readonly Report[] {
   const [, ...sections] = tap.split(new RegExp(`^# ${BEGIN}`, 'm'))
   // A file that starts itself again, in a namespace of its own, has a second section, with its tests.
   const sectionsOf = (file: string) => sections.filter((section) => section.startsWith(`${file}\n`))
-  const reports = files.map((file) => readReport(file, sectionsOf(file).join('')))
+  const last = Math.max(
+    0,
+    files.findLastIndex((file) => sectionsOf(file).length > 0),
+  )
+  const reports = files.slice(0, last + 1).map((file) => ({
+    ...readReport(file, sectionsOf(file).join('')),
+    hasRealProcesses: tap.includes(`${STARTED_PROCESS}${file}\n`),
+  }))
   // Only a process that reached its end prints how many tests there were.
-  const hasEnded = code !== null && /^1\.\.\d+/m.test(tap)
-  if (hasEnded && (code === 0 || reports.some(({ failed }) => failed > 0))) {
-    const notLoaded = { failed: 1, failures: ['its process ended before it was loaded'] }
-    return reports.map((report) =>
-      sectionsOf(report.file).length > 0 ? report : { ...report, ...notLoaded },
-    )
-  }
-  // Any of the files may be to blame.
-  const why = 'its process ended before its tests, or with an error; the last it printed:'
+  const hasEnded = sections.length > 0 && /^1\.\.\d+/m.test(tap)
+  if (hasEnded && (code === 0 || reports.some(({ failed }) => failed > 0))) return reports
+  const shared = last > 0 ? `, which ran the files from ${files[0]} on,` : ''
+  const why = `its process${shared} ended before its tests, or with an error; the last it printed:`
   const failures = [joined([why, ...tap.split('\n').slice(-20)])]
-  return reports.map((report) => (report.failed > 0 ? report : { ...report, failed: 1, failures }))
+  return reports.map((report, i) =>
+    i < last || report.failed > 0 ? report : { ...report, failed: 1, failures },
+  )
 }
 
-function readReport(file: string, tap: string): Report {
+function readReport(file: string, tap: string): Omit<Report, 'hasRealProcesses'> {
   const lines = tap.split('\n')
   const skipped = new Set<string>()
   const failures: string[] = []

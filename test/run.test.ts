@@ -59,6 +59,7 @@ t.test('a file with a teardown does not end the next one, which is slow to load'
   t.equal(status, 0)
 })
 
+const START_PROCESS = "import { spawn } from 'node:child_process'\nspawn('true')\n"
 /** Fails when it runs for the first time. */
 const UNSTEADY = `t.test('outer', async (t) => {
   t.ok(true, 'before')
@@ -69,10 +70,10 @@ const UNSTEADY = `t.test('outer', async (t) => {
   })
 })`
 
-t.test('a file that passes when it is tried again is told, and does not fail the run', async (t) => {
+t.test('a file with a real process gets a second try, and is listed last if it passes then', async (t) => {
   const { status, output } = runTests(t, {
     'steady.mjs': "t.ok(true)\nt.test('x', { skip: 'no x here' }, () => {})",
-    'unsteady.mjs': UNSTEADY,
+    'unsteady.mjs': START_PROCESS + UNSTEADY,
   })
   t.match(output, /\nskipped:\n {2}steady\.mjs: no x here\n/)
   t.match(
@@ -81,25 +82,40 @@ t.test('a file that passes when it is tried again is told, and does not fail the
   )
   t.match(output, /^ *\+false$/m, 'with its details')
   t.notMatch(output, /\nfailed:/)
-  t.match(output, /\n3 passed, 0 failed\n$/)
+  t.match(output, /\npassed only on the second try:\n {2}unsteady\.mjs\n\n3 passed, 0 failed\n$/)
   t.equal(status, 0)
+})
+
+t.test('a file without a real process gets no second try, although its neighbours start one', async (t) => {
+  const { status, output } = runTests(t, {
+    'a.mjs': `${START_PROCESS}t.pass()`,
+    'b.mjs': `import { spawnSync } from 'node:child_process'\nspawnSync('true')\n${UNSTEADY}`,
+    'c.mjs': `${START_PROCESS}t.pass()`,
+  })
+  t.notMatch(output, /once more|second try/)
+  t.match(output, /\nfailed:\n {2}b\.mjs\n/)
+  t.match(output, /\n3 passed, 1 failed\n$/)
+  t.equal(status, 1)
 })
 
 t.test('a file that fails twice fails the run, and so does a process that dies', async (t) => {
   const { status, output } = runTests(t, {
-    'dies.mjs': "t.ok(true)\nprocess.on('exit', () => process.kill(process.pid, 'SIGKILL'))",
-    'wrong.mjs': "t.ok(true)\nt.equal(1, 2, 'one is two')",
+    'before.mjs': 't.ok(true)',
+    'dies.mjs': "t.ok(true)\nprocess.kill(process.pid, 'SIGKILL')",
+    'test/dies-at-exit.mjs': "t.ok(true)\nprocess.on('exit', () => process.kill(process.pid, 'SIGKILL'))",
+    'wrong.mjs': `${START_PROCESS}t.ok(true)\nt.equal(1, 2, 'one is two')`,
   })
+  t.match(output, /\nonce more, alone:\nFAILED .* wrong\.mjs\n\n/)
+  t.match(output, /^ {2}test\/dies-at-exit\.mjs$/m)
   t.match(output, /\nfailed:\n {2}dies\.mjs\n[\s\S]*\n {2}wrong\.mjs\n.*not ok 2 - one is two\n/)
   t.notMatch(output, /unsteady/)
-  t.match(output, /\n2 passed, 2 failed\n$/)
+  t.match(output, /\n4 passed, 3 failed\n$/)
   t.equal(status, 1)
 })
 
 t.test('the files behind one that cannot be loaded are run all the same', async (t) => {
   const { output } = runTests(t, {
-    'a.mjs':
-      "if (!existsSync('seen')) { writeFileSync('seen', ''); throw new Error('not loaded') }\nt.pass()",
+    'a.mjs': `${START_PROCESS}if (!existsSync('seen')) { writeFileSync('seen', ''); throw new Error('not loaded') }\nt.pass()`,
     'b.mjs': "t.fail('b has run')",
   })
   t.match(output, /\nfailed:\n {2}b\.mjs\n.*not ok 1 - b has run\n/)
@@ -144,10 +160,10 @@ t.test('and fails with its own words', async (t) => {
   t.equal(status, 1)
 })
 
-/** A file whose test runs `body` the first time, and passes from then on. */
+/** A file with a real process whose test runs `body` the first time, and passes from then on. */
 const once = (
   body: string,
-) => `import { reportAtEnd, reportViolations, safety } from '${join(ROOT, 'test/safety.ts')}'
+) => `${START_PROCESS}import { reportAtEnd, reportViolations, safety } from '${join(ROOT, 'test/safety.ts')}'
 import { invariant } from '${join(ROOT, 'consensus/raft/types.ts')}'
 t.test('outer', async (t) => {
   if (existsSync(import.meta.filename + '.seen')) return t.pass()

@@ -1,7 +1,9 @@
 /**
- * Runs the test files, several at a time, and each that failed once more, alone, when all others have ended. A file that
- * passes then does not fail the run: it is told at the end under `unsteady:` with its first failure. A file that violated a
- * safety invariant (`safety.ts`) is not run again. The last line is `N passed, N failed`.
+ * Runs the test files, several at a time. The last line is `N passed, N failed`.
+ *
+ * A file that fails after it has started a real process gets a second try, alone, when all others have ended. If it passes then,
+ * it does not fail the run, and is listed just before the last line. A file that has started no process, or has violated a safety
+ * invariant (`safety.ts`), gets no second try.
  *
  * Unless files are named, it runs those without the line `// @long`, or with `--long` those that have it.
  *
@@ -69,7 +71,7 @@ async function main(): Promise<number> {
     return 1
   }
   const first = await run(grouped(files), Number(values.jobs))
-  const failed = first.filter(hasOnlyFailed)
+  const failed = first.filter(getsSecondTry)
   const mayTryAgain = failed.length > 0 && failed.length <= AGAIN_MAX && !isInterrupted
   if (mayTryAgain) print('', 'once more, alone:')
   const again = mayTryAgain
@@ -81,7 +83,7 @@ async function main(): Promise<number> {
   const unsteady = failed.filter(({ file }) =>
     again.some((report) => report.file === file && report.failed === 0),
   )
-  const last = [...first.filter((report) => !hasOnlyFailed(report)), ...again]
+  const last = [...first.filter((report) => !getsSecondTry(report)), ...again]
 
   list(
     'skipped',
@@ -93,7 +95,7 @@ async function main(): Promise<number> {
   )
   list(
     'failed',
-    again.filter(hasOnlyFailed).map(({ file, failures }) => indented(file, failures)),
+    last.filter(hasOnlyFailed).map(({ file, failures }) => indented(file, failures)),
   )
   list(
     'violated a safety invariant',
@@ -103,6 +105,10 @@ async function main(): Promise<number> {
   )
   const left = found.length - files.length
   if (left > 0) print('', `files left to \`${values.long ? 'npm test' : 'npm run test:long'}\`: ${left}`)
+  list(
+    'passed only on the second try',
+    unsteady.map(({ file }) => file),
+  )
   const sum = (name: 'passed' | 'failed') => last.reduce((total, report) => total + report[name], 0)
   print('', `${sum('passed')} passed, ${sum('failed') || (isInterrupted ? 1 : 0)} failed`)
   return sum('failed') > 0 || isInterrupted ? 1 : 0
@@ -115,6 +121,11 @@ function isLong(file: string): boolean {
 /** Whether the file failed without violating a safety invariant. */
 function hasOnlyFailed({ failed, violations }: Report): boolean {
   return failed > 0 && violations.length === 0
+}
+
+/** A busy machine can delay a real process beyond any deadline. In other tests, a second try would only hide a race. */
+function getsSecondTry(report: Report): boolean {
+  return report.hasRealProcesses && hasOnlyFailed(report)
 }
 
 /** Runs the groups, `jobs` at a time. Those with real agents go first, beside others. */
@@ -156,7 +167,7 @@ function grouped(files: readonly string[]): readonly (readonly string[])[] {
   return [...alone.map((file) => [file]), ...groups]
 }
 
-/** Runs files one after another in one process and prints a line for each. */
+/** Runs files one after another in one process and prints a line for each. If the process ends early, a new one runs the rest. */
 async function runTogether(files: readonly string[]): Promise<readonly Report[]> {
   const env = {
     TAP: '1',
@@ -184,7 +195,8 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   for (const { file, failed, seconds } of reports) {
     print(`${failed === 0 ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${file}`)
   }
-  return reports
+  const rest = files.slice(reports.length)
+  return rest.length === 0 || isInterrupted ? reports : [...reports, ...(await runTogether(rest))]
 }
 
 function indented(file: string, failures: readonly string[]): string {
