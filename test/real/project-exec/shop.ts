@@ -14,7 +14,7 @@ const COMPOSE = `x-both: &both
   image: localhost/bb:1
   stop_signal: SIGKILL
   restart: always
-  healthcheck: { test: [CMD, test, "!", -f, /tmp/sick], interval: 500ms }
+  healthcheck: { test: [CMD, test, "!", -f, /tmp/sick], interval: 1s }
 services:
   db:
     <<: *both
@@ -65,9 +65,12 @@ export async function openShop(t: Test) {
     runInProcess([...line.split(' '), ...(script ? ['--', 'sh', '-c', script] : [])], { env, input })
   /** Starts a shell in the user's folder. `$C` is the program. */
   const shell = (script: string): Shell => {
-    const C = `${process.execPath} ${join(import.meta.dirname, '../../../agent/main.ts')}`
-    const { PATH, NODE_COMPILE_CACHE } = process.env
-    const variables = { ...env, C, PATH, NODE_COMPILE_CACHE, DOCKER_HOST: `unix://${engine.socket}` }
+    const variables = {
+      ...env,
+      C: cluster.program,
+      PATH: process.env.PATH,
+      DOCKER_HOST: `unix://${engine.socket}`,
+    }
     const child = spawn('sh', ['-c', `exec 2>&1; ${script}`], {
       cwd: folder,
       env: variables,

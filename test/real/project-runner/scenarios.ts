@@ -39,7 +39,12 @@ await engine.load()
 for (const [name, play] of Object.entries(SCENARIOS)) {
   t.test(name, { timeout: 300_000 }, async (t) => {
     const bench = new Bench(engine, name)
-    t.teardown(() => bench.stop())
+    t.teardown(async () => {
+      await bench.stop()
+      // Each container that is left would start a process for its health check twice a second, until the last scenario ends.
+      const left = await bench.containers()
+      await Promise.allSettled(left.map(({ id }) => engine.ask(`DELETE /containers/${id}?force=true`)))
+    })
     await bench.start()
     await play(t, bench, engine)
   })

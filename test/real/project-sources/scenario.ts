@@ -17,7 +17,7 @@ const compose = (release: number, source = 'infra'): string => `services:
     command: [sleep, "9999"]
     stop_signal: SIGKILL
     network_mode: none
-    healthcheck: { test: [CMD, sh, -c, 'test -e /srv/current/page'], interval: 200ms }
+    healthcheck: { test: [CMD, sh, -c, 'test -e /srv/current/page'], interval: 1s }
     environment: { RELEASE: ${release}, WORD: $WORD }
     volumes: [site:/srv, ./data:/data]
 volumes: { site: }

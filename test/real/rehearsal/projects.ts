@@ -20,7 +20,7 @@ const compose = (release: string, command = 'sleep, "9999"'): string => `service
     command: [${command}]
     stop_signal: SIGKILL
     network_mode: none
-    healthcheck: { test: [CMD, sh, -c, 'test -e /srv/current/page'], interval: 200ms }
+    healthcheck: { test: [CMD, sh, -c, 'test -e /srv/current/page'], interval: 1s }
     environment: { RELEASE: ${release} }
     secrets: [password]
     volumes: [site:/srv]
