@@ -33,6 +33,8 @@ const ADDON_ASSET = 'classic-level.node'
 interface BuildOptions {
   /** The program: a TypeScript file; everything it imports, also dynamically, is bundled. */
   readonly entry: string
+  /** The result of `bundleProgram` for `entry`, so that builds for several processors can share it. */
+  readonly bundled?: ReadonlyMap<string, Chunk>
   /** Path of the executable. It is replaced in one step, which works even while the old one runs. */
   readonly output: string
   /** Remove the symbol table of Node (about 30 MB) if there is a `strip` program. Default true. */
@@ -84,7 +86,7 @@ export async function buildExecutable(options: BuildOptions): Promise<BuildResul
   mkdirSync(dirname(output), { recursive: true })
   const work = mkdtempSync(join(dirname(output), '.build-'))
   try {
-    const sources = await bundleProgram(resolve(options.entry))
+    const sources = options.bundled ?? (await bundleProgram(resolve(options.entry)))
     const { foreign } = options
     const chunks = foreign ? sources : await compileAhead(sources, work, options.rehearseAgents !== false)
     const archive = packArchive(chunks)

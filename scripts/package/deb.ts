@@ -20,8 +20,12 @@ const COMPLETIONS = {
   fish: 'usr/share/fish/vendor_completions.d/constellation.fish',
 }
 
+/** The completions and man pages are the same for all processors. */
+let help: Promise<Files> | undefined
+
 /** Makes the Debian package and answers its path. This needs dpkg-deb, but not root. */
 export async function makeDeb(release: Release, executable: Executable): Promise<string> {
+  help ??= helpFiles(join(release.work, 'man'))
   const files: Files = {
     'usr/bin/constellation': executable.bytes,
     'usr/lib/constellation/restart-in-turn': debian('restart-in-turn'),
@@ -29,7 +33,7 @@ export async function makeDeb(release: Release, executable: Executable): Promise
     'etc/default/constellation': debian('default'),
     'usr/share/lintian/overrides/constellation': debian('lintian-overrides'),
     ...systemdFiles(),
-    ...(await helpFiles(join(release.work, 'man'))),
+    ...(await help),
     ...documents(release, executable),
   }
   const paths = Object.keys(files).sort()
@@ -104,7 +108,7 @@ function systemdFiles(): Files {
 /** Completions and man pages. The sources write them, because the executable may be for another processor. */
 async function helpFiles(folder: string): Promise<Files> {
   const constellation = (...args: string[]): Promise<string> =>
-    run(process.execPath, ['agent/main.ts', ...args])
+    run(process.execPath, ['agent/main.ts', ...args], { NODE_COMPILE_CACHE: `${folder}.cache` })
   const files: Files = {}
   for (const [shell, path] of Object.entries(COMPLETIONS))
     files[path] = await constellation('completion', shell)

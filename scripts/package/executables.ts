@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { buildExecutable, type ForeignTarget } from '../build.ts'
+import { buildExecutable, bundleProgram, type ForeignTarget } from '../build.ts'
 import { npmPack, ROOT, run } from './files.ts'
 
 /** The processors, by the names that Debian and OCI give them. */
@@ -19,6 +19,10 @@ export interface Executable {
   readonly nodeLicence: string
 }
 
+const ENTRY = join(ROOT, 'agent/main.ts')
+/** The bundle is the same for all processors. */
+let bundling: ReturnType<typeof bundleProgram> | undefined
+
 /** Builds the executable in the folder `work`. For another processor than this machine's, npm fetches its Node. */
 export async function executableFor(architecture: Architecture, work: string): Promise<Executable> {
   const names = ARCHITECTURES[architecture]
@@ -27,8 +31,10 @@ export async function executableFor(architecture: Architecture, work: string): P
     addon: join(ROOT, `node_modules/classic-level/prebuilds/linux-${names.node}`, names.addon),
     strip: names.strip,
   }
+  bundling ??= bundleProgram(ENTRY)
   const { output } = await buildExecutable({
-    entry: join(ROOT, 'agent/main.ts'),
+    entry: ENTRY,
+    bundled: await bundling,
     output: join(work, 'constellation'),
     node: join(nodePackage, 'bin/node'),
     ...(process.platform === 'linux' && process.arch === names.node ? {} : { foreign }),
