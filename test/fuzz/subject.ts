@@ -1,6 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
@@ -13,6 +12,7 @@ import { FakeMembership } from '../agent/http/fake-discovery.ts'
 import { type Harness, harness, listen } from '../agent/http/harness.ts'
 import { TestCluster } from '../consensus/cluster.ts'
 import { FakeTimers } from '../fake-timers.ts'
+import { MEMORY_DIR } from '../memory-dir.ts'
 import { viewOf } from '../providers/traefik/views.ts'
 import { type Operation, operationsOf } from './operations.ts'
 
@@ -61,7 +61,7 @@ export class Subject {
   }
 
   static async start(): Promise<Subject> {
-    const folder = await mkdtemp(join(tmpdir(), 'constellation-fuzz-'))
+    const folder = await mkdtemp(join(MEMORY_DIR, 'constellation-fuzz-'))
     const problems: string[] = []
     const log = pino(
       { level: 'error' },
