@@ -3,6 +3,11 @@ import { runsMs } from './held-up.ts'
 
 /** The pause between two questions is 2 % of the time waited, between these: short waits are measured well, long ones cost little. */
 const PAUSE_MS = { min: 5, max: 100 }
+/**
+ * A question that takes long, such as a command, uses the processor that the awaited work needs. So tests pause up to this much
+ * longer after it. The benchmarks and the lab measure with `until`, and keep the short pauses.
+ */
+const EXTRA_PAUSE_MS_MAX = process.env.TAP === '1' ? 300 : 0
 
 interface UntilOptions {
   /** For how many milliseconds to ask, without those in which this process was held up. Patience, not a bound on the product. */
@@ -22,6 +27,7 @@ export async function until<T>(
   const start = runsMs()
   for (;;) {
     let failure: unknown
+    const askedAt = runsMs() - start
     try {
       const answer = await condition()
       if (answer !== undefined && answer !== null && answer !== false) {
@@ -36,7 +42,8 @@ export async function until<T>(
       const reason = Array.isArray(told) ? (await Promise.all(told)).map(text).join('; ') : text(told)
       throw new Error(`not within ${within} ms: ${reason}`, { cause: failure })
     }
-    await delay(Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, waited / 50)))
+    const extra = Math.min(4 * (waited - askedAt), waited / 10, EXTRA_PAUSE_MS_MAX)
+    await delay(Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, waited / 50)) + extra)
   }
 }
 

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { until } from '../../until.ts'
 import { type Finished, type Running, runCommand } from '../command.ts'
@@ -135,10 +134,13 @@ export class Host {
   }
 }
 
-/** The ids of the processes that this one has started. */
+/** The ids of the processes that the main thread of this process has started; none if it has ended. */
 export function childrenOf(pid: number): number[] {
-  const { stdout } = spawnSync('ps', ['-o', 'pid=', '--ppid', String(pid)], { encoding: 'utf8' })
-  return stdout.split('\n').filter(Boolean).map(Number)
+  try {
+    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number)
+  } catch {
+    return []
+  }
 }
 
 function isSystemd(pid: number | undefined): boolean {
