@@ -37,6 +37,8 @@ const IS_LONG = /^\/\/ @long\b/m
 const SETS_UP_ROOT = /^(const \w+ = )?t\.(setTimeout|jobs|testdir)\b/m
 /** So many files share a process at most. */
 const TOGETHER_MAX = 24
+/** A large young generation saves garbage collections. Stack traces need no source maps, because Node only blanks out the types. */
+const NODE_FLAGS = ['--min-semi-space-size=32']
 const TOGETHER = join(import.meta.dirname, 'together.ts')
 
 const { values, positionals } = parseArgs({
@@ -175,7 +177,7 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
     TEST_FILES: files.join('\n'),
   }
   // The argument is for tap alone: it names the temporary folders of the tests after the command line.
-  const child = spawn(process.execPath, ['--enable-source-maps', TOGETHER, files[0] ?? ''], {
+  const child = spawn(process.execPath, [...NODE_FLAGS, TOGETHER, files[0] ?? ''], {
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
   })

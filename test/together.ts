@@ -1,6 +1,7 @@
 /** Runs the test files named in TEST_FILES, one a line, in this process. A comment in the TAP tells where each begins. */
 import { subscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
+import { flushCompileCache } from 'node:module'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
@@ -25,5 +26,7 @@ for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   await import(pathToFileURL(resolve(root, file)).href)
   // A test may change the folder or the environment for a while. The next file would load under that, and skip what needs PATH.
   while (!t.idle) await once(t, 'idle')
+  // Node would write the cache only at exit. In a new checkout, all other processes would strip the same types until then.
+  flushCompileCache()
 }
 t.end()

@@ -4,8 +4,6 @@ import { localCluster } from '../local-cluster.ts'
 import { installedHost } from './doctor-host.ts'
 import { inProcess } from './run.ts'
 
-t.setTimeout(120_000)
-
 t.test('one command takes a dead host out of the members, the Raft group and the cordons', async (t) => {
   const { n1, n3 } = await localCluster(t, ['n1', 'n2', 'n3'])
   t.match(await n1.run('forget', 'n3'), { code: 1, err: /"n3" is alive/ })

@@ -2,8 +2,6 @@ import t from 'tap'
 import { until } from '../../until.ts'
 import { localCluster } from '../local-cluster.ts'
 
-t.setTimeout(120_000)
-
 t.test('without a quorum no command names the holder of a lease', async (t) => {
   const webhook = { zone: 'example.com', url: 'http://127.0.0.1:1/' }
   const { n1, n2, n3 } = await localCluster(t, ['n1', 'n2', 'n3'], { providers: { dns_webhook: webhook } })

@@ -18,8 +18,6 @@ import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { Bench, cause, messageOf, NEVER } from './fixtures.ts'
 
-t.setTimeout(120_000)
-
 const full = finding('disk-full', { node: 'n2', severity: 'fail', seen: 'n2 has no room' })
 const noQuorum = finding('no-quorum', { node: null, seen: 'too few' })
 

@@ -10,8 +10,6 @@ import { until } from '../../../until.ts'
 import { localCluster } from '../../local-cluster.ts'
 import { TRAEFIK_DEFAULTS } from '../../tables.ts'
 
-t.setTimeout(120_000)
-
 const RULE = { 'traefik.http.routers.web.rule': 'Host(`www.example.com`)' }
 const copy = (spec: InstanceSpec = {}, labels: Record<string, string> = {}) =>
   contributionOf(

@@ -4,8 +4,6 @@ import t from 'tap'
 import { until } from '../../../until.ts'
 import { localCluster } from '../../local-cluster.ts'
 
-t.setTimeout(120_000)
-
 t.test('a stopped Traefik is only a warning where no address and no zone lead visitors to it', async (t) => {
   const { n1 } = await localCluster(t, ['n1'])
   const url = `http://${n1.address}/api/v1`

@@ -25,8 +25,6 @@ import { tempDir } from '../../../discovery/temp-dir.ts'
 import { until } from '../../../until.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 
-t.setTimeout(120_000)
-
 const log = pino({ level: 'silent' })
 const KEY = randomBytes(32)
 const secretOf = (name: string) => ({ label: `label of ${name}`, text: `correct horse ${name}` })
