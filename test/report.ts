@@ -19,6 +19,8 @@ export interface Report {
 
 /** What stands before the name of a file in the comment that tells where its tests begin. */
 export const BEGIN = 'file: '
+/** The same in a line that does not go through tap, which holds comments back and loses them if the process dies. */
+export const REACHED = '# reached: '
 /** What stands before the name of a file in the line that says that the file has started a process. */
 export const STARTED_PROCESS = '# started a process: '
 
@@ -40,7 +42,7 @@ export function readReports(files: readonly string[], tap: string, code: number 
   const sectionsOf = (file: string) => sections.filter((section) => section.startsWith(`${file}\n`))
   const last = Math.max(
     0,
-    files.findLastIndex((file) => sectionsOf(file).length > 0),
+    files.findLastIndex((file) => tap.includes(`${REACHED}${file}\n`)),
   )
   const reports = files.slice(0, last + 1).map((file) => ({
     ...readReport(file, sectionsOf(file).join('')),

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -89,7 +91,12 @@ t.test('a file with a real process gets a second try, and is listed last if it p
 t.test('a file without a real process gets no second try, although its neighbours start one', async (t) => {
   const { status, output } = runTests(t, {
     'a.mjs': `${START_PROCESS}t.pass()`,
-    'b.mjs': `import { spawnSync } from 'node:child_process'\nspawnSync('true')\n${UNSTEADY}`,
+    'b.mjs': `import { spawn, spawnSync } from 'node:child_process'
+import { transform } from 'esbuild'
+spawnSync('true')
+spawn('./no-such-program').on('error', () => {})
+await transform('')
+${UNSTEADY}`,
     'c.mjs': `${START_PROCESS}t.pass()`,
   })
   t.notMatch(output, /once more|second try/)
@@ -100,8 +107,8 @@ t.test('a file without a real process gets no second try, although its neighbour
 
 t.test('a file that fails twice fails the run, and so does a process that dies', async (t) => {
   const { status, output } = runTests(t, {
-    'before.mjs': 't.ok(true)',
-    'dies.mjs': "t.ok(true)\nprocess.kill(process.pid, 'SIGKILL')",
+    'before.mjs': "t.test('x', async (t) => t.ok(true))",
+    'dies.mjs': "process.kill(process.pid, 'SIGKILL')",
     'test/dies-at-exit.mjs': "t.ok(true)\nprocess.on('exit', () => process.kill(process.pid, 'SIGKILL'))",
     'wrong.mjs': `${START_PROCESS}t.ok(true)\nt.equal(1, 2, 'one is two')`,
   })
@@ -109,7 +116,7 @@ t.test('a file that fails twice fails the run, and so does a process that dies',
   t.match(output, /^ {2}test\/dies-at-exit\.mjs$/m)
   t.match(output, /\nfailed:\n {2}dies\.mjs\n[\s\S]*\n {2}wrong\.mjs\n.*not ok 2 - one is two\n/)
   t.notMatch(output, /unsteady/)
-  t.match(output, /\n4 passed, 3 failed\n$/)
+  t.match(output, /\n3 passed, 3 failed\n$/)
   t.equal(status, 1)
 })
 
