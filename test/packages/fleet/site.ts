@@ -33,6 +33,11 @@ export interface Site {
   readonly control: readonly string[]
 }
 
+/** The files of a Debian with sshd, Python and cloud-init. */
+export function fleetRoot(): Promise<string> {
+  return debianRoot(PACKAGES)
+}
+
 /** Makes the network. Every host will have sshd, Python, cloud-init and these `files`. */
 export async function openSite(t: Test, files: Readonly<Record<string, string>>): Promise<Site> {
   const [folder, layer] = [
@@ -40,7 +45,7 @@ export async function openSite(t: Test, files: Readonly<Record<string, string>>)
     mkdtempSync(join(tmpdir(), 'cst-layer-')),
   ]
   writeTree(join(layer, 'root'), { 'etc/cloud/cloud.cfg.d/99-lab.cfg': CLOUD_CONFIG, ...files })
-  const hosts = await Hosts.open(folder, { layers: [join(layer, 'root'), await debianRoot(PACKAGES)] })
+  const hosts = await Hosts.open(folder, { layers: [join(layer, 'root'), await fleetRoot()] })
   // The server ends with the network.
   t.teardown(async () => {
     await hosts.close()
