@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { spawn, spawnSync } from 'node:child_process'
 import { Resolver } from 'node:dns/promises'
 import { once } from 'node:events'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { clusterState } from './clients/cluster-state.ts'
 import { npmClient } from './clients/npm.ts'
 import { scenariosTest } from './cluster.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import type { Finding } from '../../agent/findings/finding.ts'
 import { openStream, StreamReader } from '../agent/http/stream-reader.ts'
 import { runsMs } from '../held-up.ts'

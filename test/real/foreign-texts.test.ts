@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import type { Test } from 'tap'

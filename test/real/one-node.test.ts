@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { spawn } from 'node:child_process'
 import {
   copyFileSync,

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'

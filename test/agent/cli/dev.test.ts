@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { spawn } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'

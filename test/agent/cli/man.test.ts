@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t, { type Test } from 'tap'
 import type { Command, ConsensusClient } from '../../../consensus/client.ts'
 import { EtcdServers, etcdUnavailable } from '../../real/etcd-servers.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { join } from 'node:path'
 import { build } from 'esbuild'
 import t from 'tap'

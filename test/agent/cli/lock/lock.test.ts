@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'

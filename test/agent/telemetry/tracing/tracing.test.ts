@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { pino } from 'pino'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { createHook } from 'node:async_hooks'
 import fs from 'node:fs'
 import { join } from 'node:path'
