@@ -8,7 +8,7 @@ export function shakeCloudflare(): Plugin {
   return {
     name: 'shake-cloudflare',
     setup(context) {
-      context.onLoad({ filter: /[\\/]dns[\\/]cloudflare[\\/]sdk\.ts$/ }, async ({ path }) => {
+      context.onLoad({ filter: /[\\/]public-dns[\\/]cloudflare[\\/]sdk\.ts$/ }, async ({ path }) => {
         const { outputFiles } = await build({
           entryPoints: [path],
           bundle: true,
