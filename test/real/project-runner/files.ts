@@ -7,7 +7,7 @@ export function script(text: string): object {
 
 /** The fields of a web server with a HEALTHCHECK. `mark` tells its versions apart. */
 export function server(mark: unknown, more: object = {}): object {
-  const healthcheck = { test: ['CMD', '/bin/test', '!', '-f', '/tmp/sick'], interval: '500ms', retries: 2 }
+  const healthcheck = { test: ['CMD', '/bin/test', '!', '-f', '/tmp/sick'], interval: '1s', retries: 2 }
   return {
     ...script('exec httpd -f -p 8000 -h /www'),
     environment: { MARK: String(mark) },

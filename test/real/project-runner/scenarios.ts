@@ -41,7 +41,7 @@ for (const [name, play] of Object.entries(SCENARIOS)) {
     const bench = new Bench(engine, name)
     t.teardown(async () => {
       await bench.stop()
-      // Each container that is left would start a process for its health check twice a second, until the last scenario ends.
+      // Each container that is left would start a process for its health check every second, until the last scenario ends.
       const left = await bench.containers()
       await Promise.allSettled(left.map(({ id }) => engine.ask(`DELETE /containers/${id}?force=true`)))
     })
