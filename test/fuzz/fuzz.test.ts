@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { nameOf } from './operations.ts'
 import { CLASSES, findingText, fuzz } from './run.ts'

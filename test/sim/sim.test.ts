@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { EventQueue } from './event-queue.ts'
 import { Random } from './random.ts'

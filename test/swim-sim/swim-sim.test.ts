@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import t from 'tap'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { fc } from '../../fast-check.ts'
 import { BINARY_RECORD_PROPERTIES } from './binary-records.ts'
