@@ -118,8 +118,8 @@ t.test('every reason not to be ready is explained', (t) => {
     hasCaughtUp: flag,
     hasCatalog: flag,
     identityInUseAt: text,
-    refusal: text,
-    foreign: text,
+    refusal: [null, { message: '…' }],
+    foreign: [null, { reason: '…' }],
   })
   const reasons = new Set(states.flatMap((state) => [...obstacles(state as ReadinessState).values()]))
   // Other modules word some reasons as a whole.
