@@ -42,7 +42,7 @@ export async function until<T>(
       const reason = Array.isArray(told) ? (await Promise.all(told)).map(text).join('; ') : text(told)
       throw new Error(`not within ${within} ms: ${reason}`, { cause: failure })
     }
-    const extra = Math.min(4 * (waited - askedAt), waited / 10, EXTRA_PAUSE_MS_MAX)
+    const extra = Math.max(0, Math.min(4 * (waited - askedAt), waited / 10, EXTRA_PAUSE_MS_MAX))
     await delay(Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, waited / 50)) + extra)
   }
 }
