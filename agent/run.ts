@@ -150,10 +150,12 @@ class AgentProcess {
     const releases = [
       () => void process.off('uncaughtException', onBug),
       // Without this Node would open a debugger to every user of the host. People send this signal to Consul to see its metrics.
-      onSignals(['SIGUSR1'], () => log.info('SIGUSR1 does nothing; metrics are at /metrics')),
-      onSignals(['SIGHUP'], () => {
+      onSignals(['SIGUSR1'], (signal) =>
+        log.info({ signal }, 'SIGUSR1 does nothing; metrics are at /metrics'),
+      ),
+      onSignals(['SIGHUP'], (signal) => {
         this.#reload().catch((error: Error) =>
-          log.error(`the configuration was not reloaded: ${error.message}`),
+          log.error({ signal }, `the configuration was not reloaded: ${error.message}`),
         )
       }),
       onSignals(['SIGTERM', 'SIGINT'], (signal) => {

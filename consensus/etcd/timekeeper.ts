@@ -47,7 +47,11 @@ export class Timekeeper {
     const term = this.#node.ownTerm
     if (term !== this.#term) {
       this.#all.clear()
-      this.#log.info({ term }, term === null ? 'this node leads no longer' : 'this node leads the cluster')
+      const isLeader = term !== null
+      this.#log.info(
+        { term, isLeader },
+        isLeader ? 'this node leads the cluster' : 'this node leads no longer',
+      )
     }
     this.#term = term
     if (term !== null) this.#all.restart()

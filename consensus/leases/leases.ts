@@ -269,8 +269,10 @@ export class LeaseKeeper {
       // What was given back may be another node's already, whatever this copy of the state says.
       const isGivenBack = this.#givenBack.get(name)?.fencingToken === fencingToken
       const isOurs = fencingToken !== null && session === this.#session.id && !isGivenBack
-      if (isOurs && !this.#held.has(name)) this.#log.info({ lease: name }, 'this node holds a lease')
-      if (!isOurs && this.#held.has(name)) this.#log.info({ lease: name }, 'this node lost a lease')
+      if (isOurs && !this.#held.has(name))
+        this.#log.info({ lease: name, event: 'acquired' }, 'this node holds a lease')
+      if (!isOurs && this.#held.has(name))
+        this.#log.info({ lease: name, event: 'lost' }, 'this node lost a lease')
       if (isOurs) this.#held.set(name, fencingToken)
       else this.#held.delete(name)
     }

@@ -195,12 +195,12 @@ export class Formation {
     else this.#report('waiting for a member of our cluster to answer')
   }
 
-  #report(sentence: string, level: 'info' | 'warn' = 'info'): void {
+  #report(sentence: string, level: 'info' | 'warn' = 'info', fields: object = {}): void {
     // Warnings are limited separately, so that no earlier information holds one back.
     const now = this.#clock.now()
     if (now - this.#lastReports[level] < REPORT_MS) return
     this.#lastReports[level] = now
-    this.#log[level](sentence)
+    this.#log[level](fields, sentence)
   }
 
   #call<R extends RpcRequest>(to: string, request: R): Promise<RpcResponses[R['op']]> {
@@ -234,7 +234,8 @@ export class Formation {
         return
       } catch (error) {
         if (error instanceof RpcRefusal) leader = error.leader
-        if (isConsensusError(error, 'CST_LOG_DAMAGED')) this.#report(error.message, 'warn')
+        if (isConsensusError(error, 'CST_LOG_DAMAGED'))
+          this.#report(error.message, 'warn', { code: error.code })
         this.#log.debug({ target, err: error }, 'could not join through this node')
       }
       target = leader !== '' && !tried.has(leader) ? leader : targets.find((id) => !tried.has(id))

@@ -172,11 +172,11 @@ export class Replica {
     const { log } = this.#with
     this.#parts.duties.leadershipChanged()
     if (this.isLeader) {
-      log.info({ term }, 'this node leads the cluster')
+      log.info({ term, isLeader: true }, 'this node leads the cluster')
       return
     }
     this.#parts.proposals.rejectPending(outcomeUnknown())
-    if (!this.#parts.participation.hasEnded) log.info({ term }, 'this node leads no longer')
+    if (!this.#parts.participation.hasEnded) log.info({ term, isLeader: false }, 'this node leads no longer')
   }
 
   /**

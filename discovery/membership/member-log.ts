@@ -33,9 +33,10 @@ export class MemberLog {
     const { name } = member
     const many = coalesced === 0 ? '' : `, after ${coalesced} changes that were not told`
     const fields = { ...fieldsOf(member), coalesced, flaps }
-    if (type === 'failed') this.#log.warn(fields, `member ${name} failed${many}`)
-    else if (type === 'left') this.#log.info(fields, `member ${name} left${many}`)
-    else this.#log.info(fields, `member ${name} is alive${many}`)
+    const withEvent = { ...fields, event: type }
+    if (type === 'failed') this.#log.warn(withEvent, `member ${name} failed${many}`)
+    else if (type === 'left') this.#log.info(withEvent, `member ${name} left${many}`)
+    else this.#log.info(withEvent, `member ${name} is alive${many}`)
     if (flaps >= FLAPPING) {
       this.#log.warn(fields, `member ${name} comes and goes: ${flaps} times within a minute`)
     }

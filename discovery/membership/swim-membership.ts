@@ -145,7 +145,7 @@ export class SwimMembership implements Membership {
     const { refused, actions } = running.core.forceLeave(found.id, prune, this.#now())
     if (refused) throw refusal(refused, found)
     this.#log.warn(
-      { member: found.name, peer: found.id, address: found.address },
+      { member: found.name, peer: found.id, address: found.address, prune },
       `${found.name} is ${prune ? 'forgotten' : 'declared left'} by an operator`,
     )
     running.perform(actions)

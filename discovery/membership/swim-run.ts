@@ -231,7 +231,7 @@ export class SwimRun {
     if (member.status !== 'left' || previous !== undefined || mesh.behindNat) this.#tellMesh(member)
     if (!this.#joined && isLive(member)) {
       this.#joined = true
-      log.info({ member: member.name }, 'joined the cluster')
+      log.info({ member: member.name, event: 'self-joined' }, 'joined the cluster')
     }
     if (member.status === previous?.status) return
     if (member.status === 'failed') metrics.failures.inc()

@@ -197,7 +197,7 @@ export class IdentityGuard {
     const other = readAddress((await wire.read({ signal })).subarray())
     await wire.write(Buffer.from(this.#options.run, 'hex'), { signal })
     await stream.close({ signal })
-    const fields = { other }
+    const fields = { reason: 'identity_in_use', other }
     const line = `the identity of this node (${this.#options.self}) runs elsewhere too: at ${other}, which is refused. ${TWIN_ADVICE}`
     if (this.#lines.allow(other)) this.#log.error(fields, line)
     else this.#log.debug(fields, line)

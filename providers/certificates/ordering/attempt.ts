@@ -165,7 +165,7 @@ export class OrderAttempt {
       // An expired order is replaced without counting a failure. An order that became invalid between two attempts does count,
       // and `#complete` finds out why it failed.
       if (!mayHaveIssued && (order.expiresAt ?? Number.POSITIVE_INFINITY) <= clock.wall()) return null
-      log.info({ name: id, status: order.status }, 'resuming an order')
+      log.info({ name: id, status: order.status, event: 'order-resumed' }, 'resuming an order')
       return { certificate: await this.#complete({ account, order, solver, key }), key }
     } catch (error) {
       rethrowIfInterrupted(this.#context, error)
