@@ -13,7 +13,7 @@ import { LeaseYield } from './cluster/lease-eligibility/lease-yield.ts'
 import type { AddressFollower } from './cluster/own-address/follower.ts'
 import { dropBackupOnceLeading } from './cluster/recovery/recovery-backup.ts'
 import { SessionInvalidation } from './cluster/session-invalidation/session-invalidation.ts'
-import { type Applied, NodeSettings } from './cluster/settings/node-settings.ts'
+import { type AppliedSettings, NodeSettings } from './cluster/settings/node-settings.ts'
 import { readSeen, type SeenRecord } from './cluster/settings/record.ts'
 import { RecordFollower } from './cluster/settings/record-follower.ts'
 import type { Config } from './config/types.ts'
@@ -70,7 +70,7 @@ interface AgentCollaborators {
   /** Called when a client asks over HTTP that the agent leaves. */
   readonly onLeave: () => void
   /** Called when a client asks over HTTP for a reload. */
-  readonly onReload: () => Promise<Applied>
+  readonly onReload: () => Promise<AppliedSettings>
   /** Those that the configuration was loaded with. Default: all. */
   readonly features?: readonly Feature[]
 }
@@ -177,7 +177,7 @@ export class Agent {
   }
 
   /** Applies the settings that can change while the agent runs. Resolves when the service files have been read. */
-  async reload(own: Config): Promise<Applied> {
+  async reload(own: Config): Promise<AppliedSettings> {
     const applied = this.#settings.reload(own)
     await this.#files?.reload()
     return applied

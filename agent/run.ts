@@ -4,7 +4,7 @@ import { coarseTimers } from '../runtime/coarse-timers.ts'
 import { pause, pauseBy } from '../runtime/wait.ts'
 import { Agent } from './agent.ts'
 import { AddressFollower } from './cluster/own-address/follower.ts'
-import type { Applied } from './cluster/settings/node-settings.ts'
+import type { AppliedSettings } from './cluster/settings/node-settings.ts'
 import type { Config } from './config/types.ts'
 import { lackingFindings } from './findings/rules/own-address.ts'
 import { onSignals } from './process/signals.ts'
@@ -119,7 +119,7 @@ class AgentProcess {
     this.#notifier.startWatchdog(() => this.#running?.agent.readiness?.alive() ?? true)
   }
 
-  async #reload(): Promise<Applied> {
+  async #reload(): Promise<AppliedSettings> {
     const running = this.#running
     if (running === null) {
       this.#own = this.#load()

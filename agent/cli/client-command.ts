@@ -99,12 +99,12 @@ export function namesAgent(options: ClientOptions, io: CliIo): boolean {
 }
 
 /** A JSON object of an answer. */
-export type Fields = Readonly<Record<string, unknown>>
+export type AnswerFields = Readonly<Record<string, unknown>>
 
 /** The elements of a JSON array as records. An element that is no object becomes an empty record. */
-export function records(value: unknown): readonly Fields[] {
+export function records(value: unknown): readonly AnswerFields[] {
   return Array.isArray(value) ? value.map((each) => record(each)) : []
 }
 
 /** A JSON object as a record; an empty one for anything else. */
-export const record: (value: unknown) => Fields = fieldsOf
+export const record: (value: unknown) => AnswerFields = fieldsOf

@@ -6,7 +6,7 @@ import type { Codes } from './catalog.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
 import { explained, type Finding, finding, type Summary } from './finding.ts'
 import type { FindingSource } from './source.ts'
-import { Subscriptions } from './subscriptions.ts'
+import { FindingSubscriptions } from './subscriptions.ts'
 import type { PeerViews, Views } from './views.ts'
 
 /** A source that takes longer hangs, for example on a dead disk. */
@@ -37,7 +37,7 @@ export class Findings {
   readonly #with: FindingsCollaborators
   readonly #sources: FindingSource[] = []
   readonly #excuses: ((finding: Finding) => boolean)[] = []
-  readonly #subscriptions: Subscriptions
+  readonly #subscriptions: FindingSubscriptions
   readonly #probing = new Map<FindingSource, Promise<readonly Finding[]>>()
 
   constructor({ node }: { readonly node: string }, collaborators: FindingsCollaborators) {
@@ -53,7 +53,7 @@ export class Findings {
       // The list may be cut, so the worst come first. Only the node that asks has all copies of a service, so it joins them.
       return [...findings.filter(({ id }) => ids.has(id)), ...hidden.map(({ cause: _, ...effect }) => effect)]
     })
-    this.#subscriptions = new Subscriptions({
+    this.#subscriptions = new FindingSubscriptions({
       ...collaborators,
       refresh: (onView) => views.refresh(onView),
       find: () => this.#find(this.#sources, views.known()),

@@ -25,7 +25,7 @@ interface SubscriptionCollaborators {
 }
 
 /** Follows the findings while somebody listens. A new finding is told when it has lasted for the time of its kind. */
-export class Subscriptions {
+export class FindingSubscriptions {
   readonly #with: SubscriptionCollaborators
   /** Each listener with what it was told last. */
   readonly #listeners = new Map<Listener, Diagnosis | null>()

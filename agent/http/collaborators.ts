@@ -20,7 +20,7 @@ import type { ServiceFilesReport } from '../../providers/service-files/service-f
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import type { Revocations } from '../cluster/revocation/revocations.ts'
 import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
-import type { Applied } from '../cluster/settings/node-settings.ts'
+import type { AppliedSettings } from '../cluster/settings/node-settings.ts'
 import type { Backups } from '../cluster/snapshot/backups.ts'
 import type { Config } from '../config/types.ts'
 import type { FeatureViews } from '../contract/views.ts'
@@ -76,7 +76,7 @@ interface Operations {
    */
   leave(): Promise<void>
   /** Reads the configuration again. Rejects with a sentence for the operator. */
-  reload(): Promise<Applied>
+  reload(): Promise<AppliedSettings>
   /** Connects to the member at `host:port`. Rejects with a sentence for the operator. */
   join(address: string): Promise<void>
 }

@@ -5,7 +5,7 @@ import { addAccessRoutes } from './access/routes.ts'
 import { addApiRoutes } from './api/routes.ts'
 import { hasBody, installBodyReader } from './base/body.ts'
 import { limitConnections } from './base/connection-limit.ts'
-import { Connections, keepWritesInOrder } from './base/connections.ts'
+import { HttpConnections, keepWritesInOrder } from './base/connections.ts'
 import { requireCurrentRules } from './base/current-rules.ts'
 import { answerFor } from './base/error-answers.ts'
 import { badRequest } from './base/errors.ts'
@@ -86,7 +86,7 @@ const PARAM_LENGTH_MAX = 64 * 1024
  *
  * `fast-path/` answers plain reads and writes of one key before any hook runs. A check for all requests belongs there too.
  *
- * What happens to any other request: `Connections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
+ * What happens to any other request: `HttpConnections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
  * which they are installed, its host and whether a web page or a fetch sent it (`base/web-pages.ts`, `base/fetches.ts`), whether there
  * is room for its connection (`base/connection-limit.ts`) and its body (`base/transfer-limits.ts`), the parameters that all of /v1 has, and the permission
  * of its route. Then the body is read into a Buffer. The handler of the route parses parameters and body, reads (`reads/`) or proposes
@@ -157,7 +157,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
 
 /** The server without hooks and routes. It already answers what is not valid HTTP. */
 function bareServer(limits: HttpLimits, { hosts }: HttpCollaborators): FastifyInstance {
-  const connections = new Connections()
+  const connections = new HttpConnections()
   const app: FastifyInstance = fastify({
     logger: false,
     logController: new LogController({ disableRequestLogging: true }),

@@ -19,7 +19,7 @@ export interface Check {
 }
 
 /** An instance of a service. */
-export interface Copy {
+export interface OverviewCopy {
   readonly id: string
   readonly node: string
   /** `host:port`, or only the host. */
@@ -44,9 +44,9 @@ export interface Router {
   readonly target: string
 }
 
-export interface Service {
+export interface OverviewService {
   readonly name: string
-  readonly copies: readonly Copy[]
+  readonly copies: readonly OverviewCopy[]
   readonly routers: readonly Router[]
 }
 
@@ -57,7 +57,7 @@ export interface IdleContainer {
   readonly why: string
 }
 
-export interface Host {
+export interface OverviewHost {
   readonly id: string
   readonly name: string
   readonly address: string
@@ -108,7 +108,7 @@ export interface Overview {
     readonly hasTraefik: boolean
   }
   readonly raft: { readonly leader: string | null; readonly problem: string | null }
-  readonly hosts: readonly Host[]
+  readonly hosts: readonly OverviewHost[]
   readonly leases: readonly Lease[]
   /** Null until the first look has ended. */
   readonly findings: readonly Trouble[] | null
@@ -120,9 +120,9 @@ export interface Overview {
 }
 
 /** One event of the stream: the parts and services that have changed. The first one has all. */
-export interface Update {
+export interface OverviewUpdate {
   readonly parts: Partial<Overview>
-  readonly services: readonly Service[]
+  readonly services: readonly OverviewService[]
   readonly removed: readonly string[]
 }
 

@@ -1,6 +1,6 @@
 import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
 import { Backups } from '../cluster/snapshot/backups.ts'
-import type { LogReader } from '../cluster/snapshot/plan.ts'
+import type { ReplicaNode } from '../cluster/snapshot/plan.ts'
 import type { SnapshotSchedule } from '../cluster/snapshot/schedule.ts'
 import { ok } from '../findings/finding.ts'
 import { backupFindings } from '../findings/rules/backups.ts'
@@ -11,7 +11,7 @@ import type { ConsensusParts } from './consensus.ts'
 /** Builds what saves and restores snapshots. */
 export function composeBackups({ settings, membership, ring, client, levels }: ConsensusParts): Backups {
   const { cluster, node, dataDir } = settings.running
-  const nodes = (): readonly LogReader[] => {
+  const nodes = (): readonly ReplicaNode[] => {
     const status = client.status()
     const unheard = status.peers.filter(({ id }) => membership.get(id) === undefined)
     return [...expectedMembers(membership, status), ...unheard.map(({ id }) => ({ id, name: id }))]

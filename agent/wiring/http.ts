@@ -1,7 +1,7 @@
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { MeshError } from '../../discovery/mesh/errors.ts'
 import { waitFor } from '../../runtime/wait.ts'
-import type { Applied } from '../cluster/settings/node-settings.ts'
+import type { AppliedSettings } from '../cluster/settings/node-settings.ts'
 import type { HttpCollaborators } from '../http/collaborators.ts'
 import { buildHttpServer } from '../http/server.ts'
 import { HttpListeners } from '../process/listeners.ts'
@@ -15,7 +15,7 @@ const STEP_MS_MAX = 5000
 
 interface AgentParts extends Pick<HttpCollaborators, 'features' | 'logFeed' | 'traceRequests'> {
   readonly leave: () => Promise<void>
-  readonly reload: () => Promise<Applied>
+  readonly reload: () => Promise<AppliedSettings>
 }
 
 /** Builds the HTTP interface over all other parts. It does not listen yet. */

@@ -6,7 +6,7 @@ import { type ChannelCredentials, Client, credentials, Metadata, type ServiceErr
 import { decodeAscii, decodeText } from '../../runtime/encoding.ts'
 import type { EndpointStatus, EtcdSettings } from '../engines/types.ts'
 import { askSizes, askVersion, type Sizes } from './http-pages.ts'
-import { Fields, message } from './protobuf.ts'
+import { message, ProtobufFields } from './protobuf.ts'
 import { isOldVersion, oldVersionProblem } from './version.ts'
 
 /** Enough to connect, and for etcd to hash a password. */
@@ -18,7 +18,7 @@ const METRICS_KEPT_MS = 300_000
 const METRICS_MS = 1000
 
 const asIs = (bytes: Buffer): Buffer => bytes
-const decode = (bytes: Buffer): Fields => new Fields(bytes)
+const decode = (bytes: Buffer): ProtobufFields => new ProtobufFields(bytes)
 
 /** One connection to one endpoint of etcd. It is not used again after a failure. */
 export class Connection {
@@ -70,7 +70,7 @@ export class Connection {
     }
     const status = await this.call('Maintenance/Status', message({}), GREETING_MS).catch((error: Error) => {
       // etcd 3.6 before 3.6.12 tells its status to root only.
-      if (/permission denied/.test(error.message)) return new Fields(new Uint8Array())
+      if (/permission denied/.test(error.message)) return new ProtobufFields(new Uint8Array())
       throw error
     })
     const version = status.text(2) || (await askVersion(this.url, tlsFiles(this.#settings), GREETING_MS))
@@ -90,7 +90,7 @@ export class Connection {
   }
 
   /** The status has the quota only from 3.6 on. The metrics supply what it lacks. */
-  async #sizes(status: Fields): Promise<Sizes> {
+  async #sizes(status: ProtobufFields): Promise<Sizes> {
     const [bytes, quota] = [status.number(3), status.number(12)]
     if (quota !== 0) return { bytes, quota }
     const at = performance.now()
@@ -104,7 +104,7 @@ export class Connection {
   }
 
   /** @throws Error with etcd's words */
-  call(method: string, request: Buffer, timeoutMs: number): Promise<Fields> {
+  call(method: string, request: Buffer, timeoutMs: number): Promise<ProtobufFields> {
     return new Promise((resolve, reject) => {
       const end = (reason: Error): void => {
         reject(reason)
@@ -121,7 +121,7 @@ export class Connection {
         options,
         (error, answer) => {
           this.#calls.delete(end)
-          if (error === null) resolve(answer as Fields)
+          if (error === null) resolve(answer as ProtobufFields)
           else reject(plain(error))
         },
       )
@@ -130,7 +130,7 @@ export class Connection {
   }
 
   /** Runs a watch until it breaks or `onAnswer` throws. */
-  watch(request: Buffer, onAnswer: (answer: Fields) => void): Promise<never> {
+  watch(request: Buffer, onAnswer: (answer: ProtobufFields) => void): Promise<never> {
     return new Promise((_, reject) => {
       const stream = this.#client.makeBidiStreamRequest(
         '/etcdserverpb.Watch/Watch',
@@ -144,7 +144,7 @@ export class Connection {
         stream.cancel()
       }
       this.#calls.add(end)
-      stream.on('data', (answer: Fields) => {
+      stream.on('data', (answer: ProtobufFields) => {
         try {
           if (this.#calls.has(end)) onAnswer(answer)
         } catch (error) {

@@ -6,7 +6,7 @@ import { RaftClient, type RaftClientCollaborators } from '../forwarding/raft-cli
 import type { LogRecord } from '../state/types.ts'
 import { SEALED } from '../state/types.ts'
 import type { EtcdReplica } from './etcd-replica.ts'
-import { type Entry, NO_TERM } from './layout.ts'
+import { type EtcdEntry, NO_TERM } from './layout.ts'
 import { Proposer, RETRY_MS } from './proposer.ts'
 
 function refuseVoter(): Promise<never> {
@@ -37,7 +37,7 @@ export class EtcdClient extends RaftClient {
       await guard?.recheck(deadline.rest)
       return super.propose(command, { ...options, ...deadline.rest, guard: undefined })
     }
-    const append = (entry: Entry) => deadline.race(replica.append(entry), outcomeUnknown)
+    const append = (entry: EtcdEntry) => deadline.race(replica.append(entry), outcomeUnknown)
     const attempt = async (proposal: Omit<LogRecord, 'at'>): Promise<CommandResult> => {
       const record = { ...proposal, at: 0 }
       if (guard !== undefined && replica.copy.group.takesBatches) {

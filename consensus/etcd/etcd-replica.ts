@@ -14,7 +14,7 @@ import type { StateMachine } from '../state/state-machine.ts'
 import type { CommandResult, LogRecord, Session } from '../state/types.ts'
 import type { Transport } from '../transport/transport.ts'
 import type { Keyspace } from './keyspace.ts'
-import type { Entry } from './layout.ts'
+import type { EtcdEntry } from './layout.ts'
 import { LogAppender, NO_SPACE } from './log-appender.ts'
 import { LogCopy } from './log-copy.ts'
 import { LogReader } from './log-reader.ts'
@@ -52,7 +52,7 @@ export class EtcdReplica {
   readonly reader: LogReader
   readonly timekeeper: Timekeeper
   /** Tells the entries about the group that were not void. */
-  readonly events = new EventEmitter<{ entry: [Entry] }>()
+  readonly events = new EventEmitter<{ entry: [EtcdEntry] }>()
   clusterId: string | null = null
   ended: ConsensusError | null = null
   /** The last failure of etcd. */
@@ -127,7 +127,7 @@ export class EtcdReplica {
   }
 
   /** `LogAppender.append`. @throws ConsensusError */
-  async append(entry: Entry): Promise<CommandResult> {
+  async append(entry: EtcdEntry): Promise<CommandResult> {
     if (!this.hasContact) throw this.ended ?? noLeader()
     if (entry.kind === 'command' && !isProposal(entry.record))
       throw new ConsensusError('CST_PROPOSAL_DROPPED', 'the proposal is malformed')
@@ -228,7 +228,7 @@ export class EtcdReplica {
     this.#listeners.tell(this.status())
   }
 
-  #applied(key: string, entry: Entry, result: CommandResult | null): void {
+  #applied(key: string, entry: EtcdEntry, result: CommandResult | null): void {
     this.#appender.applied(key, result)
     this.#fullUntil = Number.NEGATIVE_INFINITY
     this.#with.metrics?.applied(1, this.state.appliedIndex)

@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../engines/types.ts'
 import { Endpoints } from './endpoints.ts'
-import { type Fields, message } from './protobuf.ts'
+import { message, type ProtobufFields } from './protobuf.ts'
 
 /** The field numbers in this file are those of etcd's rpc.proto and kv.proto. */
 const COMPARE = { equal: 0, greater: 1, modRevision: 2, value: 3 }
@@ -104,7 +104,7 @@ export class Keyspace {
     })
   }
 
-  async #call(method: string, request: Buffer, timeoutMs: number): Promise<Fields> {
+  async #call(method: string, request: Buffer, timeoutMs: number): Promise<ProtobufFields> {
     const connection = await this.endpoints.connection()
     try {
       return await connection.call(method, request, timeoutMs)
@@ -127,7 +127,7 @@ export class Keyspace {
     return message({ 1: COMPARE.greater, 2: COMPARE.modRevision, 3: key, 6: condition.revisionMin - 1 })
   }
 
-  readonly #stored = (pair: Fields): Stored => ({
+  readonly #stored = (pair: ProtobufFields): Stored => ({
     key: pair.text(1).slice(this.prefix.length),
     value: pair.bytes(5),
     revision: pair.number(3),

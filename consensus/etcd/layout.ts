@@ -47,7 +47,7 @@ export interface Group {
 export const NO_TERM = -1
 
 /** An entry of the log. One that names a term is void in any other term. */
-export type Entry = { readonly term?: number } & (
+export type EtcdEntry = { readonly term?: number } & (
   | { readonly kind: 'join' | 'remove'; readonly node: string }
   /** With `rulesIndex`, that of its `RulesGuard`, it is void unless the log takes batches and has no newer rules. */
   | { readonly kind: 'command'; readonly record: LogRecord; readonly rulesIndex?: number }

@@ -4,7 +4,7 @@ import { encodeRecord, markRelease } from '../state/codec.ts'
 import type { CommandResult } from '../state/types.ts'
 import { CommandQueue } from './command-queue.ts'
 import { isNoSpace, isTooLarge, type Keyspace } from './keyspace.ts'
-import { type Batch, type Entry, folderOf, HEAD, headValue, type Position } from './layout.ts'
+import { type Batch, type EtcdEntry, folderOf, HEAD, headValue, type Position } from './layout.ts'
 import type { LogCopy } from './log-copy.ts'
 import type { LogReader } from './log-reader.ts'
 
@@ -46,7 +46,7 @@ export class LogAppender {
    * @throws ConsensusError `CST_OUTCOME_UNKNOWN`. After any other the entry has no effect; `CST_NOT_LEADER` and
    *   `CST_STALE_RULES` say that it was void.
    */
-  async append(entry: Entry): Promise<CommandResult> {
+  async append(entry: EtcdEntry): Promise<CommandResult> {
     // Commands must not hold up an election.
     const outcome = await (entry.kind === 'command'
       ? this.#commands.add(encodeEntry(entry))
@@ -57,7 +57,7 @@ export class LogAppender {
       : new ConsensusError('CST_NOT_LEADER', 'another node leads')
   }
 
-  async #alone(entry: Entry): Promise<Outcome> {
+  async #alone(entry: EtcdEntry): Promise<Outcome> {
     for (;;) {
       const [outcome] = (await this.#attempt([encodeEntry(entry)], entry.kind === 'cut')) ?? []
       if (outcome !== undefined) return outcome
@@ -126,7 +126,7 @@ function keyValue(entries: readonly Uint8Array[]): Uint8Array {
     : encodeRecord({ kind: 'batch', entries } satisfies Batch)
 }
 
-function encodeEntry(entry: Entry): Uint8Array {
+function encodeEntry(entry: EtcdEntry): Uint8Array {
   const bytes = encodeRecord(entry)
   return entry.kind === 'command' ? markRelease(bytes, entry.record.command) : bytes
 }

@@ -5,10 +5,10 @@ import { CodecError, decodeRecord } from '../state/codec.ts'
 import { StateMachine } from '../state/state-machine.ts'
 import type { CommandResult } from '../state/types.ts'
 import type { Stored } from './keyspace.ts'
-import type { Batch, Entry, Group, Position } from './layout.ts'
+import type { Batch, EtcdEntry, Group, Position } from './layout.ts'
 import type { Snapshot } from './snapshots.ts'
 
-const KINDS: Readonly<Record<Entry['kind'], true>> = {
+const KINDS: Readonly<Record<EtcdEntry['kind'], true>> = {
   command: true,
   join: true,
   remove: true,
@@ -22,7 +22,7 @@ const KINDS: Readonly<Record<Entry['kind'], true>> = {
 interface LogCopyCollaborators {
   readonly watchers: Watchers
   /** Hears of the entries of a batch in their order. `result`: null if the entry was void. */
-  readonly onEntry: (key: string, entry: Entry, result: CommandResult | null) => void
+  readonly onEntry: (key: string, entry: EtcdEntry, result: CommandResult | null) => void
   readonly onReplaced: () => void
 }
 
@@ -85,7 +85,7 @@ export class LogCopy {
     this.#revisionWaiters.applied(revision)
   }
 
-  #applyEntry(key: string, entry: Entry, index: number): void {
+  #applyEntry(key: string, entry: EtcdEntry, index: number): void {
     const group = groupAfter(this.group, entry, index)
     const applied = group !== null && entry.kind === 'command' ? this.state.apply(index, entry.record) : null
     this.state.skip(index)
@@ -97,22 +97,22 @@ export class LogCopy {
 }
 
 /** @throws CodecError */
-function decodeEntries(value: Uint8Array): readonly Entry[] {
-  const stored = decodeRecord(value) as Entry | Batch
+function decodeEntries(value: Uint8Array): readonly EtcdEntry[] {
+  const stored = decodeRecord(value) as EtcdEntry | Batch
   const entries =
-    stored.kind === 'batch' ? stored.entries.map((each) => decodeRecord(each) as Entry) : [stored]
+    stored.kind === 'batch' ? stored.entries.map((each) => decodeRecord(each) as EtcdEntry) : [stored]
   if (entries.every(({ kind }) => Object.hasOwn(KINDS, kind))) return entries
   throw new CodecError('the log holds an entry of a newer release; upgrade this node')
 }
 
-function isVoid({ term, takesBatches, rulesIndex = 0 }: Group, entry: Entry): boolean {
+function isVoid({ term, takesBatches, rulesIndex = 0 }: Group, entry: EtcdEntry): boolean {
   if (entry.kind === 'command' && entry.rulesIndex !== undefined)
     return !takesBatches || entry.rulesIndex < rulesIndex
   return entry.term !== undefined && entry.term !== term
 }
 
 /** Null if the entry is void. */
-function groupAfter(group: Group, entry: Entry, index: number): Group | null {
+function groupAfter(group: Group, entry: EtcdEntry, index: number): Group | null {
   if (isVoid(group, entry)) return null
   switch (entry.kind) {
     case 'join':

@@ -19,7 +19,7 @@ export function message(fields: Readonly<Record<number, Value | readonly Value[]
 }
 
 /** A decoded message. A missing field has its empty value. Numbers above 2^53, such as ids, are not exact. */
-export class Fields {
+export class ProtobufFields {
   readonly #numbers: number[] = []
   readonly #bytes: Uint8Array[][] = []
 
@@ -49,11 +49,11 @@ export class Fields {
     return (this.#bytes[field] ?? []).map((bytes) => Buffer.from(bytes).toString()).join(' ')
   }
 
-  inner(field: number): Fields {
-    return new Fields(this.bytes(field))
+  inner(field: number): ProtobufFields {
+    return new ProtobufFields(this.bytes(field))
   }
 
-  repeated(field: number): Fields[] {
-    return (this.#bytes[field] ?? []).map((bytes) => new Fields(bytes))
+  repeated(field: number): ProtobufFields[] {
+    return (this.#bytes[field] ?? []).map((bytes) => new ProtobufFields(bytes))
   }
 }

@@ -3,10 +3,9 @@ import type { DigestEntry } from './digest.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
 import { readFacts } from './node-facts.ts'
-import type { EntrySeals, EntryWithText, SealedRecord } from './sealed-record.ts'
+import type { EntrySeals, EntryWithText, SealedNodeRecord } from './sealed-record.ts'
 import {
   checkReferences,
-  type Fields,
   readCheck,
   readCounter,
   readFields,
@@ -15,6 +14,7 @@ import {
   readService,
   readText,
   readVersion,
+  type UncheckedFields,
 } from './shapes.ts'
 import { readStamp, type Stamp } from './stamp.ts'
 import type { HealthCheck, NodeRecord, RecordVersion, ServiceInstance } from './types.ts'
@@ -96,7 +96,11 @@ export function encodeDelta(delta: SignedDelta): Uint8Array {
 }
 
 /** The change between two sealed records of this node of the same incarnation. */
-export function deltaBetween(before: SealedRecord, after: SealedRecord, seals: EntrySeals): SignedDelta {
+export function deltaBetween(
+  before: SealedNodeRecord,
+  after: SealedNodeRecord,
+  seals: EntrySeals,
+): SignedDelta {
   const step = diffRecords(before.record, after.record)
   return {
     stamp: after.stamp,
@@ -125,7 +129,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
 }
 
 /** The message for a whole record, with the texts as its owner wrote them. */
-export function recordMessage({ record, stamp, head }: SealedRecord, seals: EntrySeals): RecordMessage {
+export function recordMessage({ record, stamp, head }: SealedNodeRecord, seals: EntrySeals): RecordMessage {
   return {
     stamp,
     head,
@@ -226,7 +230,7 @@ export function tooLarge(bytes: number): CatalogError {
   )
 }
 
-function readDelta(stamp: Stamp, fields: Fields): SignedDelta {
+function readDelta(stamp: Stamp, fields: UncheckedFields): SignedDelta {
   const from = readCounter(fields.from, 'from')
   if (stamp.sequence <= from) throw new CatalogError('CAT_BAD_MESSAGE', 'a delta that goes nowhere')
   return {
@@ -258,14 +262,14 @@ function distinct(texts: readonly string[]): readonly string[] {
   return texts
 }
 
-function readYours(fields: Fields): { readonly yours?: PreviousIncarnation } {
+function readYours(fields: UncheckedFields): { readonly yours?: PreviousIncarnation } {
   if (fields.yours === undefined) return {}
   const { stamp, buried } = readFields(fields.yours, 'yours')
   if (typeof buried !== 'boolean') throw new CatalogError('CAT_BAD_MESSAGE', 'buried is no boolean')
   return { yours: { stamp: readStamp(readFields(stamp, 'stamp')), buried } }
 }
 
-function readEntries(fields: Fields): DigestEntry[] {
+function readEntries(fields: UncheckedFields): DigestEntry[] {
   return readList(fields.entries, ENTRIES_MAX, 'entries').map((value) => {
     const [id, incarnation, sequence] = readList(value, 3, 'a digest entry')
     return { id: readText(id, 1, LIMITS.peerIdChars, 'id'), ...readVersion({ incarnation, sequence }) }
@@ -305,7 +309,7 @@ function charsOf({ head, services, checks }: RecordMessage): number {
   return [...services, ...checks].reduce((sum, text) => sum + text.length, head.length)
 }
 
-function parse(text: string, what: string): Fields {
+function parse(text: string, what: string): UncheckedFields {
   return readFields(JSON.parse(text), what)
 }
 
@@ -313,7 +317,7 @@ function toBytes(value: object): Uint8Array {
   return Buffer.from(JSON.stringify({ format: FORMAT, ...value }))
 }
 
-function fromBytes(bytes: Uint8Array): Fields {
+function fromBytes(bytes: Uint8Array): UncheckedFields {
   if (bytes.length > MESSAGE_BYTES_MAX) throw new CatalogError('CAT_BAD_MESSAGE', 'too large')
   const fields = parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes), 'a message')
   if (fields.format !== FORMAT) throw new CatalogError('CAT_BAD_MESSAGE', 'unknown format')

@@ -20,11 +20,11 @@ import {
   type EntrySeals,
   nextContent,
   type SealedContent,
-  type SealedRecord,
+  type SealedNodeRecord,
 } from './sealed-record.ts'
 import { verifyStamp } from './stamp.ts'
 import type { CatalogStore } from './store.ts'
-import { Tombstones } from './tombstones.ts'
+import { NodeTombstones } from './tombstones.ts'
 import type { NodeRecord, RecordVersion } from './types.ts'
 
 /** `now` is a monotonic clock in ms. */
@@ -44,8 +44,8 @@ interface RecordIntakeCollaborators {
 export class RecordIntake {
   readonly #with: RecordIntakeCollaborators
   /** The records of other nodes as their owners signed them, to pass on to peers. */
-  readonly #sealed = new Map<PeerId, SealedRecord>()
-  readonly #tombstones = new Tombstones()
+  readonly #sealed = new Map<PeerId, SealedNodeRecord>()
+  readonly #tombstones = new NodeTombstones()
   readonly #refused = new RefusedVersions()
 
   constructor(collaborators: RecordIntakeCollaborators) {
@@ -53,7 +53,7 @@ export class RecordIntake {
   }
 
   /** The signed record of another node, to pass on. */
-  sealed(id: PeerId): SealedRecord | undefined {
+  sealed(id: PeerId): SealedNodeRecord | undefined {
     const sealed = this.#sealed.get(id)
     // The store may have dropped the record in the meantime.
     return sealed?.record === this.#with.store.held(id) ? sealed : undefined
@@ -145,7 +145,7 @@ export class RecordIntake {
   }
 
   /** Applies a delta. Null if the result would be inconsistent. */
-  #step(before: SealedRecord, delta: SignedDelta): SealedContent | null {
+  #step(before: SealedNodeRecord, delta: SignedDelta): SealedContent | null {
     const { seals } = this.#with
     seals.keep(delta.services, delta.checks)
     const step = {
@@ -167,7 +167,7 @@ export class RecordIntake {
     return !held || compareVersions(version, held.version) > 0
   }
 
-  #put(sealed: SealedRecord): boolean {
+  #put(sealed: SealedNodeRecord): boolean {
     const { store, now } = this.#with
     const { id } = sealed.record
     // Set this before the store is updated, because its listeners may ask for it.

@@ -11,7 +11,7 @@ export interface EntryWithText<T> {
 }
 
 /** A record with the stamp of its owner, and everything needed to pass it on unchanged. */
-export interface SealedRecord {
+export interface SealedNodeRecord {
   readonly record: NodeRecord
   readonly stamp: Stamp
   /** Name, address, meta and facts of the node as its owner wrote them, also the fields that this version does not know. */
@@ -32,7 +32,7 @@ interface SealedEntry {
 }
 
 /** A sealed record without its stamp. */
-export type SealedContent = Omit<SealedRecord, 'stamp'>
+export type SealedContent = Omit<SealedNodeRecord, 'stamp'>
 
 /**
  * Caches the texts and hashes of entries. An unchanged entry is the same object in the next record, so each is serialized and
@@ -134,8 +134,8 @@ export function sealRecord(
   mesh: Pick<Mesh, 'id' | 'sign'>,
   record: NodeRecord,
   seals: EntrySeals,
-  before?: SealedRecord,
-): SealedRecord {
+  before?: SealedNodeRecord,
+): SealedNodeRecord {
   const { name, address, meta, facts, version } = record
   const head = JSON.stringify({ name, address, meta, facts })
   const content = before?.head === head ? nextContent(before, record, seals) : contentOf(record, head, seals)

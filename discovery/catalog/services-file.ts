@@ -4,7 +4,7 @@ import { KeptFile } from '../../runtime/kept-file.ts'
 import { readIfThere } from '../../runtime/read.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
-import { type Fields, readCheck, readFields, readList, readService } from './shapes.ts'
+import { readCheck, readFields, readList, readService, type UncheckedFields } from './shapes.ts'
 import type { HealthCheck, NodeRecord, ServiceInstance } from './types.ts'
 
 /** Output of a check that has not run yet. It is critical, so that an instance does not count as healthy after a restart. */
@@ -83,7 +83,7 @@ function decode(value: unknown): KeptRegistrations {
 }
 
 /** A kept check is critical until it runs. Maintenance checks never run, so they keep an empty output. */
-function keptCheck(fields: Fields): HealthCheck {
+function keptCheck(fields: UncheckedFields): HealthCheck {
   const output = fields.type === 'maintenance' ? '' : NOT_RUN_OUTPUT
   return readCheck({ ...fields, status: 'critical', output })
 }

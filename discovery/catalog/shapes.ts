@@ -14,7 +14,7 @@ import type {
 } from './types.ts'
 
 /** An object from outside whose fields are not validated yet. */
-export type Fields = Readonly<Record<string, unknown>>
+export type UncheckedFields = Readonly<Record<string, unknown>>
 
 /** Id of the check that shows the verdict of the membership. Nodes may not register it. */
 export const SERF_HEALTH = 'serfHealth'
@@ -36,7 +36,7 @@ const PORT_MAX = 65_535
 const COUNTER_MAX = 2 ** 50
 
 /** Reads an object. @throws CatalogError `CAT_INVALID` */
-export function readFields(value: unknown, what: string): Fields {
+export function readFields(value: unknown, what: string): UncheckedFields {
   if (!isObject(value)) throw invalid(`${what} is no object`)
   return value
 }
@@ -92,7 +92,7 @@ export function readService(value: unknown): ServiceInstance {
 }
 
 /** Reads the optional field `locality`, to be spread into its owner. @throws CatalogError `CAT_INVALID` */
-export function readLocality({ locality }: Fields, what: string): { readonly locality?: Locality } {
+export function readLocality({ locality }: UncheckedFields, what: string): { readonly locality?: Locality } {
   if (locality === undefined) return {}
   const { region, zone } = readFields(locality, `${what} locality`)
   return {
@@ -125,7 +125,7 @@ export function readCheck(value: unknown): HealthCheck {
 }
 
 /** Reads the incarnation and sequence of a record. @throws CatalogError `CAT_INVALID` */
-export function readVersion(fields: Fields): RecordVersion {
+export function readVersion(fields: UncheckedFields): RecordVersion {
   return Object.freeze({
     incarnation: readCounter(fields.incarnation, 'incarnation'),
     sequence: readCounter(fields.sequence, 'sequence'),
@@ -145,7 +145,7 @@ export function checkReferences(record: NodeRecord): void {
 
 /** Reads the optional fields of an instance. */
 function readOrigin(
-  fields: Fields,
+  fields: UncheckedFields,
   what: string,
 ): Pick<ServiceInstance, 'labels' | 'endpoints' | 'tunnels' | 'source' | 'connectNative' | 'registeredTags'> {
   const { labels, endpoints, tunnels, source, connectNative, registeredTags } = fields

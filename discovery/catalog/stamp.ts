@@ -1,7 +1,7 @@
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
-import { type Fields, readText, readVersion } from './shapes.ts'
+import { readText, readVersion, type UncheckedFields } from './shapes.ts'
 import type { RecordVersion } from './types.ts'
 
 /**
@@ -42,7 +42,7 @@ export function verifyStamp(mesh: Pick<Mesh, 'verify'>, stamp: Stamp): boolean {
 }
 
 /** Reads a stamp without verifying its signature. @throws CatalogError `CAT_INVALID` */
-export function readStamp(fields: Fields): Stamp {
+export function readStamp(fields: UncheckedFields): Stamp {
   const { incarnation, sequence } = readVersion(fields)
   const digest = readText(fields.digest, 64, 64, 'digest')
   const signature = readText(fields.signature, 88, 88, 'signature')

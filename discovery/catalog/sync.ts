@@ -22,7 +22,7 @@ import type { LocalRecord } from './local-record.ts'
 import type { CatalogMetrics } from './metrics.ts'
 import { RecordIntake } from './record-intake.ts'
 import { Rejections } from './rejections.ts'
-import { EntrySeals, type SealedRecord, sealRecord } from './sealed-record.ts'
+import { EntrySeals, type SealedNodeRecord, sealRecord } from './sealed-record.ts'
 import { verifyStamp } from './stamp.ts'
 import type { CatalogStore } from './store.ts'
 import type { RecordVersion } from './types.ts'
@@ -81,9 +81,9 @@ export class CatalogSync {
   #timer: NodeJS.Timeout | null = null
   #newcomer: NodeJS.Timeout | null = null
   /** The own record as last signed. */
-  #own: SealedRecord | null = null
+  #own: SealedNodeRecord | null = null
   /** The own record as last gossiped. */
-  #published: SealedRecord | null = null
+  #published: SealedNodeRecord | null = null
   #flush: NodeJS.Immediate | null = null
   #rebornAt = Number.NEGATIVE_INFINITY
   #lonelyLooks = 0
@@ -156,7 +156,7 @@ export class CatalogSync {
   }
 
   /** The own record, signed. Each version is signed only once. */
-  #sealed(): SealedRecord {
+  #sealed(): SealedNodeRecord {
     const { mesh, local } = this.#with
     const record = local.published()
     if (this.#own?.record !== record) {

@@ -17,7 +17,7 @@ interface Tombstone {
  * The last known version of each node that left or was forgotten. A node that comes back has a higher incarnation. So a record
  * with the same incarnation or a lower one is outdated: its sender has not heard that the node is gone.
  */
-export class Tombstones {
+export class NodeTombstones {
   /** Oldest first. */
   readonly #tombstones = new Map<PeerId, Tombstone>()
 

@@ -3,7 +3,7 @@ import { type DnsAnswer, type ExtendedError, RCODES, type ResourceRecord, TYPES 
 import { MessageWriter } from './writer.ts'
 
 /** The transport of an answer, which limits its length. */
-export type Transport = 'udp' | 'tcp'
+export type DnsTransport = 'udp' | 'tcp'
 
 /** Longest UDP answer to a client without EDNS (RFC 1035 §4.2.1). */
 const UDP_BYTES_DEFAULT = 512
@@ -29,7 +29,7 @@ const OPTION_EXTENDED_ERROR = 15
 const EXTENDED_TEXT_BYTES_MAX = 200
 
 /** Longest answer to this query in bytes. `loopback`: the client is on this host. */
-export function answerBytesMax(query: Query, transport: Transport, loopback: boolean): number {
+export function answerBytesMax(query: Query, transport: DnsTransport, loopback: boolean): number {
   if (transport === 'tcp') return TCP_BYTES
   if (query.edns === null) return UDP_BYTES_DEFAULT
   const most = loopback ? UDP_BYTES_LOOPBACK : UDP_BYTES

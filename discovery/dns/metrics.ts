@@ -1,6 +1,6 @@
 import type { Counter, Registry } from 'prom-client'
 import { MetricGroup } from '../../runtime/metrics.ts'
-import type { Transport } from './message.ts'
+import type { DnsTransport } from './message.ts'
 import { RCODES } from './records.ts'
 
 /** Values that are read when the metrics are scraped. */
@@ -33,12 +33,12 @@ export class DnsMetrics {
     dns.readGauge('connections', 'Open TCP connections of DNS clients.', gauges.connections)
   }
 
-  answered(transport: Transport, rcode: string): void {
+  answered(transport: DnsTransport, rcode: string): void {
     this.#queries.inc({ transport, rcode })
   }
 
   /** @param rcode as in the header of the response */
-  forwarded(transport: Transport, rcode: number): void {
+  forwarded(transport: DnsTransport, rcode: number): void {
     this.answered(transport, NAMES.get(rcode) ?? 'OTHER')
     this.#forwarded.inc({ transport })
   }

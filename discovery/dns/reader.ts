@@ -48,7 +48,7 @@ export interface RawRecord {
 }
 
 /** The message is malformed: a length, a count or a pointer is wrong. */
-export class WireError extends Error {
+export class DnsWireError extends Error {
   readonly code = 'DNS_WIRE'
 
   constructor(what: string) {
@@ -68,7 +68,7 @@ export function readQuery(bytes: Buffer): Query | MalformedQuery | null {
   if (bytes.readUInt16BE(4) !== 1) return { id, flags, refused: 'FORMERR' }
   try {
     const { text, end } = readName(bytes, HEADER_BYTES, false)
-    if (end + 4 > bytes.length) throw new WireError('the question is cut off')
+    if (end + 4 > bytes.length) throw new DnsWireError('the question is cut off')
     const records = readRecords(bytes, end + 4)
     return {
       id,
@@ -80,22 +80,22 @@ export function readQuery(bytes: Buffer): Query | MalformedQuery | null {
       edns: readEdns(bytes, records),
     }
   } catch (error) {
-    if (!(error instanceof WireError)) throw error
+    if (!(error instanceof DnsWireError)) throw error
     return { id, flags, refused: 'FORMERR' }
   }
 }
 
-/** Reads the records of all sections, starting at `at`, the end of the questions. @throws WireError */
+/** Reads the records of all sections, starting at `at`, the end of the questions. @throws DnsWireError */
 export function readRecords(bytes: Buffer, at: number): RawRecord[] {
   const counts = [6, 8, 10].map((place) => bytes.readUInt16BE(place))
   const records: RawRecord[] = []
   let next = at
   for (let left = counts.reduce((sum, count) => sum + count, 0); left > 0; left--) {
     const end = skipName(bytes, next)
-    if (end + 10 > bytes.length) throw new WireError('a record is cut off')
+    if (end + 10 > bytes.length) throw new DnsWireError('a record is cut off')
     const data = end + 10
     const length = bytes.readUInt16BE(end + 8)
-    if (data + length > bytes.length) throw new WireError('a record is longer than the message')
+    if (data + length > bytes.length) throw new DnsWireError('a record is longer than the message')
     records.push({
       type: bytes.readUInt16BE(end),
       class: bytes.readUInt16BE(end + 2),
@@ -109,21 +109,21 @@ export function readRecords(bytes: Buffer, at: number): RawRecord[] {
   return records
 }
 
-/** Returns the end of a name without following pointers, since thousands of records may point to one long name. @throws WireError */
+/** Returns the end of a name without following pointers, since thousands of records may point to one long name. @throws DnsWireError */
 function skipName(bytes: Buffer, at: number): number {
   for (let next = at; ; ) {
     const size = bytes[next]
-    if (size === undefined) throw new WireError('a name is cut off')
+    if (size === undefined) throw new DnsWireError('a name is cut off')
     if (size === 0) return next + 1
     if (size >= 0xc0) return next + 2
-    if (size > 63) throw new WireError('a label of an unknown kind')
+    if (size > 63) throw new DnsWireError('a label of an unknown kind')
     next += size + 1
   }
 }
 
 /**
  * Reads a name. A pointer may only lead to a place before its own name, so that no chain is endless (RFC 1035 §4.1.4).
- * @throws WireError
+ * @throws DnsWireError
  */
 export function readName(
   bytes: Buffer,
@@ -136,24 +136,24 @@ export function readName(
   let before = at
   for (let next = at; ; ) {
     const size = bytes[next]
-    if (size === undefined) throw new WireError('a name is cut off')
+    if (size === undefined) throw new DnsWireError('a name is cut off')
     if (size === 0) {
       return { text: labels.join('.'), end: end === -1 ? next + 1 : end }
     }
     if (size >= 0xc0) {
       const low = bytes[next + 1]
-      if (low === undefined) throw new WireError('a pointer is cut off')
+      if (low === undefined) throw new DnsWireError('a pointer is cut off')
       const target = ((size & 0x3f) << 8) | low
-      if (!pointers || target < HEADER_BYTES || target >= before) throw new WireError('a bad pointer')
+      if (!pointers || target < HEADER_BYTES || target >= before) throw new DnsWireError('a bad pointer')
       if (end === -1) end = next + 2
       before = target
       next = target
       continue
     }
-    if (size > 63) throw new WireError('a label of an unknown kind')
+    if (size > 63) throw new DnsWireError('a label of an unknown kind')
     length += size + 1
-    if (length > NAME_BYTES_MAX) throw new WireError('a name is too long')
-    if (next + 1 + size > bytes.length) throw new WireError('a label is cut off')
+    if (length > NAME_BYTES_MAX) throw new DnsWireError('a name is too long')
+    if (next + 1 + size > bytes.length) throw new DnsWireError('a label is cut off')
     labels.push(labelText(bytes.toString('utf8', next + 1, next + 1 + size)))
     next += size + 1
   }
@@ -170,8 +170,8 @@ function readEdns(bytes: Buffer, records: readonly RawRecord[]): Edns | null {
   for (let i = first; i < records.length; i++) {
     const record = records[i]
     if (record?.type !== TYPES.OPT) continue
-    if (edns !== null) throw new WireError('two OPT records')
-    if (bytes[record.start] !== 0) throw new WireError('an OPT record with a name')
+    if (edns !== null) throw new DnsWireError('two OPT records')
+    if (bytes[record.start] !== 0) throw new DnsWireError('an OPT record with a name')
     edns = {
       udpBytes: record.class,
       version: (record.ttl >>> 16) & 0xff,
@@ -188,15 +188,15 @@ const OPTION_CLIENT_SUBNET = 8
 function readClientSubnet(bytes: Buffer, { data, end }: RawRecord): Buffer | null {
   let subnet: Buffer | null = null
   for (let at = data; at < end; ) {
-    if (at + 4 > end) throw new WireError('an option is cut off')
+    if (at + 4 > end) throw new DnsWireError('an option is cut off')
     const code = bytes.readUInt16BE(at)
     const next = at + 4 + bytes.readUInt16BE(at + 2)
-    if (next > end) throw new WireError('an option is longer than its record')
+    if (next > end) throw new DnsWireError('an option is longer than its record')
     if (code === OPTION_CLIENT_SUBNET) {
       subnet = bytes.subarray(at + 4, next)
       // Exactly as many address bytes as the prefix needs (RFC 7871 §6).
       if (subnet.length < 4 || subnet.length !== 4 + Math.ceil((subnet[2] ?? 0) / 8))
-        throw new WireError('a bad client subnet')
+        throw new DnsWireError('a bad client subnet')
     }
     at = next
   }

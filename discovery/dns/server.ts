@@ -8,7 +8,7 @@ import { sourceAddress } from './address.ts'
 import { DnsView, type Zone } from './answer.ts'
 import { listenError, recursorIsSelf } from './errors.ts'
 import { LoopProbe } from './loop-probe.ts'
-import { answerBytesMax, encodeAnswer, encodeMalformed, RD, type Transport } from './message.ts'
+import { answerBytesMax, type DnsTransport, encodeAnswer, encodeMalformed, RD } from './message.ts'
 import { DnsMetrics } from './metrics.ts'
 import { NO_PROXY_NAMES, type ProxyNames, visibleProxyNames } from './proxy-names.ts'
 import type { QueryNames } from './query-names.ts'
@@ -260,7 +260,7 @@ export class DnsServer {
   }
 
   /** Answers a request, with SERVFAIL after any unexpected error, since no question may end the agent. Never throws or rejects. */
-  #respond(request: Buffer, transport: Transport, peer: string): Buffer | null | Promise<Buffer | null> {
+  #respond(request: Buffer, transport: DnsTransport, peer: string): Buffer | null | Promise<Buffer | null> {
     const failed = (error: unknown): Buffer | null => this.#failed(request, transport, error)
     try {
       const response = this.#compose(request, transport, peer)
@@ -270,7 +270,7 @@ export class DnsServer {
     }
   }
 
-  #failed(request: Buffer, transport: Transport, error: unknown): Buffer | null {
+  #failed(request: Buffer, transport: DnsTransport, error: unknown): Buffer | null {
     const query = readQuery(request)
     if (query === null || 'refused' in query) return null
     const { name, type } = query
@@ -280,7 +280,7 @@ export class DnsServer {
     return encodeAnswer(query, empty('SERVFAIL'), { bytesMax, recursion: false })
   }
 
-  #compose(request: Buffer, transport: Transport, peer: string): Buffer | null | Promise<Buffer | null> {
+  #compose(request: Buffer, transport: DnsTransport, peer: string): Buffer | null | Promise<Buffer | null> {
     const query = readQuery(request)
     if (query === null) return null
     if ('refused' in query) {
@@ -311,7 +311,7 @@ export class DnsServer {
     query: Query,
     recursor: Recursor,
     bytesMax: number,
-    transport: Transport,
+    transport: DnsTransport,
     finish: (answer: DnsAnswer) => Buffer,
   ): Promise<Buffer> {
     const response = await forward(query, recursor, bytesMax)

@@ -8,7 +8,7 @@ import { shortFingerprint } from './announcement.ts'
 import { KeyringError } from './errors.ts'
 import { installed, nextVersion, primaryOf, type Ring, ringDigest, statement } from './ring.ts'
 import type { RingStore } from './ring-store.ts'
-import { KeyringSurvey, nodeKeys, type SurveyCollaborators } from './survey.ts'
+import { KeyringSurvey, type KeySurveyCollaborators, nodeKeys } from './survey.ts'
 import type { KeyringOrder, KeyringReport, KeyringResult, Keys, NodeKeys } from './types.ts'
 import { decodePulled, decodeRequest, encodePulled, encodeRequest, encodeStatus } from './wire.ts'
 
@@ -25,7 +25,7 @@ interface ClusterKeyringCollaborators {
   readonly store: RingStore
   readonly mesh: Mesh
   readonly membership: Pick<Membership, 'members' | 'get' | 'local'>
-  readonly belonging: SurveyCollaborators['belonging']
+  readonly belonging: KeySurveyCollaborators['belonging']
   readonly log: Logger
   readonly random?: () => number
 }

@@ -7,7 +7,7 @@ import { readAnnouncement } from './announcement.ts'
 import type { NodeKeys } from './types.ts'
 import { decodeStatus, type KeyringStatus } from './wire.ts'
 
-export interface SurveyCollaborators {
+export interface KeySurveyCollaborators {
   readonly mesh: Pick<Mesh, 'id' | 'connected' | 'request'>
   readonly membership: Pick<Membership, 'members' | 'get'>
   /**
@@ -31,10 +31,10 @@ const ASKED_AT_ONCE_MAX = 16
 /** Asks every node that has to learn of a change of the keys. */
 export class KeyringSurvey {
   readonly #timeoutMs: number
-  readonly #with: SurveyCollaborators
+  readonly #with: KeySurveyCollaborators
 
   /** @param options.answerTimeoutMs timeout for the answer of one node */
-  constructor(options: { readonly answerTimeoutMs: number }, collaborators: SurveyCollaborators) {
+  constructor(options: { readonly answerTimeoutMs: number }, collaborators: KeySurveyCollaborators) {
     this.#timeoutMs = options.answerTimeoutMs
     this.#with = collaborators
   }

@@ -16,7 +16,7 @@ interface SeederOptions {
 }
 
 /** An address to find the cluster by, and the peer found there; null: none yet. */
-export interface Seed {
+export interface MembershipSeed {
   readonly address: string
   readonly id: PeerId | null
 }
@@ -70,7 +70,7 @@ export class Seeder {
   }
 
   /** The addresses of `join` in their order, without those of this node itself. */
-  seeds(): readonly Seed[] {
+  seeds(): readonly MembershipSeed[] {
     const { self, selfAddress, whoHas, isLive } = this.#with
     const answeredBy = (address: string): PeerId | null => {
       const id = this.#answered.get(address)

@@ -11,7 +11,7 @@ import { MembershipError } from './errors.ts'
 import { MembershipFile, type RememberedState } from './membership-file.ts'
 import { MembershipMetrics } from './metrics.ts'
 import { isBehindNat } from './nat.ts'
-import type { Seed } from './seeder.ts'
+import type { MembershipSeed } from './seeder.ts'
 import { SYNC_CHANNEL } from './state-exchange.ts'
 import { CHANNEL, SwimRun } from './swim-run.ts'
 import type { Member, MemberMeta, Membership, NameRefusal } from './types.ts'
@@ -161,7 +161,7 @@ export class SwimMembership implements Membership {
     return this.#running?.core.get(id)
   }
 
-  seeds(): readonly Seed[] {
+  seeds(): readonly MembershipSeed[] {
     return this.#running?.seeds() ?? []
   }
 

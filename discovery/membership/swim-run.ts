@@ -12,7 +12,7 @@ import { MemberLog } from './member-log.ts'
 import type { MembershipMetrics } from './metrics.ts'
 import { isBehindNat } from './nat.ts'
 import { Plausibility } from './plausibility.ts'
-import { type Seed, Seeder } from './seeder.ts'
+import { type MembershipSeed, Seeder } from './seeder.ts'
 import { StateExchange } from './state-exchange.ts'
 import type { Member, MemberMeta, NameRefusal } from './types.ts'
 import { decodeMessage, encodeMessage } from './wire.ts'
@@ -118,7 +118,7 @@ export class SwimRun {
   }
 
   /** The join addresses, with the member found at each. */
-  seeds(): readonly Seed[] {
+  seeds(): readonly MembershipSeed[] {
     return this.#seeder.seeds()
   }
 

@@ -1,6 +1,6 @@
 import type { PeerId } from '../mesh/types.ts'
 import type { Coordinate } from './core/coordinate.ts'
-import type { Seed } from './seeder.ts'
+import type { MembershipSeed } from './seeder.ts'
 
 /** `left`: went on purpose. A `suspect` still counts as alive in every view. */
 export type MemberStatus = 'alive' | 'suspect' | 'failed' | 'left'
@@ -39,7 +39,7 @@ export interface Membership {
   get(id: PeerId): Member | undefined
   local(): Member
   /** The configured join addresses except this node's own, in their order, with the member found at each. Empty before the start. */
-  seeds(): readonly Seed[]
+  seeds(): readonly MembershipSeed[]
   /** Replaces this node's meta and tells everyone. */
   setMeta(meta: MemberMeta): void
   /**

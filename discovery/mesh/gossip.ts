@@ -51,7 +51,7 @@ export function gossipsubOptions(options: { readonly bytesMax: number }): Partia
  * Topics over gossipsub. Each message carries who published it and a number, because unsigned gossip names neither, and
  * because two equal payloads would otherwise count as one message.
  */
-export class Gossip {
+export class TopicGossip {
   readonly #options: GossipOptions
   readonly #log: Logger
   readonly #handlers = new Map<string, Handler[]>()

@@ -6,9 +6,9 @@ import { Listeners } from '../../runtime/listeners.ts'
 import { ChannelGate } from './channel-gate.ts'
 import { Channels, PARTING_CHANNEL } from './channels/channels.ts'
 import { MeshError } from './errors.ts'
-import { Gossip } from './gossip.ts'
+import { TopicGossip } from './gossip.ts'
 import type { GuestHandler } from './guests/guest-acceptor.ts'
-import { answerProbe, PROBE, type ProbeResult, type ProbeTarget, probe } from './guests/probe.ts'
+import { answerProbe, type MeshProbeResult, type MeshProbeTarget, PROBE, probe } from './guests/probe.ts'
 import { Keyring } from './handshake/cluster-key.ts'
 import { IdentityGuard } from './handshake/identity-guard.ts'
 import { RevokedPeers } from './handshake/revoked-peers.ts'
@@ -61,7 +61,7 @@ export class Libp2pMesh implements Mesh {
   readonly #log: Logger
   readonly #identityGuard: IdentityGuard
   readonly #channels: Channels
-  readonly #gossip: Gossip
+  readonly #gossip: TopicGossip
   readonly #signing: Signing
   readonly #listeners = new Listeners<[PeerEvent]>((err) =>
     this.#log.error({ err }, 'a listener of peer events failed'),
@@ -105,7 +105,7 @@ export class Libp2pMesh implements Mesh {
       this.#lifecycle.demandRunning().idle.answer(from),
     )
     this.guests.set(PROBE, (visit) => answerProbe(visit, { ...options, keys: this.#keys }))
-    this.#gossip = new Gossip({ self: this.id, bytesMax: limits.gossipBytesMax }, shared)
+    this.#gossip = new TopicGossip({ self: this.id, bytesMax: limits.gossipBytesMax }, shared)
     this.behindNat = options.behindNat ?? false
     const node = { self: this.id, behindNat: this.behindNat }
     this.#side = new SideConnections(
@@ -178,7 +178,7 @@ export class Libp2pMesh implements Mesh {
   }
 
   /** Tries the way to an address over a new connection, with the keys of this node. */
-  probe(target: ProbeTarget): Promise<ProbeResult> {
+  probe(target: MeshProbeTarget): Promise<MeshProbeResult> {
     return probe(target, { clusterName: this.#options.clusterName, keys: this.#keys })
   }
 

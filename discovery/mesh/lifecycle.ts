@@ -8,7 +8,7 @@ import type { Channels } from './channels/channels.ts'
 import { Connections } from './connections/connections.ts'
 import { DuplicateConnections } from './connections/duplicate-connections.ts'
 import { MeshError } from './errors.ts'
-import type { Gossip } from './gossip.ts'
+import type { TopicGossip } from './gossip.ts'
 import { GossipMove } from './gossip-move.ts'
 import type { GuestHandler } from './guests/guest-acceptor.ts'
 import type { Keyring } from './handshake/cluster-key.ts'
@@ -40,7 +40,7 @@ interface LifecycleCollaborators {
   readonly refusals: Refusals
   readonly guests: Map<string, GuestHandler>
   readonly channels: Channels
-  readonly gossip: Gossip
+  readonly gossip: TopicGossip
   readonly side: SideConnections
   readonly listeners: Listeners<[PeerEvent]>
   readonly metrics: MeshMetrics

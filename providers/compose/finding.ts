@@ -1,9 +1,9 @@
 /** `error`: something the file asks for will not happen. `warning`: probably not what was meant. `note`: good to know. */
-export type Severity = 'error' | 'warning' | 'note'
+export type ComposeSeverity = 'error' | 'warning' | 'note'
 
 /** Something that the author of a Compose file should know. */
 export interface ComposeFinding {
-  readonly severity: Severity
+  readonly severity: ComposeSeverity
   /** `file:line`. */
   readonly where: string
   /** "" = the project. */

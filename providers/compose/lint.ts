@@ -7,7 +7,7 @@ import { messageWithoutInstance, type TraefikProblem } from '../traefik/problem.
 import { isObject, type JsonObject } from '../traefik/syntax/json.ts'
 import { type PlannedContainer, plannedContainers } from './containers.ts'
 import { currentBindFindings } from './current-binds.ts'
-import type { ComposeFinding, Severity } from './finding.ts'
+import type { ComposeFinding, ComposeSeverity } from './finding.ts'
 import { formFindings } from './form-findings.ts'
 import { announcedNetwork, otherWays } from './network-findings.ts'
 import type { ComposeProject } from './project.ts'
@@ -69,7 +69,7 @@ export interface LintReport {
   readonly findings: readonly ComposeFinding[]
 }
 
-const DOCKER_SEVERITY: Readonly<Record<DockerProblem['code'], Severity>> = {
+const DOCKER_SEVERITY: Readonly<Record<DockerProblem['code'], ComposeSeverity>> = {
   unknown: 'error',
   value: 'error',
   refused: 'error',

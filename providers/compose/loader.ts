@@ -2,7 +2,7 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { readEnvFile } from './dotenv.ts'
 import { ComposeError } from './errors.ts'
 import { mergeTrees } from './merge.ts'
-import { type Remarks, readTrees, type Scope, type Tree } from './tree.ts'
+import { type ComposeRemarks, type ComposeScope, readTrees, type Tree } from './tree.ts'
 import { entriesOf, itemsOf, scalarText, writtenText } from './values.ts'
 
 /** Source of files and variables. */
@@ -22,11 +22,11 @@ const DEPTH_MAX = 16
 /** Reads the files of one scope and what they include and extend. */
 export class Loader {
   readonly #reader: ComposeReader
-  readonly #scope: Scope
-  readonly #remarks: Remarks
+  readonly #scope: ComposeScope
+  readonly #remarks: ComposeRemarks
   readonly #trees = new Map<string, Tree>()
 
-  constructor(reader: ComposeReader, scope: Scope, remarks: Remarks) {
+  constructor(reader: ComposeReader, scope: ComposeScope, remarks: ComposeRemarks) {
     this.#reader = reader
     this.#scope = scope
     this.#remarks = remarks

@@ -4,11 +4,11 @@ import { ComposeError } from './errors.ts'
 import { interpolate, type Variables } from './interpolate.ts'
 import { type ComposeReader, Loader, missingFile } from './loader.ts'
 import { withoutResets } from './merge.ts'
-import { type Remarks, rawText, type Tree, type UnsetVariable } from './tree.ts'
+import { type ComposeRemarks, rawText, type Tree, type UnsetVariable } from './tree.ts'
 import { entriesOf, scalarText } from './values.ts'
 
 /** The files of one stack, merged. */
-export interface ComposeProject extends Remarks {
+export interface ComposeProject extends ComposeRemarks {
   /** `COMPOSE_PROJECT_NAME`, else `name:` of the files, else the folder of the first file, in the form that Compose uses. */
   readonly name: string
   /** By name, after merges and `extends`; in the order of the files. */
@@ -44,7 +44,7 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
   const [first = ''] = files
   const folder = dirname(first)
   const unset: UnsetVariable[] = []
-  const remarks: Remarks = { unset, slips: [] }
+  const remarks: ComposeRemarks = { unset, slips: [] }
   const values = new Map(
     Object.entries(reader.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   )

@@ -9,7 +9,7 @@ export type Tree = {
   readonly where: string
   readonly tag?: '!reset' | '!override'
   /** Only services, secrets and configs have one, and the items of `volumes` and `env_file`. */
-  readonly scope?: Scope
+  readonly scope?: ComposeScope
 } & (
   | {
       readonly kind: 'scalar'
@@ -24,7 +24,7 @@ export type Tree = {
 )
 
 /** What the files of a project share. An included project has a scope of its own. */
-export interface Scope {
+export interface ComposeScope {
   /** Relative paths begin here. */
   readonly folder: string
   readonly variables: Variables
@@ -39,7 +39,7 @@ export interface UnsetVariable {
 }
 
 /** What is noticed in the files of a project, and does not keep them from being read. */
-export interface Remarks {
+export interface ComposeRemarks {
   readonly unset: UnsetVariable[]
   readonly slips: { readonly where: string; readonly message: string }[]
 }
@@ -52,7 +52,7 @@ export function readTrees(
   file: string,
   content: string,
   variables: Variables,
-  remarks: Remarks,
+  remarks: ComposeRemarks,
 ): readonly Tree[] {
   const { documents, lines, slips } = parse(file, content)
   for (const { line, what } of slips) remarks.slips.push({ where: `${file}:${line}`, message: what })

@@ -27,7 +27,7 @@ import type { Share } from './catalog/shares.ts'
 import { Starts } from './catalog/starts.ts'
 import { type Translation, translate } from './catalog/translate.ts'
 import { stateIn } from './check-output.ts'
-import type { Engine } from './engine/types.ts'
+import type { ContainerEngine } from './engine/types.ts'
 import { COMPOSE_LABELS } from './labels/compose-labels.ts'
 import type { DockerProblem } from './labels/problem.ts'
 import { type Mask, WITHHOLD } from './masking/mask.ts'
@@ -56,7 +56,7 @@ interface DockerSourceOptions {
 
 /** What the source works with. */
 interface DockerSourceCollaborators {
-  readonly engine: Engine
+  readonly engine: ContainerEngine
   readonly local: LocalCatalog
   readonly health: Pick<HealthRunner, 'put' | 'remove' | 'definitions'>
   readonly timers: Timers

@@ -3,7 +3,7 @@ import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import type { Container } from './engine/container.ts'
 import type { EngineEvent } from './engine/events.ts'
-import type { Engine, EngineInfo } from './engine/types.ts'
+import type { ContainerEngine, EngineInfo } from './engine/types.ts'
 import { DockerError } from './errors.ts'
 import type { DockerMetrics } from './metrics.ts'
 import { Stops } from './stops.ts'
@@ -24,7 +24,7 @@ export interface WatcherOptions {
 
 /** What the watcher works with. `random` answers a number in [0, 1). */
 interface WatcherCollaborators {
-  readonly engine: Engine
+  readonly engine: ContainerEngine
   readonly timers: Timers
   readonly random: () => number
   readonly log: Logger

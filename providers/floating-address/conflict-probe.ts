@@ -1,4 +1,4 @@
-import type { HostAddress } from './host-address.ts'
+import type { KernelAddress } from './host-address.ts'
 
 /** For how long it counts that nobody else had the address. */
 const FRESH_MS = 1000
@@ -7,7 +7,7 @@ const SILENT_AFTER_CONFLICT = 4
 const CONFLICT_PAUSE_MS = 750
 
 interface ConflictProbeCollaborators {
-  readonly host: Pick<HostAddress, 'whoAnswers'>
+  readonly host: Pick<KernelAddress, 'whoAnswers'>
   /** A monotonic clock in milliseconds. */
   readonly now: () => number
   /** A probe has ended. */

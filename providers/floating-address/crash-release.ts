@@ -10,7 +10,7 @@ import type { HostPort } from '../../discovery/host-port.ts'
 import { encodeTicket } from '../../discovery/mesh/transport/ticket.ts'
 import { replaceFile } from '../../runtime/atomic-file.ts'
 import { isRunning } from '../../runtime/is-running.ts'
-import { HostAddress } from './host-address.ts'
+import { KernelAddress } from './host-address.ts'
 
 const NOTE_FILE = 'address-release.json'
 const PRESENT_MS = 1000
@@ -46,7 +46,7 @@ export async function releaseAfterCrash(folder: string, remove = removeAddress):
 }
 
 function removeAddress(address: string): Promise<void> {
-  return new HostAddress({ address, interface: null }, { now: () => performance.now() }).remove()
+  return new KernelAddress({ address, interface: null }, { now: () => performance.now() }).remove()
 }
 
 function present(ticket: string, peer: HostPort): Promise<void> {

@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import { isConsensusError } from '../../consensus/errors.ts'
 import { pause } from '../../runtime/wait.ts'
 import { ConflictProbe } from './conflict-probe.ts'
-import { type HostAddress, KERNEL_LATE_MS } from './host-address.ts'
+import { KERNEL_LATE_MS, type KernelAddress } from './host-address.ts'
 import { AddressError } from './ip.ts'
 import { Lapses } from './lapses.ts'
 
@@ -47,7 +47,7 @@ interface Lock {
 
 interface FloatingAddressCollaborators {
   readonly lock: Lock
-  readonly host: Pick<HostAddress, keyof HostAddress>
+  readonly host: Pick<KernelAddress, keyof KernelAddress>
   readonly leases: { holds(name: string): boolean; onChange(listener: () => void): () => void }
   /** Whether another node could take the address. */
   readonly hasSuccessor: () => boolean

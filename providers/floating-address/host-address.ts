@@ -21,7 +21,7 @@ interface Neighbour {
 }
 
 /** One floating IPv4 address in the kernel of this host. All methods throw AddressError. */
-export class HostAddress {
+export class KernelAddress {
   readonly #address: string
   readonly #interface: string | null
   /** The commands that list the interfaces, and the routes that cover the address. */

@@ -7,7 +7,7 @@ import type { EngineAddress } from '../docker/engine/types.ts'
 import type { DockerSource } from '../docker/source.ts'
 import { EMPTY_IMAGE, GUARD_LABELS, type GuardDefinition, guardDefinition } from './definition.ts'
 import { GuardError } from './errors.ts'
-import type { Program } from './program.ts'
+import type { GuardProgram } from './program.ts'
 
 interface GuardContainersOptions {
   readonly node: string
@@ -16,7 +16,7 @@ interface GuardContainersOptions {
   readonly withRunOnce: boolean
   /** Id of the agent's container, or its beginning; empty if it runs in none. */
   readonly ownContainer: string
-  readonly program: () => Program
+  readonly program: () => GuardProgram
 }
 
 interface GuardContainersCollaborators {

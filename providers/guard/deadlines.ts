@@ -6,7 +6,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
 import {
   DEADLINES_FILE,
-  type Deadline,
+  type GuardDeadline,
   type GuardTime,
   HEARTBEAT_ENDING,
   type Heartbeat,
@@ -38,8 +38,8 @@ export class DeadlineFolder {
   readonly #clock: Pick<Clock, 'now'>
   readonly #writes = new SerialQueue()
   readonly #heard = new Map<string, Heartbeat & { readonly changedAtMs: number }>()
-  #leases = new Map<string, Deadline>()
-  #written: ReadonlyMap<string, Deadline> = new Map()
+  #leases = new Map<string, GuardDeadline>()
+  #written: ReadonlyMap<string, GuardDeadline> = new Map()
   /** The guard's uptime is at least this much ahead of the agent's clock. */
   #lead: { readonly bootId: string; readonly ms: number } | null = null
 

@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path'
 import type Docker from 'dockerode'
 import { GuardError } from './errors.ts'
 import { GUARD_ARGUMENT, INSIDE, WITH_RUN_ONCE } from './invocation.ts'
-import type { Program } from './program.ts'
+import type { GuardProgram } from './program.ts'
 
 /** An image without any file. The program and its libraries are mounted, so they still match after an upgrade of the host. */
 export const EMPTY_IMAGE = { repo: 'localhost/constellation-guard', tag: 'empty' } as const
@@ -19,7 +19,7 @@ export interface GuardPlan {
   readonly folder: string
   readonly socket: string
   readonly withRunOnce: boolean
-  readonly program: Program
+  readonly program: GuardProgram
   /** The container in which the agent runs; null if it runs on the host of the engine. */
   readonly own: {
     readonly Image: string

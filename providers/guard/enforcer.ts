@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { messageOf } from '../../runtime/errors.ts'
 import {
   DEADLINES_FILE,
-  type Deadlines,
+  type GuardDeadlines,
   type GuardTime,
   HEARTBEAT_ENDING,
   LEASE_LABEL,
@@ -52,7 +52,7 @@ export class Enforcer {
   #listedAtMs = Number.NEGATIVE_INFINITY
   /** Undefined until the engine has answered for the first time. */
   #problem: string | null | undefined
-  #last: Deadlines | null = null
+  #last: GuardDeadlines | null = null
   #readAtMs: number
   #changedAtMs: number
 
@@ -84,7 +84,7 @@ export class Enforcer {
   }
 
   /** Null if they are lost; undefined if this guard has just started and cannot tell yet. */
-  async #read(): Promise<Deadlines | null | undefined> {
+  async #read(): Promise<GuardDeadlines | null | undefined> {
     const read = await readDeadlines(join(this.#options.folder, DEADLINES_FILE))
     const { uptimeMs } = this.#with.now()
     if (read === null) return uptimeMs - this.#readAtMs < DAMAGED_MS ? (this.#last ?? undefined) : null

@@ -21,7 +21,7 @@ export interface GuardTime {
 }
 
 /** When the containers of a lease must end, as uptimes. One of another boot has passed. */
-export interface Deadline {
+export interface GuardDeadline {
   readonly bootId: string
   readonly stopAtMs: number
   readonly killAtMs: number
@@ -30,10 +30,10 @@ export interface Deadline {
 }
 
 /** What the agent writes. */
-export interface Deadlines {
+export interface GuardDeadlines {
   /** Differs in each write, so the guard can tell that there still is an agent. */
   readonly serial: number
-  readonly leases: Readonly<Record<string, Deadline>>
+  readonly leases: Readonly<Record<string, GuardDeadline>>
 }
 
 /** What a guard writes, four times a second. */
@@ -49,7 +49,7 @@ export interface Heartbeat extends GuardTime {
  */
 export async function writeRecord(
   path: string,
-  record: Deadlines | Heartbeat | null,
+  record: GuardDeadlines | Heartbeat | null,
   { mode, isDurable = false }: { readonly mode?: number; readonly isDurable?: boolean } = {},
 ): Promise<void> {
   const json = JSON.stringify(record)
@@ -64,10 +64,10 @@ export async function writeRecord(
 }
 
 /** Null if the file is missing or damaged. */
-export async function readDeadlines(path: string): Promise<Deadlines | null> {
+export async function readDeadlines(path: string): Promise<GuardDeadlines | null> {
   const { serial, leases } = await readRecord(path)
   if (typeof serial !== 'number' || !isObject(leases) || !Object.values(leases).every(isDeadline)) return null
-  return { serial, leases: leases as Deadlines['leases'] }
+  return { serial, leases: leases as GuardDeadlines['leases'] }
 }
 
 /** Null if the file is missing or damaged, or its guard has not started yet. */

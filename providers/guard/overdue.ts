@@ -1,4 +1,4 @@
-import { type Deadline, type Deadlines, type GuardTime, LEASE_LABEL } from './files.ts'
+import { type GuardDeadline, type GuardDeadlines, type GuardTime, LEASE_LABEL } from './files.ts'
 
 const RUN_ONCE_LABEL = 'constellation.run-once'
 
@@ -22,14 +22,14 @@ export interface Overdue {
 export function belongsTo(
   { id, name, labels }: RunningContainer,
   lease: string,
-  { containers }: Deadline,
+  { containers }: GuardDeadline,
 ): boolean {
   if (labels[LEASE_LABEL] === lease || containers.includes(id)) return true
   return containers.includes(`/${name}`) && runsOnce(labels)
 }
 
 /** Whether the time for the stop signal has come. */
-export function hasPassed(deadline: Deadline, now: GuardTime): boolean {
+export function hasPassed(deadline: GuardDeadline, now: GuardTime): boolean {
   return deadline.bootId !== now.bootId || deadline.stopAtMs <= now.uptimeMs
 }
 
@@ -40,7 +40,7 @@ export function hasPassed(deadline: Deadline, now: GuardTime): boolean {
  */
 export function overdue(
   running: readonly RunningContainer[],
-  deadlines: Deadlines | null,
+  deadlines: GuardDeadlines | null,
   now: GuardTime,
   withRunOnce: boolean,
 ): Overdue[] {

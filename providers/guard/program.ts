@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path'
 import { isSea } from 'node:sea'
 
 /** The running program, as far as a container needs it to run the guard. */
-export interface Program {
+export interface GuardProgram {
   readonly command: readonly string[]
   /** The executable, and the folder of the sources if it is plain Node. */
   readonly paths: readonly string[]
@@ -14,7 +14,7 @@ export interface Program {
 }
 
 /** @param sources the root of the repository; by default above `agent/main.ts`, with which Node was started */
-export function ownProgram(sources?: string): Program {
+export function ownProgram(sources?: string): GuardProgram {
   const { execPath, report } = process
   // Otherwise the report looks up the name of each peer.
   Object.assign(report, { excludeNetwork: true })

@@ -9,13 +9,15 @@ import { LOOK_MS_MAX } from './source.ts'
 const BODY_BYTES_MAX = 1024 * 1024
 
 /** A host name or an IP address without brackets, and a port. */
-export interface Place {
+export interface ServerAddress {
   readonly host: string
   readonly port: number
 }
 
 /** How a request reaches its server: over a Unix socket, directly, or through a SOCKS5 proxy. */
-type Route = { readonly socketPath: string } | { readonly names: NameResolver; readonly proxy?: Place | null }
+type Route =
+  | { readonly socketPath: string }
+  | { readonly names: NameResolver; readonly proxy?: ServerAddress | null }
 
 /**
  * The body of a GET. The answers tell which way a request took, so each has a new connection, follows no redirect and uses no
@@ -50,7 +52,7 @@ export async function getText(url: URL, route: Route, signal: AbortSignal): Prom
   }
 }
 
-async function tunnel(socket: Socket, proxy: Place, destination: Place): Promise<void> {
+async function tunnel(socket: Socket, proxy: ServerAddress, destination: ServerAddress): Promise<void> {
   // Few agents need the library, so the others do not load it.
   const { SocksClient } = await import('socks')
   if (socket.destroyed) throw new Error('the proxy closed the connection')

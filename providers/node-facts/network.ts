@@ -2,7 +2,7 @@ import type { NameResolver } from '../../discovery/health/probes/name-lookup.ts'
 import { probeTcp } from '../../discovery/health/probes/tcp-probe.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { isLinkLocal, isRange, within } from './addresses.ts'
-import type { Place } from './get-text.ts'
+import type { ServerAddress } from './get-text.ts'
 import type { Interfaces } from './interfaces.ts'
 import { broken, type FactSource, LOOK_MS_MAX } from './source.ts'
 
@@ -14,7 +14,7 @@ interface NetworkOptions {
   /** Name of an interface, or a range of addresses. */
   readonly where: string
   /** What has to accept a TCP connection; null = an address is enough. */
-  readonly check: Place | null
+  readonly check: ServerAddress | null
 }
 
 /** The fact `network:NAME`: this host has an address in the network, and reaches its check. */

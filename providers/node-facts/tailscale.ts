@@ -1,5 +1,5 @@
 import { isAddress } from '../../discovery/catalog/node-facts.ts'
-import type { Fields } from '../../discovery/catalog/shapes.ts'
+import type { UncheckedFields } from '../../discovery/catalog/shapes.ts'
 import type { NodeFact } from '../../discovery/catalog/types.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { getText } from './get-text.ts'
@@ -46,7 +46,7 @@ export function readTailscale(body: string, nowMs: number): NodeFact {
   const status = parse(body)
   const state = status.BackendState
   if (typeof state !== 'string') throw new Error('the answer is no status of tailscaled')
-  const self: Fields = Object(status.Self)
+  const self: UncheckedFields = Object(status.Self)
   const expiryMs = typeof self.KeyExpiry === 'string' ? Date.parse(self.KeyExpiry) : 0
   // Go writes "never" as the year 1.
   const expiry = expiryMs > 0 ? { expires: new Date(expiryMs).toISOString() } : {}
@@ -64,7 +64,7 @@ export function readTailscale(body: string, nowMs: number): NodeFact {
   return { status: isOnline && warnings.length === 0 ? 'passing' : 'warning', addresses, output, ...expiry }
 }
 
-function parse(body: string): Fields {
+function parse(body: string): UncheckedFields {
   try {
     return Object(JSON.parse(body))
   } catch {

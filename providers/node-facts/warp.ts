@@ -2,14 +2,14 @@ import type { NodeFact } from '../../discovery/catalog/types.ts'
 import type { NameResolver } from '../../discovery/health/probes/name-lookup.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { canonical } from './addresses.ts'
-import { getText, type Place } from './get-text.ts'
+import { getText, type ServerAddress } from './get-text.ts'
 import { broken, type FactSource } from './source.ts'
 
 /** Where, by which way and how often the trace is fetched. */
 export interface WarpOptions {
   readonly url: string
   /** SOCKS5 proxy that leads into the tunnel; null = all traffic of this host goes there. */
-  readonly proxy: Place | null
+  readonly proxy: ServerAddress | null
   readonly intervalMs: number
 }
 

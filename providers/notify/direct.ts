@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import type { Timers } from '../../runtime/clock.ts'
 import { within } from '../../runtime/wait.ts'
 import { DeliveryError } from './errors.ts'
-import type { Message } from './message.ts'
+import type { NotifyMessage } from './message.ts'
 import type { ReceiverName, ReceiverOptions } from './options.ts'
 import { type Deliver, serverOf } from './receivers/deliver.ts'
 
@@ -45,7 +45,7 @@ export function afterQuorumCouldReturn(
 /** Opens a connection and closes it. Null if that works, or if only a whole attempt can tell. */
 async function whyUnreachable(
   receiver: ReceiverOptions,
-  message: Message,
+  message: NotifyMessage,
   signal: AbortSignal,
 ): Promise<DeliveryError | null> {
   const server = await serverOf(receiver, message).catch(() => null)

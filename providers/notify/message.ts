@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 
-export type Severity = 'warn' | 'fail'
+export type NotifySeverity = 'warn' | 'fail'
 
 /** What people are told. Its texts may hold what users wrote, so each receiver must keep them from becoming markup. */
 export interface Notice {
@@ -8,7 +8,7 @@ export interface Notice {
   readonly type: 'problem' | 'update' | 'resolved' | 'summary' | 'test'
   /** The same for a problem and its end. */
   readonly thread: string
-  readonly severity: Severity
+  readonly severity: NotifySeverity
   readonly title: string
   readonly text: string
   /** Ids of the first findings that it is about. */
@@ -34,7 +34,7 @@ interface Batch {
 }
 
 /** What goes to a receiver. Every attempt and every repeat has the same id. */
-export interface Message<Body = Notice | Batch> {
+export interface NotifyMessage<Body = Notice | Batch> {
   readonly id: string
   /** RFC 3339. */
   readonly time: string
@@ -58,6 +58,6 @@ export function cut(text: string, bytesMax: number): string {
 }
 
 /** The worst severity among these. */
-export function worst(all: readonly { readonly severity: Severity }[]): Severity {
+export function worst(all: readonly { readonly severity: NotifySeverity }[]): NotifySeverity {
   return all.some(({ severity }) => severity === 'fail') ? 'fail' : 'warn'
 }

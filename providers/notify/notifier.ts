@@ -17,8 +17,8 @@ import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { createNotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
-import { Outbox } from './outbox/outbox.ts'
-import { type QueueReport, queueOf, reportsOf, retryOf, type Selection } from './outbox/queue.ts'
+import { NotifyOutbox } from './outbox/outbox.ts'
+import { type QueueReport, queueOf, type RetrySelection, reportsOf, retryOf } from './outbox/queue.ts'
 import type { OutboxRecords, Told } from './outbox/records.ts'
 import {
   emptyTables,
@@ -29,7 +29,7 @@ import {
 } from './outbox/store.ts'
 import { deliverWithPeers, receiversOf, senders } from './peers.ts'
 import { type Deliver, deliver } from './receivers/deliver.ts'
-import { Relay } from './relay.ts'
+import { EventRelay } from './relay.ts'
 import { startLoop, startWorkers } from './workers.ts'
 
 /** Longer than a node takes to find its leader once its network is back. */
@@ -44,7 +44,7 @@ interface NotifierCollaborators extends Pick<NotifyContext, 'options' | 'log'> {
   readonly metrics: Registry
   /** A sender without a quorum passes what the cluster had told before. */
   readonly alertSource: (toldBefore: readonly Told[] | null) => AlertSource
-  readonly onEvent: (listener: Relay['add']) => () => void
+  readonly onEvent: (listener: EventRelay['add']) => () => void
 }
 
 /**
@@ -99,7 +99,7 @@ export class Notifier {
     const watches: AlertSource['watch'][] = [(ask) => client.onStatus(ask), (ask) => membership.onChange(ask)]
     this.#own = [startLoop(this.#context, () => this.#step(), watches)]
     if (!receivers.some(({ name }) => name === 'relay')) return
-    const relay = new Relay(this.#context)
+    const relay = new EventRelay(this.#context)
     const collect = (ask: () => void) =>
       onEvent((event) => {
         relay.add(event)
@@ -137,7 +137,7 @@ export class Notifier {
     const stored = await this.#store.read('stale')
     const own = await this.#memory?.read()
     const records =
-      own === undefined ? stored : { ...own, outbox: new Outbox([...stored.outbox, ...own.outbox]) }
+      own === undefined ? stored : { ...own, outbox: new NotifyOutbox([...stored.outbox, ...own.outbox]) }
     const lease = this.#with.leases.list().find(({ name }) => name === NOTIFIER_LEASE)
     const holder = this.#isCutOff() ? null : (lease?.holder ?? null)
     return { sender: this.#isDirect ? this.#context.node : holder, records, names }
@@ -163,7 +163,7 @@ export class Notifier {
   }
 
   /** Makes notifications due now, and answers how many. @throws ConsensusError */
-  async retry(selection: Selection, options?: CallOptions): Promise<number> {
+  async retry(selection: RetrySelection, options?: CallOptions): Promise<number> {
     const { changes, count } = retryOf(await this.#store.read(), selection, this.#with.clock.wall())
     for (const change of changes) await this.#store.write([change], options)
     return count

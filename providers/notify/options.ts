@@ -1,4 +1,4 @@
-import type { Severity } from './message.ts'
+import type { NotifySeverity } from './message.ts'
 
 /** Everything that can be sent to. Nodes gossip their receivers by position, so a new one goes to the end. */
 export const RECEIVERS = [
@@ -20,7 +20,7 @@ export type ReceiverName = (typeof RECEIVERS)[number]
 export interface ReceiverOptions {
   readonly name: ReceiverName
   /** The least that it is told. */
-  readonly severity: Severity
+  readonly severity: NotifySeverity
   readonly url: string
   readonly urlFile: string
   /** Holds the token, the password or the signing secrets. */
@@ -32,7 +32,7 @@ export interface ReceiverOptions {
 }
 
 /** When people are told. */
-export interface Policy {
+export interface NotifyPolicy {
   readonly afterMs: number
   readonly hostAfterMs: number
   readonly endAfterMs: number
@@ -41,7 +41,7 @@ export interface Policy {
   /** `HH:MM-HH:MM`, or `off`. */
   readonly quietHours: string
   /** The worst that waits during the quiet hours. */
-  readonly quietSeverity: Severity
+  readonly quietSeverity: NotifySeverity
   /** An IANA name, or `local`. */
   readonly timeZone: string
 }
@@ -58,7 +58,7 @@ interface RelayOptions {
 /** The section `notify`. Without receivers nothing runs. */
 export interface NotifyOptions {
   readonly receivers: readonly ReceiverOptions[]
-  readonly policy: Policy
+  readonly policy: NotifyPolicy
   readonly relay: RelayOptions
   readonly heartbeatMs: number
 }

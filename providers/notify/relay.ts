@@ -19,7 +19,7 @@ const OWN_EVENT = /^(container|run-once)-/
  * Puts events into the outbox, in batches. The holder of the lease writes those that every node sees. The others keep them for a
  * while, so that the next holder can add what happened while there was none, such as the death of the last one.
  */
-export class Relay {
+export class EventRelay {
   readonly #context: NotifyContext
   #buffer: RelayedEvent[] = []
   #flushAt: number | null = null

@@ -14,7 +14,7 @@ export interface FileOwner {
 }
 
 /** What a registry wants before it gives out an image. */
-export interface Login {
+export interface RegistryLogin {
   /** As in the name of an image, such as `ghcr.io` or `docker.io`. */
   readonly registry: string
   readonly username: string
@@ -28,7 +28,7 @@ export interface Bundle {
   readonly files: readonly ProjectFile[]
   /** The variables of the caller's environment that the files use. They take precedence over `.env`. */
   readonly variables: Readonly<Record<string, string>>
-  readonly logins: readonly Login[]
+  readonly logins: readonly RegistryLogin[]
 }
 
 /** What a project that follows a source keeps of the caller's environment. It is stored sealed, too. */
@@ -84,7 +84,7 @@ export interface ServiceShape {
 }
 
 /** What the files of a project say, without anything secret. */
-export interface Shape {
+export interface ProjectShape {
   readonly services: readonly ServiceShape[]
   /** Only hosts see the `VOLUME`s of images, so those are here only if the files give them a scope. */
   readonly data: readonly DataItem[]
@@ -112,7 +112,7 @@ export interface Version {
   readonly number: number
   /** Names its sealed bundle. Several versions may share one. */
   readonly bundle: string
-  readonly shape: Shape
+  readonly shape: ProjectShape
   /** By the name in the file. */
   readonly images: Readonly<Record<string, PinnedImage>>
   /** The revision of each secret, by name. */

@@ -1,18 +1,18 @@
 import type { HostPort } from '../../discovery/host-port.ts'
-import type { Login } from './login.ts'
+import type { DatabaseLogin } from './login.ts'
 
 /** The tags that role checks set. */
-export type Role = 'primary' | 'replica'
+export type DatabaseRole = 'primary' | 'replica'
 
 /** Where this host reaches a database, and how it logs in. */
 export interface DatabaseTarget extends HostPort {
-  readonly login: Login
+  readonly login: DatabaseLogin
 }
 
 /** What a database has said about itself. */
 export interface RoleAnswer {
   /** Null while it should get no clients. */
-  readonly role: Role | null
+  readonly role: DatabaseRole | null
   /** For people. It has no figure that changes, since each change is gossiped. */
   readonly words: string
   /** Set if it belongs to no set. `empty`: it is known to have no data. */

@@ -12,7 +12,7 @@ const FIELD = /^(user|password|database|to)=(.*)$/
 const FILE_NAME = /^\w[\w.-]*$/
 
 /** How the agent logs in to one database. A field that is not given is "". */
-export interface Login {
+export interface DatabaseLogin {
   readonly user: string
   readonly password: string
   readonly database: string
@@ -29,8 +29,8 @@ export async function loginFor(
   folder: string | null,
   { name, source }: Pick<ServiceInstance, 'name' | 'source'>,
   place: HostPort,
-): Promise<Login> {
-  const none = (advice: string): Login => ({ user: '', password: '', database: '', advice })
+): Promise<DatabaseLogin> {
+  const none = (advice: string): DatabaseLogin => ({ user: '', password: '', database: '', advice })
   if (folder === null) return none('set providers.roles.login_dir')
   if (!FILE_NAME.test(name)) return none('give the service a name of letters, digits, "_", "." and "-"')
   const file = join(folder, name)
@@ -56,7 +56,7 @@ export async function loginFor(
 }
 
 /** The error for a database that does not let the agent in. @param said the words of the database */
-export function loginError({ password, advice }: Login, said: string): RoleError {
+export function loginError({ password, advice }: DatabaseLogin, said: string): RoleError {
   const what = password === '' ? 'it needs a login' : 'it refuses the login'
   return new RoleError('ROL_LOGIN', `${what} (${said.replace(/\.$/, '')}); ${advice}`)
 }

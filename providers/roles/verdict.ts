@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { CheckStatus, HealthCheck } from '../../discovery/catalog/types.ts'
-import type { Role, RoleAnswer } from './driver.ts'
+import type { DatabaseRole, RoleAnswer } from './driver.ts'
 import { RoleError } from './errors.ts'
 
 /** The `type` of a role check. */
@@ -9,7 +9,7 @@ export const ROLE_CHECK = 'role'
 
 /** The tag of an instance, and what its check shows. */
 export interface RoleVerdict {
-  readonly role: Role | null
+  readonly role: DatabaseRole | null
   readonly status: CheckStatus
   readonly output: string
 }

@@ -4,7 +4,7 @@ import type { InstanceSource } from '../../discovery/catalog/types.ts'
 import { catalogCheck } from '../../discovery/health/check-state.ts'
 import type { Registration } from '../../discovery/health/registration.ts'
 import { isHcl, readDefinitions, refuseHcl } from './documents.ts'
-import { type FoundFile, listFolder, readText } from './folder.ts'
+import { type FoundServiceFile, listFolder, readText } from './folder.ts'
 import { type FileContent, planFiles } from './plan.ts'
 
 /** Makes a registration with that source from a definition. Throws an error with a sentence for the author of the file. */
@@ -15,7 +15,7 @@ export type ParseDefinition = (
 
 /** Reads the registrations of a file, or the reason why they cannot be read. */
 export async function readContent(
-  { path, name }: Pick<FoundFile, 'path' | 'name'>,
+  { path, name }: Pick<FoundServiceFile, 'path' | 'name'>,
   parse: ParseDefinition,
 ): Promise<FileContent> {
   const source: InstanceSource = { kind: 'file', id: path, name }

@@ -9,7 +9,7 @@ export const FILES_MAX = 1_024
 const NAME = /^[^.].*\.(?:ya?ml|json|hcl)$/i
 
 /** A service file in the folder. */
-export interface FoundFile {
+export interface FoundServiceFile {
   readonly path: string
   readonly name: string
   /** Identity, size and time of the last write, which change with the content. Null if they cannot be read. */
@@ -21,7 +21,7 @@ export interface FoundFile {
 /** What a folder holds. */
 export interface ServiceFileListing {
   /** Sorted by name. */
-  readonly files: readonly FoundFile[]
+  readonly files: readonly FoundServiceFile[]
   /** Number of files beyond the limit, which are ignored. */
   readonly tooMany: number
   /** Changes when another folder takes the place of this one. */
@@ -36,7 +36,7 @@ export interface ServiceFileListing {
 export async function listFolder(directory: string): Promise<ServiceFileListing> {
   const { dev, ino } = await stat(directory)
   const names = (await readdir(directory)).filter((name) => NAME.test(name)).toSorted()
-  const files: FoundFile[] = []
+  const files: FoundServiceFile[] = []
   for (const name of names.slice(0, FILES_MAX)) {
     const path = join(directory, name)
     try {

@@ -12,7 +12,7 @@ import { systemClock, type Timer, type Timers } from '../../runtime/clock.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { type ParseDefinition, readContent, tooManyFiles, unreadableFolder } from './content.ts'
-import { type FoundFile, listFolder, type ServiceFileListing } from './folder.ts'
+import { type FoundServiceFile, listFolder, type ServiceFileListing } from './folder.ts'
 import { type FileContent, planFiles } from './plan.ts'
 
 /** Settings of {@link ServiceFiles}. Milliseconds. */
@@ -160,7 +160,7 @@ export class ServiceFiles {
   }
 
   /** Reads the files that are new or changed and are not being written. */
-  async #read(files: readonly FoundFile[]): Promise<void> {
+  async #read(files: readonly FoundServiceFile[]): Promise<void> {
     const paths = new Set(files.map(({ path }) => path))
     for (const path of [...this.#known.keys()]) if (!paths.has(path)) this.#known.delete(path)
     const unsettled = new Map<string, string>()
@@ -181,7 +181,7 @@ export class ServiceFiles {
   }
 
   /** True for a file that was last written some time ago, or that has not changed since the last scan. */
-  #isSettled({ path, writtenMs }: FoundFile, signature: string): boolean {
+  #isSettled({ path, writtenMs }: FoundServiceFile, signature: string): boolean {
     const ageMs = this.#wall() - writtenMs
     return ageMs > this.#options.debounceMs || this.#unsettled.get(path) === signature
   }
@@ -299,6 +299,6 @@ export class ServiceFiles {
   }
 }
 
-function unread({ path, name }: FoundFile): FileContent {
+function unread({ path, name }: FoundServiceFile): FileContent {
   return { path, name, registrations: null, problem: null }
 }

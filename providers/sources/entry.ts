@@ -10,7 +10,7 @@ export interface FileEntry {
 }
 
 /** One thing in a tree. Its path is relative, with `/`. Only empty folders have an entry. */
-export type Entry =
+export type SourceEntry =
   | FileEntry
   | { readonly kind: 'link'; readonly path: string; readonly target: string }
   | { readonly kind: 'folder'; readonly path: string }
@@ -54,7 +54,7 @@ export function checkLink(path: string, target: string): void {
 }
 
 /** Whether two entries of one path are the same. */
-export function isSame(a: Entry, b: Entry): boolean {
+export function isSame(a: SourceEntry, b: SourceEntry): boolean {
   if (a.kind === 'file') return b.kind === 'file' && a.hash === b.hash && a.isExecutable === b.isExecutable
   return a.kind === 'link' ? b.kind === 'link' && a.target === b.target : b.kind === 'folder'
 }

@@ -1,4 +1,4 @@
-import type { Entry } from './entry.ts'
+import type { SourceEntry } from './entry.ts'
 import { SourceError } from './errors.ts'
 
 export const FOLDERS_MAX = 200_000
@@ -11,7 +11,7 @@ export class FolderCount {
   readonly #paths = new Set<string>()
 
   /** Counts the folders above an entry, and the entry if it is a folder. @throws SourceError `SRC_REFUSED` if they are too many */
-  add({ kind, path }: Entry): void {
+  add({ kind, path }: SourceEntry): void {
     let end = kind === 'folder' ? path.length : path.lastIndexOf('/')
     for (; end > 0 && !this.#paths.has(path.slice(0, end)); end = path.lastIndexOf('/', end - 1))
       this.#paths.add(path.slice(0, end))

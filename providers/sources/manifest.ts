@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import { parseJson } from '../../runtime/json.ts'
 import type { Blob, Blobs } from './blobs.ts'
-import { checkLink, checkPath, type Entry, HASH, isSame, quoted, refuse } from './entry.ts'
+import { checkLink, checkPath, HASH, isSame, quoted, refuse, type SourceEntry } from './entry.ts'
 import { SourceError } from './errors.ts'
 
 /*
@@ -15,7 +15,7 @@ import { SourceError } from './errors.ts'
 /** Some neighbours among the entries. */
 export interface ManifestPage {
   readonly hash: string
-  readonly entries: readonly Entry[]
+  readonly entries: readonly SourceEntry[]
 }
 
 export interface Manifest {
@@ -30,8 +30,8 @@ export interface Manifest {
 /** What differs at one path. At most one side is null. */
 export interface EntryChange {
   readonly path: string
-  readonly before: Entry | null
-  readonly after: Entry | null
+  readonly before: SourceEntry | null
+  readonly after: SourceEntry | null
 }
 
 /** Answers these blobs in their order, each compared with its hash. */
@@ -52,10 +52,10 @@ const PAGES_AT_ONCE = 16
  * The manifest of these entries, which may come in any order. It drops the entries of folders that are not empty.
  * @throws SourceError `SRC_REFUSED` for a path or a link that leaves the tree, a path that occurs twice, or too many entries
  */
-export async function buildManifest(given: Iterable<Entry>): Promise<Manifest> {
+export async function buildManifest(given: Iterable<SourceEntry>): Promise<Manifest> {
   const sorted = Array.from(given).sort(byPath)
   const pages: ManifestPage[] = []
-  let entries: Entry[] = []
+  let entries: SourceEntry[] = []
   let at = 0
   for (const entry of sorted) {
     const next = sorted[++at]
@@ -126,13 +126,13 @@ export async function missingManifestBlobs(
 }
 
 /** The entries in their order. Those of one folder follow each other. */
-export function* entriesOf({ pages }: Manifest): Generator<Entry> {
+export function* entriesOf({ pages }: Manifest): Generator<SourceEntry> {
   for (const { entries } of pages) yield* entries
 }
 
 /** What differs, in the order of the entries. It looks only at pages that the two do not share. Null is an empty tree. */
 export function changesBetween(before: Manifest | null, after: Manifest): readonly EntryChange[] {
-  const only = (a: Manifest | null, b: Manifest | null): readonly Entry[] => {
+  const only = (a: Manifest | null, b: Manifest | null): readonly SourceEntry[] => {
     const shared = new Set(b?.pages.map(({ hash }) => hash))
     return a?.pages.filter(({ hash }) => !shared.has(hash)).flatMap(({ entries }) => entries) ?? []
   }
@@ -163,7 +163,7 @@ export function checkCount(entries: number): void {
 }
 
 /** A CRC alone is linear, so numbered names would end many pages in some folders and none in others. The product mixes its bits. */
-function endsPage({ path }: Entry): boolean {
+function endsPage({ path }: SourceEntry): boolean {
   return Math.imul(crc32(path), 0x9e3779b1) >>> 0 < 2 ** 32 / PAGE_ENTRIES_MEAN
 }
 
@@ -180,14 +180,14 @@ function manifestOf(pages: readonly ManifestPage[]): Manifest {
   return { id: hashOf(rootBlob({ pages })), pages, files, bytes }
 }
 
-function check(entry: Entry, previous: Entry | undefined): void {
+function check(entry: SourceEntry, previous: SourceEntry | undefined): void {
   checkPath(entry.path)
   if (entry.kind === 'link') checkLink(entry.path, entry.target)
   checkOrder(entry, previous)
 }
 
 /** What lies below a path follows it at once, so neighbours show whether anything would be written through a link. */
-function checkOrder(entry: Entry, previous: Entry | undefined): void {
+function checkOrder(entry: SourceEntry, previous: SourceEntry | undefined): void {
   const { path } = entry
   if (previous === undefined) return
   if (previous.path === path) refuse(path, 'occurs twice')
@@ -197,7 +197,10 @@ function checkOrder(entry: Entry, previous: Entry | undefined): void {
 }
 
 /** Compares two entries in the order of a manifest, in which `/` sorts before every other character. */
-export function byPath({ path: a }: Pick<Entry, 'path'>, { path: b }: Pick<Entry, 'path'>): number {
+export function byPath(
+  { path: a }: Pick<SourceEntry, 'path'>,
+  { path: b }: Pick<SourceEntry, 'path'>,
+): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {
     const x = a.charCodeAt(i)
@@ -207,12 +210,12 @@ export function byPath({ path: a }: Pick<Entry, 'path'>, { path: b }: Pick<Entry
   return a.length - b.length
 }
 
-function rowOf(entry: Entry): readonly unknown[] {
+function rowOf(entry: SourceEntry): readonly unknown[] {
   if (entry.kind === 'file') return [entry.path, entry.isExecutable ? 'x' : 'f', entry.hash, entry.bytes]
   return entry.kind === 'link' ? [entry.path, 'l', entry.target] : [entry.path, 'd']
 }
 
-function entryOf(row: unknown): Entry {
+function entryOf(row: unknown): SourceEntry {
   const [path, kind, text, bytes] = Array.isArray(row) ? row : garbled()
   if (typeof path !== 'string') garbled()
   if (kind === 'd') return { kind: 'folder', path }
@@ -223,7 +226,7 @@ function entryOf(row: unknown): Entry {
   return { kind: 'file', path, hash: text, bytes, isExecutable: kind === 'x' }
 }
 
-function parsePage(blob: Buffer): readonly Entry[] {
+function parsePage(blob: Buffer): readonly SourceEntry[] {
   const rows = parseJson(blob.toString())
   if (!Array.isArray(rows) || rows.length === 0 || rows.length > PAGE_ENTRIES_MAX) garbled()
   const entries = rows.map(entryOf)

@@ -77,7 +77,7 @@ export interface S3Origin {
 }
 
 /** How the cluster proves itself to a server, and the server itself to the cluster. */
-export interface Credentials {
+export interface OriginCredentials {
   /** The name of the secret of the cluster that holds the password, token, private key or secret access key. */
   readonly secret: string | null
   /** The user, or the id of the access key. */
@@ -87,7 +87,7 @@ export interface Credentials {
 }
 
 /** Where the cluster fetches a source. */
-export type Origin = (GitOrigin | HttpOrigin | S3Origin) & Credentials
+export type Origin = (GitOrigin | HttpOrigin | S3Origin) & OriginCredentials
 
 /** One state of the files of a source, and how it became the current one. */
 export interface Revision {

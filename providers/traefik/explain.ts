@@ -1,7 +1,7 @@
 import { REQUIRES } from '../../discovery/catalog/requirements.ts'
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
 import { compareText } from '../../runtime/text.ts'
-import type { Rendered } from './document/render.ts'
+import type { RenderedDocument } from './document/render.ts'
 import { OWN_RESOLVER } from './document/resolvers.ts'
 import { ADDITIONS } from './document/retries.ts'
 import type { Contribution } from './instance/contribution.ts'
@@ -80,7 +80,7 @@ const FATES: Readonly<Record<TraefikProblem['code'], ExplainedLabel['fate']>> = 
  * @param more problems that only the whole document shows
  */
 export function explainService(
-  rendered: Rendered,
+  rendered: RenderedDocument,
   service: string,
   more: readonly TraefikProblem[] = [],
 ): readonly ExplainedInstance[] {
@@ -91,7 +91,7 @@ export function explainService(
 }
 
 function explainInstance(
-  rendered: Rendered,
+  rendered: RenderedDocument,
   contribution: Contribution,
   more: readonly TraefikProblem[],
 ): ExplainedInstance {
@@ -121,7 +121,7 @@ function explainInstance(
 }
 
 function explainRetries(
-  { trace: { built, document } }: Rendered,
+  { trace: { built, document } }: RenderedDocument,
   routers: readonly string[],
   addresses: ExplainedInstance['servers'],
 ): readonly ExplainedRetries[] {
@@ -145,7 +145,7 @@ function explainAddition(object: string, why: string | null, part: keyof typeof 
 }
 
 /** The load balancers that have no server, each with the reasons of its first instances. */
-export function explainEmpty({ trace }: Rendered): readonly EmptyBalancer[] {
+export function explainEmpty({ trace }: RenderedDocument): readonly EmptyBalancer[] {
   const empty = [...trace.merged.values()].flatMap(({ key, shared }) => {
     if (shared === null || shared.copies.length > 0 || shared.members.every(({ gone }) => gone)) return []
     const reasons = shared.members.slice(0, REASONS_MAX).map((member) => {
@@ -167,7 +167,7 @@ export function whyNoServer({ problems, lost }: Contribution): string {
 }
 
 function explainLabel(
-  rendered: Rendered,
+  rendered: RenderedDocument,
   contribution: Contribution,
   label: string,
   problems: readonly TraefikProblem[],
@@ -216,7 +216,7 @@ function explainLabel(
 }
 
 /** Who orders for a router. Traefik may have a resolver that is named like ours, so that is no problem while ordering is off. */
-function explainResolver({ ordered, trace }: Rendered, label: string, value?: string): string | null {
+function explainResolver({ ordered, trace }: RenderedDocument, label: string, value?: string): string | null {
   const [, section, name] = /^traefik\.(http|tcp)\.routers\.([^.]+)\.tls\.certresolver$/i.exec(label) ?? []
   if (section === undefined || name === undefined) return null
   const { certResolver } = objectAt(trace.document, section.toLowerCase(), 'routers', name, 'tls')

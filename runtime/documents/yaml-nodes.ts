@@ -13,7 +13,7 @@ import {
 import { findWordSlip } from './slips.ts'
 
 /** Something wrong at an offset of the text. */
-export interface Remark {
+export interface YamlProblem {
   readonly at: number
   readonly what: string
   readonly repeatedKey?: string
@@ -42,9 +42,9 @@ export const REPEATED_CHARS_MAX = 16 * 1024 * 1024
  * quadratic time for both aliases and repeated keys. After a fault the nodes must not be used.
  */
 export class NodeWalk {
-  readonly faults: Remark[] = []
+  readonly faults: YamlProblem[] = []
   /** Words that are valid, but hardly what their author means. */
-  readonly slips: Remark[] = []
+  readonly slips: YamlProblem[] = []
   readonly #text: string
   readonly #options: WalkOptions
   readonly #anchors = new Map<string, Node>()

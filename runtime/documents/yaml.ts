@@ -1,6 +1,6 @@
 import { type Document, LineCounter, parseAllDocuments, type Scalar, visit } from 'yaml'
 import { CURLY_QUOTES_SLIP, findForeignLine, findLineSlip, missingSpace, type Slip } from './slips.ts'
-import { NodeWalk, type Remark } from './yaml-nodes.ts'
+import { NodeWalk, type YamlProblem } from './yaml-nodes.ts'
 
 /** Text that is not YAML, or surely not the YAML that its author means. The message quotes no values, which may be secret. */
 export class YamlError extends Error {
@@ -82,7 +82,7 @@ export function parseYaml(
   }
   const walk = new NodeWalk(text, { uniqueKeys, dashes: lenient })
   for (const { contents } of documents) walk.document(contents)
-  const placed = ({ at, what }: Remark): Slip => ({ line: Math.max(1, lines.linePos(at).line), what })
+  const placed = ({ at, what }: YamlProblem): Slip => ({ line: Math.max(1, lines.linePos(at).line), what })
   const mistake = walk.faults[0] ?? (lenient ? undefined : walk.slips[0])
   if (mistake !== undefined) throw new YamlError(placed(mistake).line, mistake.what, mistake)
   return { documents, lines, slips: walk.slips.map(placed) }

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { ApiClient } from '../../agent/cli/api-client.ts'
 import type { Blob } from '../../providers/sources/blobs.ts'
-import type { Entry } from '../../providers/sources/entry.ts'
+import type { SourceEntry } from '../../providers/sources/entry.ts'
 import { hashOf, pageBlob, rootBlob } from '../../providers/sources/manifest.ts'
 import { encodeBlobs } from '../../providers/sources/transfer/frames.ts'
 import { runInProcess } from '../agent/cli/run.ts'
@@ -140,7 +140,7 @@ void t.test('files push', { timeout: 180_000 }, async (t) => {
     })
     const fileOf = (path: string, { hash, bytes }: Blob) =>
       ({ kind: 'file', path, hash, bytes, isExecutable: false }) as const
-    const pushOf = (...entries: Entry[]) => {
+    const pushOf = (...entries: SourceEntry[]) => {
       const page = blobOf(pageBlob({ entries }))
       const root = blobOf(rootBlob({ pages: [{ hash: page.hash, entries }] }))
       const send = async (step: string, ...blobs: Blob[]): Promise<string> => {

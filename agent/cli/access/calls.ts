@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { ApiClient } from '../api-client.ts'
-import { type ClientOptions, clientCommand, type Fields, record } from '../client-command.ts'
+import { type AnswerFields, type ClientOptions, clientCommand, record } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
 /** A command below `access`. Each example is what follows `constellation access`. */
@@ -10,7 +10,7 @@ export function accessSubcommand(name: string, description: string, ...examples:
 }
 
 /** The answer to a GET, or with a body to a PUT. @throws CliError */
-export async function call(api: ApiClient, path: string, body?: object): Promise<Fields> {
+export async function call(api: ApiClient, path: string, body?: object): Promise<AnswerFields> {
   return record(await api.expectJson(path, body === undefined ? {} : { method: 'PUT', json: body }))
 }
 
@@ -31,7 +31,7 @@ export function show(
 }
 
 /** Prints a new secret alone on standard output, so that it can go into a file or a variable. */
-export function showSecret(io: CliIo, options: ClientOptions, answer: Fields): void {
+export function showSecret(io: CliIo, options: ClientOptions, answer: AnswerFields): void {
   const { secret = answer.SecretID, accessor = answer.AccessorID } = answer
   show(io, options, { ...answer, secret, accessor }, String(secret))
   if (options.json !== true)
@@ -44,7 +44,7 @@ export function listed(value: unknown): string {
 }
 
 /** A line for each value that is not empty, after its label. */
-export function labelled(values: Fields): readonly string[] {
+export function labelled(values: AnswerFields): readonly string[] {
   return Object.entries(values).flatMap(([label, value]) =>
     value ? [`${`${label}:`.padEnd(13)}${value}`] : [],
   )

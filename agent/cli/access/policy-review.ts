@@ -1,12 +1,12 @@
 import { AccessError } from '../../security/access/errors.ts'
 import { parseRules } from '../../security/access/rules/parse.ts'
 import { policyWarnings } from '../../security/access/rules/warnings.ts'
-import type { Fields } from '../client-command.ts'
+import type { AnswerFields } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 
 /** Warns on standard error of rules that do not do what they seem to. A token or a role has none. */
-export function warnOfRules(io: CliIo, { Rules }: Fields): void {
+export function warnOfRules(io: CliIo, { Rules }: AnswerFields): void {
   for (const warning of ifReadable(Rules, policyWarnings) ?? []) io.note(`warning: ${warning}`)
 }
 
@@ -14,7 +14,7 @@ export function warnOfRules(io: CliIo, { Rules }: Fields): void {
  * Asks before a policy loses all its rules: an empty text mostly comes from a program that failed.
  * @throws CliError `CLI_FAILED` unless a person at a terminal agrees
  */
-export async function confirmEmptying(io: CliIo, before: Fields, after: Fields): Promise<void> {
+export async function confirmEmptying(io: CliIo, before: AnswerFields, after: AnswerFields): Promise<void> {
   if (!isEmpty(after) || isEmpty(before)) return
   const policy = `the policy ${JSON.stringify(before.Name)}`
   if (await agrees(io, `The new text has no rules. Remove all rules of ${policy}? [y/N]`)) return
@@ -24,7 +24,7 @@ export async function confirmEmptying(io: CliIo, before: Fields, after: Fields):
   )
 }
 
-function isEmpty({ Rules }: Fields): boolean {
+function isEmpty({ Rules }: AnswerFields): boolean {
   return ifReadable(Rules, (text) => parseRules(text, ''))?.length === 0
 }
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { ApiClient } from '../api-client.ts'
 import { duration, repeated } from '../argument-values.ts'
-import { type ClientOptions, connect, type Fields, newCommand, records } from '../client-command.ts'
+import { type AnswerFields, type ClientOptions, connect, newCommand, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
@@ -120,7 +120,7 @@ function withEditOptions(command: Command, kind: Kind): Command {
 }
 
 /** The fields that the options set. */
-async function edited(io: CliIo, options: EditOptions): Promise<Fields> {
+async function edited(io: CliIo, options: EditOptions): Promise<AnswerFields> {
   const { rules, clear } = options
   const links = (field: string, names: readonly string[] | undefined) =>
     (names ?? (clear ? [] : undefined))?.map((name) => ({ [field]: name }))
@@ -139,7 +139,7 @@ async function edited(io: CliIo, options: EditOptions): Promise<Fields> {
 function withRecord(
   io: CliIo,
   kind: Kind,
-  act: (record: { api: ApiClient; found: Fields; id: unknown }, options: EditOptions) => Promise<void>,
+  act: (record: { api: ApiClient; found: AnswerFields; id: unknown }, options: EditOptions) => Promise<void>,
 ): (name: string, options: EditOptions) => Promise<void> {
   return async (name, options) => {
     const {
@@ -174,7 +174,7 @@ async function list(io: CliIo, kind: Kind, options: ClientOptions): Promise<void
   )
 }
 
-function summary(found: Fields): Fields {
+function summary(found: AnswerFields): AnswerFields {
   const rights = [
     ...records(found.Policies).map(({ Name }) => Name),
     ...records(found.Roles).map(({ Name }) => `role ${Name}`),
@@ -185,7 +185,7 @@ function summary(found: Fields): Fields {
   return { Accessor: AccessorID, Name, ID, Description, Rights: rights.join(', '), Expires: ExpirationTime }
 }
 
-function showRecord(io: CliIo, options: ClientOptions, found: Fields): void {
+function showRecord(io: CliIo, options: ClientOptions, found: AnswerFields): void {
   const rules =
     typeof found.Rules === 'string'
       ? ['', ...found.Rules.trimEnd().replaceAll('\t', '  ').split(/\r?\n/)]

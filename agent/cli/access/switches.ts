@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { repeated } from '../argument-values.ts'
-import { type ClientOptions, connect, type Fields } from '../client-command.ts'
+import { type AnswerFields, type ClientOptions, connect } from '../client-command.ts'
 import { type ConfigOptions, configLoader } from '../config-options.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -89,12 +89,12 @@ export function recoverCommand(io: CliIo): Command {
 }
 
 /** What the operator should look into, given the answer of `/api/v1/access/enable`. */
-export function notesAfterEnable(answer: Fields): readonly string[] {
+export function notesAfterEnable(answer: AnswerFields): readonly string[] {
   const earlier = `Tokens made earlier are valid now (${answer.earlierTokens}). Check that they are yours: constellation access token list`
   return [...(answer.earlierTokens === 0 ? [] : [earlier]), ...pendingNotes(answer)]
 }
 
-function pendingNotes({ pending }: Fields): readonly string[] {
+function pendingNotes({ pending }: AnswerFields): readonly string[] {
   const nodes = listed(pending)
   return nodes === '' ? [] : [`warning: these nodes follow only once they reach the others: ${nodes}`]
 }

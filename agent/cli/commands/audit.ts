@@ -3,10 +3,10 @@ import { parseGoDuration } from '../../../runtime/duration.ts'
 import { KINDS, LINES_MAX, OUTCOMES } from '../../security/audit/entry.ts'
 import { nonEmpty } from '../argument-values.ts'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   printBody,
   record,
   records,
@@ -52,12 +52,12 @@ async function show(io: CliIo, options: AuditOptions): Promise<void> {
     io.note(`the lines of ${cell(node)} are missing: ${cell(why)}`)
 }
 
-function row(entry: Fields): readonly string[] {
+function row(entry: AnswerFields): readonly string[] {
   const { time, node, who, from, outcome, index } = entry
   return [time, node, who, from, outcome, index, what(entry)].map(cell)
 }
 
-function what({ kind, lost, method, path, command, names }: Fields): string {
+function what({ kind, lost, method, path, command, names }: AnswerFields): string {
   if (kind === 'gap') return `${lost} lines could not be written`
   const all = Array.isArray(names) ? names : []
   const details = [

@@ -2,10 +2,10 @@ import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
 import { nonEmpty } from '../argument-values.ts'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   newCommand,
   printAnswer,
   printBody,
@@ -89,7 +89,7 @@ function listCommand(io: CliIo): Command {
     )
 }
 
-function eventRow(event: Fields): string[] {
+function eventRow(event: AnswerFields): string[] {
   const filters = [
     ['node', event.NodeFilter],
     ['service', event.ServiceFilter],
@@ -106,7 +106,7 @@ function eventRow(event: Fields): string[] {
   ]
 }
 
-function payloadText({ Payload: base64 }: Fields): string {
+function payloadText({ Payload: base64 }: AnswerFields): string {
   if (typeof base64 !== 'string') return '-'
   const bytes = Buffer.from(base64, 'base64')
   if (!isUtf8(bytes)) return `${bytes.length} bytes`

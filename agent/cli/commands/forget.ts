@@ -2,10 +2,10 @@ import type { Command } from 'commander'
 import { NO_NODE_FOUND } from '../../../runtime/consul-texts.ts'
 import type { ApiClient } from '../api-client.ts'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   record,
   records,
 } from '../client-command.ts'
@@ -59,7 +59,7 @@ async function forget(api: ApiClient, node: string): Promise<void> {
 }
 
 /** Removes a node from the Raft group, and returns its name and id. Returns null if it was not in the group. */
-async function removePeer(api: ApiClient, node: string): Promise<Fields | null> {
+async function removePeer(api: ApiClient, node: string): Promise<AnswerFields | null> {
   const answer = await api.send(`/api/v1/raft/peers/${encodeURIComponent(node)}`, { method: 'DELETE' })
   if (answer.status === 404) return null
   if (answer.status !== 200) throw api.refusal(answer)

@@ -3,10 +3,10 @@ import { NODE_MAINTENANCE, SERVICE_MAINTENANCE } from '../../../discovery/health
 import { encodeKey } from '../api-client.ts'
 import { nonEmpty } from '../argument-values.ts'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   printAnswer,
   records,
 } from '../client-command.ts'
@@ -51,7 +51,7 @@ function list(io: CliIo, options: ClientOptions): Promise<void> {
   )
 }
 
-function row({ Node, ServiceID, Notes }: Fields): string[] {
+function row({ Node, ServiceID, Notes }: AnswerFields): string[] {
   return [cell(Node), ServiceID === '' ? '(all)' : cell(ServiceID), cell(Notes)]
 }
 

@@ -1,10 +1,16 @@
 import type { Command } from 'commander'
-import { type ClientOptions, clientCommand, type Fields, printAnswer, records } from '../client-command.ts'
+import {
+  type AnswerFields,
+  type ClientOptions,
+  clientCommand,
+  printAnswer,
+  records,
+} from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
 
 type MembersOptions = ClientOptions & { readonly detailed?: boolean; readonly verbose?: boolean }
-type Column = readonly [header: string, read: (node: Fields) => unknown]
+type Column = readonly [header: string, read: (node: AnswerFields) => unknown]
 
 const COLUMNS: readonly Column[] = [
   ['NODE', (node) => node.name],
@@ -39,17 +45,20 @@ export function membersCommand(io: CliIo): Command {
     )
 }
 
-function membersText(nodes: readonly Fields[], { detailed, verbose }: MembersOptions): readonly string[] {
+function membersText(
+  nodes: readonly AnswerFields[],
+  { detailed, verbose }: MembersOptions,
+): readonly string[] {
   const columns = detailed === true ? [...COLUMNS, ...DETAILS] : COLUMNS
   const rows = nodes.map((node) => columns.map(([, read]) => cell(read(node))))
   const headers = columns.map(([header]) => header)
   return paragraphs([renderTable(headers, rows, 'no members'), verbose === true ? factTable(nodes) : []])
 }
 
-function factTable(nodes: readonly Fields[]): readonly string[] {
+function factTable(nodes: readonly AnswerFields[]): readonly string[] {
   const rows = nodes.flatMap((node) =>
     Object.entries(node.facts ?? {}).map(([name, fact]) => {
-      const { status, addresses, output, expires }: Fields = Object(fact)
+      const { status, addresses, output, expires }: AnswerFields = Object(fact)
       return [
         cell(node.name),
         name,
@@ -68,12 +77,12 @@ function factTable(nodes: readonly Fields[]): readonly string[] {
   )
 }
 
-function addressOf({ address, behindNat, via }: Fields): string {
+function addressOf({ address, behindNat, via }: AnswerFields): string {
   const notes = [...(behindNat === true ? ['NAT'] : []), ...(via === undefined ? [] : [`via ${cell(via)}`])]
   return notes.length === 0 ? cell(address) : `${cell(address)} (${notes.join(', ')})`
 }
 
-function roleOf(node: Fields): string {
+function roleOf(node: AnswerFields): string {
   const role = node.fedBy === undefined ? cell(node.role) : `${cell(node.role)} of ${cell(node.fedBy)}`
   return node.draining === true ? `${role}, draining` : node.cordoned === true ? `${role}, cordoned` : role
 }

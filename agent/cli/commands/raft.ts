@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
-  type Fields,
   newCommand,
   printAnswer,
   record,
@@ -86,7 +86,7 @@ function order(
   options: ClientOptions,
   method: 'PUT' | 'DELETE',
   path: string,
-  sentence: (name: string, answer: Fields) => string,
+  sentence: (name: string, answer: AnswerFields) => string,
 ): Promise<void> {
   return printAnswer(io, options, { method, path, timeoutMs: ORDER_TIMEOUT_MS }, (answer) =>
     sentence(cell(record(answer).name), record(answer)),

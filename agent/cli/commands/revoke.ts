@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   printAnswer,
   record,
   records,
@@ -115,6 +115,6 @@ async function changeKey(api: Api, key: string, leftOut: readonly string[]) {
   return { fingerprint: cell(fingerprint), nodes: holders.map(({ name }) => cell(name)) }
 }
 
-async function order(api: Api, path: string, json: object = {}): Promise<Fields> {
+async function order(api: Api, path: string, json: object = {}): Promise<AnswerFields> {
   return record(await api.expectJson(`/api/v1/${path}`, { method: 'PUT', json, timeoutMs: ORDER_TIMEOUT_MS }))
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   printBody,
   record,
   records,
@@ -63,7 +63,7 @@ async function list(io: CliIo, command: Command, name: string | undefined): Prom
   io.print(renderTable(['SERVICE', 'NODE', 'ID', 'ADDRESS', 'STATUS', 'TAGS'], rows, 'no services'))
 }
 
-function findService(services: readonly Fields[], name: string, command: Command): Fields {
+function findService(services: readonly AnswerFields[], name: string, command: Command): AnswerFields {
   const service = services.find((each) => each.name === name)
   if (service !== undefined) return service
   const hint = didYouMean(
@@ -77,14 +77,14 @@ function findService(services: readonly Fields[], name: string, command: Command
   )
 }
 
-function instanceTable(service: Fields): readonly string[] {
+function instanceTable(service: AnswerFields): readonly string[] {
   const rows = records(service.instances).map(({ node, id, address, port, status, tags, problem }) =>
     [node, id, addressOf(address, port), status, [tags].flat().join(','), problem].map(cell),
   )
   return renderTable(['NODE', 'ID', 'ADDRESS', 'STATUS', 'TAGS', 'PROBLEM'], rows, 'no instances')
 }
 
-function serviceRows(service: Fields): string[][] {
+function serviceRows(service: AnswerFields): string[][] {
   const tags = Array.isArray(service.tags) ? service.tags.join(',') : ''
   const instances = records(service.instances)
   // A known service without instances gets a line too.

@@ -2,10 +2,10 @@ import { type Command, Option } from 'commander'
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import { duration, nonEmpty, repeated } from '../argument-values.ts'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   newCommand,
   printAnswer,
   printBody,
@@ -99,7 +99,7 @@ function createCommand(io: CliIo): Command {
 const ttl = duration('1s', '24h')
 const lockDelay = duration('0s', '60s')
 
-function createBody(options: CreateOptions): Fields {
+function createBody(options: CreateOptions): AnswerFields {
   return {
     Name: options.name,
     Node: options.node,
@@ -164,7 +164,7 @@ function sessionTable(sessions: unknown): readonly string[] {
   return renderTable(HEADERS, records(sessions).map(sessionRow), 'no sessions')
 }
 
-function sessionRow(session: Fields): string[] {
+function sessionRow(session: AnswerFields): string[] {
   return [
     session.ID,
     session.Name,
@@ -181,7 +181,7 @@ function delayText(value: unknown): unknown {
   return typeof value === 'number' ? formatGoDuration(value / NANOSECONDS_PER_MS) : value
 }
 
-function checksText({ NodeChecks, ServiceChecks }: Fields): string {
+function checksText({ NodeChecks, ServiceChecks }: AnswerFields): string {
   const nodeChecks = Array.isArray(NodeChecks) ? NodeChecks.map(cell) : []
   return [...nodeChecks, ...records(ServiceChecks).map(({ ID }) => cell(ID))].join(',')
 }

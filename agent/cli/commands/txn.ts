@@ -2,10 +2,10 @@ import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
 import type { ApiClient } from '../api-client.ts'
 import {
+  type AnswerFields,
   type ClientOptions,
   clientCommand,
   connect,
-  type Fields,
   printBody,
   record,
   records,
@@ -52,7 +52,7 @@ export function txnCommand(io: CliIo): Command {
     })
 }
 
-function parseAnswer(api: ApiClient, body: Buffer): Fields {
+function parseAnswer(api: ApiClient, body: Buffer): AnswerFields {
   try {
     return record(parseExact(body.toString('utf8')))
   } catch {
@@ -61,7 +61,7 @@ function parseAnswer(api: ApiClient, body: Buffer): Fields {
 }
 
 /** Prints a line for each operation that failed. @throws CliError after that */
-function reportFailures(io: CliIo, operations: readonly unknown[], errors: readonly Fields[]): never {
+function reportFailures(io: CliIo, operations: readonly unknown[], errors: readonly AnswerFields[]): never {
   for (const { OpIndex: index, What: what } of errors) {
     const number = typeof index === 'number' ? index + 1 : cell(index)
     const operation = typeof index === 'number' ? operations[index] : undefined
@@ -79,7 +79,7 @@ function nameOf(operation: unknown): string {
   return typeof Verb === 'string' && typeof Key === 'string' ? ` (${Verb} ${Key})` : ''
 }
 
-function resultRow({ Key, ModifyIndex, Flags, Session, Value }: Fields): string[] {
+function resultRow({ Key, ModifyIndex, Flags, Session, Value }: AnswerFields): string[] {
   return [Key, ModifyIndex, Flags, Session, typeof Value === 'string' ? valueText(Value) : null].map(cell)
 }
 

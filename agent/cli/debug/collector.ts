@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { pause } from '../../../runtime/wait.ts'
 import type { ApiClient } from '../api-client.ts'
-import { type Fields, record, records } from '../client-command.ts'
+import { type AnswerFields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import type { DebugArchive } from './archive.ts'
@@ -63,7 +63,7 @@ export class DebugCollector {
     await this.#round(answering, { metrics: 'metrics-2.txt' })
   }
 
-  #targets(rows: readonly Fields[]): readonly Target[] {
+  #targets(rows: readonly AnswerFields[]): readonly Target[] {
     const targets = new Map<string, Target>()
     for (const { id, name, status } of rows) {
       // The name becomes a path on the machine of whoever unpacks the archive.
@@ -107,7 +107,9 @@ export class DebugCollector {
     const pages: string[] = []
     try {
       for (let query: string | null = ''; query !== null; ) {
-        const { text, earlier, missing }: Fields = record(await api.expectJson(path + query, { signal }))
+        const { text, earlier, missing }: AnswerFields = record(
+          await api.expectJson(path + query, { signal }),
+        )
         if (typeof text !== 'string') throw new CliError('CLI_FAILED', String(missing))
         pages.unshift(text)
         query = typeof earlier === 'number' ? `?page=${earlier}` : null

@@ -7,8 +7,8 @@ import { DemoCopy } from './demo.ts'
 import { DemoTraefik } from './demo-traefik.ts'
 import { type DevFolder, openFolder } from './folder.ts'
 import { hints } from './hints.ts'
-import type { Invocation } from './invocation.ts'
-import { NodeProcess, type Program } from './node-process.ts'
+import type { DevInvocation } from './invocation.ts'
+import { NodeProcess, type SelfCommand } from './node-process.ts'
 import { type NodePlan, planNodes, portsOf } from './plan.ts'
 import { findBusyPort } from './ports.ts'
 
@@ -31,8 +31,8 @@ interface DevOptions {
 
 /** What `runDev` works with. */
 interface DevCollaborators {
-  readonly program: Program
-  readonly invocation: Invocation
+  readonly program: SelfCommand
+  readonly invocation: DevInvocation
   readonly print: (lines: string | readonly string[]) => void
   /** Aborted to stop the cluster. */
   readonly stop: AbortSignal

@@ -1,5 +1,5 @@
 import { cell, renderTable } from '../table.ts'
-import type { Invocation } from './invocation.ts'
+import type { DevInvocation } from './invocation.ts'
 import type { NodeProcess } from './node-process.ts'
 
 /** A development cluster that is ready. */
@@ -16,7 +16,7 @@ export interface DevCluster {
 /** The table of the nodes, and what to try with them. */
 export function hints(
   { nodes, roles, demo, socket }: DevCluster,
-  { program }: Invocation,
+  { program }: DevInvocation,
 ): readonly string[] {
   const rows = nodes.map(({ plan, pid }) => [
     plan.name,

@@ -1,9 +1,9 @@
 import { relative } from 'node:path'
 import { shellQuote } from '../../../runtime/shell-quote.ts'
-import type { Program } from './node-process.ts'
+import type { SelfCommand } from './node-process.ts'
 
 /** What the user has to type, for the hints that `dev` prints. */
-export interface Invocation {
+export interface DevInvocation {
   /** Runs this program: `constellation`, `dist/constellation`, `npx node agent/main.ts`. */
   readonly program: string
   /** Chooses another HTTP port. */
@@ -12,9 +12,9 @@ export interface Invocation {
 
 /** Finds out how the user has started this program. */
 export function invocationOf(
-  { args }: Program,
+  { args }: SelfCommand,
   { argv0, env }: Pick<NodeJS.Process, 'argv0' | 'env'>,
-): Invocation {
+): DevInvocation {
   const script = args.at(-1)
   if (script === undefined) return { program: shellQuote(argv0), httpPort: '--http-port' }
   return {

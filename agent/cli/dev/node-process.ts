@@ -5,7 +5,7 @@ import { LogTail, warningText } from './log-tail.ts'
 import type { NodePlan } from './plan.ts'
 
 /** How to run this same program again. */
-export interface Program {
+export interface SelfCommand {
   readonly command: string
   readonly args: readonly string[]
 }
@@ -14,7 +14,7 @@ export interface Program {
 type ExitReason = string
 
 /** The program that this process runs: a script under Node.js, or a single executable. */
-export function ownProgram(): Program {
+export function ownProgram(): SelfCommand {
   const script = process.argv[1]
   if (isSea() || script === undefined) return { command: process.execPath, args: [] }
   return { command: process.execPath, args: [...process.execArgv, script] }
@@ -50,7 +50,7 @@ export class NodeProcess {
       readonly env: NodeJS.ProcessEnv
       readonly logFile: string
     },
-    collaborators: { readonly program: Program; readonly print: (line: string) => void },
+    collaborators: { readonly program: SelfCommand; readonly print: (line: string) => void },
   ) {
     this.plan = options.plan
     const { program, print } = collaborators

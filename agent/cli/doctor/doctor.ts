@@ -12,7 +12,7 @@ import { type ClientOptions, connect, DEFAULT_ADDRESS, namesAgent } from '../cli
 import { CliError, NotAnAgentError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { askAgent, isAbsent, withCallerView } from './ask-agent.ts'
-import { type Installation, readInstallation } from './installation.ts'
+import { type InstallationReport, readInstallation } from './installation.ts'
 import { exitCodeOf, linesOf, rowsOf, verdict } from './lines.ts'
 import { examineAddresses } from './own-address.ts'
 import { examineSystem } from './system.ts'
@@ -57,7 +57,11 @@ export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void
 }
 
 /** The agent that was named, or else the one of the configuration. */
-async function clientFor(host: Installation | null, options: DoctorOptions, io: CliIo): Promise<ApiClient> {
+async function clientFor(
+  host: InstallationReport | null,
+  options: DoctorOptions,
+  io: CliIo,
+): Promise<ApiClient> {
   if (namesAgent(options, io) || !host?.http?.port) return connect(options, io)
   const usual =
     options.root === undefined && (options.config === undefined || options.installed === true)
@@ -73,7 +77,7 @@ async function clientFor(host: Installation | null, options: DoctorOptions, io: 
 async function withoutAgent(
   client: ApiClient,
   error: CliError,
-  host: Installation | null,
+  host: InstallationReport | null,
   { tables }: CliIo,
 ): Promise<readonly (Finding | Summary)[]> {
   const what = isAbsent(error)

@@ -22,7 +22,7 @@ const FOLDER = '/etc/constellation'
 const MODE_GROUP_WRITES = 0o020
 
 /** What the files of this host say. */
-export interface Installation {
+export interface InstallationReport {
   readonly node: string
   /** Null if it is not valid, or closed to this user. */
   readonly config: Config | null
@@ -45,7 +45,7 @@ interface Places {
 export async function readInstallation(
   { file: named, root, installed }: Places,
   { env, tables }: Pick<CliIo, 'env' | 'tables'>,
-): Promise<Installation> {
+): Promise<InstallationReport> {
   const path = named ?? `${root}${FOLDER}/constellation.yaml`
   const isDemanded = named !== undefined || installed
   const written = writtenIn(schemaOf(tables), path)

@@ -1,6 +1,13 @@
 import { counted, listed } from '../../../runtime/words.ts'
 import type { Finding } from '../../findings/finding.ts'
-import { type ClientOptions, connect, type Fields, namesAgent, record, records } from '../client-command.ts'
+import {
+  type AnswerFields,
+  type ClientOptions,
+  connect,
+  namesAgent,
+  record,
+  records,
+} from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
@@ -90,11 +97,11 @@ async function lackingAddresses(io: CliIo): Promise<readonly string[]> {
   return own === null ? [] : (await examineAddresses(own)).map(rowOf).flatMap(linesOf)
 }
 
-function hostOf({ name, status, address, role, cordoned, leases }: Fields): Fields {
+function hostOf({ name, status, address, role, cordoned, leases }: AnswerFields): AnswerFields {
   return { name, status, address, role, cordoned, leases }
 }
 
-function serviceOf({ name, instances }: Fields): { name: string; instances: number; usable: number } {
+function serviceOf({ name, instances }: AnswerFields): { name: string; instances: number; usable: number } {
   const all = records(instances)
   return {
     name: cell(name),
@@ -110,13 +117,13 @@ function servicesLine(services: readonly ReturnType<typeof serviceOf>[]): string
   return `${services.length}, with ${sum('usable')} of ${counted(sum('instances'), 'instance')} usable${down.length === 0 ? '' : `; down: ${listed(down)}`}`
 }
 
-function isAlive({ status }: Fields): boolean {
+function isAlive({ status }: AnswerFields): boolean {
   return status === 'alive'
 }
 
 /** Hosts that need attention come first, so that a long list does not cut them off. */
-function hostLines(hosts: readonly Fields[]): readonly string[] {
-  const rank = (host: Fields) => (isAlive(host) ? (host.cordoned === true ? 1 : 2) : 0)
+function hostLines(hosts: readonly AnswerFields[]): readonly string[] {
+  const rank = (host: AnswerFields) => (isAlive(host) ? (host.cordoned === true ? 1 : 2) : 0)
   const rows = hosts
     .toSorted((a, b) => rank(a) - rank(b))
     .slice(0, HOSTS_MAX)

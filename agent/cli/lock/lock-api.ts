@@ -1,6 +1,6 @@
 import { INVALID_SESSION } from '../../../runtime/consul-texts.ts'
 import { type ApiClient, type ApiResponse, encodeKey } from '../api-client.ts'
-import { type Fields, record, records } from '../client-command.ts'
+import { type AnswerFields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { numberText, parseExact } from '../exact-json.ts'
 
@@ -30,7 +30,7 @@ export interface LockReading {
 }
 
 /** How long a read may wait. */
-export interface ReadOptions {
+export interface LockReadOptions {
   /** The read waits until the key has changed after this index; 0 = it answers at once. */
   readonly index: number
   /** Longest wait in milliseconds. Default a minute. */
@@ -50,7 +50,7 @@ export class LockApi {
   }
 
   /** Makes a session and answers its id. */
-  async createSession(definition: Fields, signal: AbortSignal): Promise<string> {
+  async createSession(definition: AnswerFields, signal: AbortSignal): Promise<string> {
     const request = { method: 'PUT', json: definition, signal, timeoutMs: REQUEST_MS_MAX } as const
     const { ID: id } = record(await this.#api.expectJson('/v1/session/create', request))
     if (typeof id !== 'string' || id === '') throw this.#unknownForm()
@@ -83,7 +83,7 @@ export class LockApi {
   }
 
   /** Reads the key. The leader makes sure that no newer value has been confirmed. */
-  async read({ index, waitMs = WAIT_MS, signal }: ReadOptions): Promise<LockReading> {
+  async read({ index, waitMs = WAIT_MS, signal }: LockReadOptions): Promise<LockReading> {
     const blocking = index === 0 ? '' : `&index=${index}&wait=${Math.ceil(waitMs)}ms`
     const response = await this.#api.send(`${this.#path}?consistent${blocking}`, {
       signal,

@@ -2,7 +2,7 @@ import { type NameInterpretation, parseName } from '../../../discovery/dns/name.
 import { suggest } from '../../../runtime/suggest.ts'
 import { abridged } from '../../../runtime/text.ts'
 import type { ApiClient } from '../api-client.ts'
-import { type Fields, record, records } from '../client-command.ts'
+import { type AnswerFields, record, records } from '../client-command.ts'
 
 const CONSUL = 'consul'
 /** Most names in a message. */
@@ -47,10 +47,10 @@ export async function explainMissing(name: string, domain: string, api: ApiClien
 function explainService(
   service: string,
   { tag, ...reading }: ServiceReading,
-  all: readonly Fields[],
+  all: readonly AnswerFields[],
 ): string {
-  const of = (row: Fields, part: string) => record(row[part])
-  const tags = (row: Fields) => (of(row, 'Service').Tags as unknown[] | null | undefined) ?? []
+  const of = (row: AnswerFields, part: string) => record(row[part])
+  const tags = (row: AnswerFields) => (of(row, 'Service').Tags as unknown[] | null | undefined) ?? []
   const tagged = all.filter(
     (row) => tag === '' || tags(row).some((each) => String(each).toLowerCase() === tag),
   )

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import { duration, host, nonEmpty } from '../argument-values.ts'
-import type { Fields } from '../client-command.ts'
+import type { AnswerFields } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 
 /** The flags that describe one service. */
@@ -65,7 +65,7 @@ export function withDefinitionFlags(command: Command): Command {
  * The registration that the flags describe; null if there are no flags.
  * @throws CliError `CLI_USAGE` for flags without a name, or for flags about a check without a check
  */
-export function definitionFromFlags(flags: DefinitionFlags): Fields | null {
+export function definitionFromFlags(flags: DefinitionFlags): AnswerFields | null {
   const { name, id, address, tag, meta } = flags
   const checks = checksFromFlags(flags)
   const given = [name, id, flags.port, address, tag, meta].some((value) => value !== undefined)
@@ -82,7 +82,7 @@ export function definitionFromFlags(flags: DefinitionFlags): Fields | null {
   }
 }
 
-function checksFromFlags(flags: DefinitionFlags): readonly Fields[] {
+function checksFromFlags(flags: DefinitionFlags): readonly AnswerFields[] {
   const { interval, timeout, deregisterAfter, checkTtl } = flags
   const after =
     deregisterAfter === undefined ? {} : { DeregisterCriticalServiceAfter: formatGoDuration(deregisterAfter) }

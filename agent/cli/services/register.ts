@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { FILE_BYTES_MAX, readDefinitions, refuseHcl } from '../../../providers/service-files/documents.ts'
 import { type ApiClient, encodeKey } from '../api-client.ts'
-import { type ClientOptions, clientCommand, connect, type Fields } from '../client-command.ts'
+import { type AnswerFields, type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { inputName, inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
@@ -74,7 +74,7 @@ export function deregisterCommand(io: CliIo): Command {
 interface Source {
   /** Its name in messages. */
   readonly what: string
-  readonly definition: Fields
+  readonly definition: AnswerFields
 }
 
 /** Reads all files before anything is registered, so that a mistake in the last one leaves nothing half done. */
@@ -98,7 +98,7 @@ async function fromFiles(files: readonly string[], io: CliIo): Promise<readonly 
 async function register(
   api: ApiClient,
   what: string,
-  definition: Fields,
+  definition: AnswerFields,
   { replaceExistingChecks }: RegisterOptions,
 ): Promise<string> {
   const query = { 'replace-existing-checks': replaceExistingChecks }
@@ -111,7 +111,7 @@ async function register(
   return id
 }
 
-function textField(definition: Fields, name: string): string {
+function textField(definition: AnswerFields, name: string): string {
   const [, value] = Object.entries(definition).find(([field]) => field.toLowerCase() === name) ?? []
   return typeof value === 'string' ? value : ''
 }

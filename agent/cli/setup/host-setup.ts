@@ -3,7 +3,7 @@ import { readOrEmpty } from '../../../runtime/read.ts'
 import { refusal } from '../../cluster/joining/errors.ts'
 import type { Installation } from '../../cluster/joining/host/installation.ts'
 import { untilMember } from '../../cluster/joining/host/own-agent.ts'
-import type { Setup, SetupSteps } from '../../cluster/joining/host/setup.ts'
+import type { Setup, SetupHooks } from '../../cluster/joining/host/setup.ts'
 import type { Unit } from '../../cluster/joining/host/unit.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import type { SettingRow } from '../../cluster/settings/rows.ts'
@@ -61,7 +61,7 @@ interface Checked {
 }
 
 /** Runs the set-up steps of all features on this host. The agent gets all it needs before it starts, or else one restart. */
-export class HostSetup implements SetupSteps {
+export class HostSetup implements SetupHooks {
   /** Whether a step had something to do. */
   hasChanged = false
   readonly #wishes: SetupWishes

@@ -2,7 +2,7 @@ import { clusterKeyOf, textToKey } from '../../../consensus/client.ts'
 import { call } from '../access/calls.ts'
 import type { ApiClient } from '../api-client.ts'
 import { encodeKey, TOKEN_HINT } from '../api-client.ts'
-import { type Fields, record, records } from '../client-command.ts'
+import { type AnswerFields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { numberText, parseExact } from '../exact-json.ts'
 import type { TransferEntry } from './entries.ts'
@@ -51,7 +51,7 @@ export async function exportEntries(api: ApiClient, prefix: string): Promise<Exp
   return { entries, ofCluster, unnameable, withTtl }
 }
 
-async function readTree(api: ApiClient, prefix: string): Promise<readonly Fields[]> {
+async function readTree(api: ApiClient, prefix: string): Promise<readonly AnswerFields[]> {
   const response = await api.send(`/v1/kv/${encodeKey(prefix)}?recurse`, {
     timeoutMs: EXPORT_TIMEOUT_MS,
     bodyBytesMax: EXPORT_BYTES_MAX,
@@ -70,7 +70,7 @@ async function requireWholeTree(api: ApiClient, prefix: string): Promise<void> {
 }
 
 /** True if the key of this row really is the text that the API shows, and not other bytes shown like it. */
-async function isKeyOf(api: ApiClient, key: string, row: Fields): Promise<boolean> {
+async function isKeyOf(api: ApiClient, key: string, row: AnswerFields): Promise<boolean> {
   const response = await api.send(`/v1/kv/${encodeKey(key)}`)
   if (response.status === 404) return false
   if (response.status !== 200) throw api.refusal(response)
@@ -82,7 +82,7 @@ async function isKeyOf(api: ApiClient, key: string, row: Fields): Promise<boolea
   )
 }
 
-function parseRows(api: ApiClient, body: Buffer): readonly Fields[] {
+function parseRows(api: ApiClient, body: Buffer): readonly AnswerFields[] {
   let parsed: unknown
   try {
     parsed = parseExact(body.toString('utf8'))
@@ -92,7 +92,7 @@ function parseRows(api: ApiClient, body: Buffer): readonly Fields[] {
   return records(parsed)
 }
 
-function entryOf(api: ApiClient, { Key: key, Flags, Value: value }: Fields): TransferEntry {
+function entryOf(api: ApiClient, { Key: key, Flags, Value: value }: AnswerFields): TransferEntry {
   const flags = numberText(Flags)
   if (typeof key !== 'string' || flags === null || (typeof value !== 'string' && value !== null)) {
     throw new CliError('CLI_FAILED', `the agent at ${api.address} answered entries of an unknown form`)

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { readClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { exists, replaceFile } from '../../../runtime/atomic-file.ts'
 import { type Archive, readArchive } from '../../cluster/snapshot/archive.ts'
-import { partOf, type SnapshotPart } from '../../cluster/snapshot/contents.ts'
+import { partOf, type RestorePart } from '../../cluster/snapshot/contents.ts'
 import { type Choices, OLD_KEY_HEADER } from '../../cluster/snapshot/decision.ts'
 import { ArchiveError } from '../../cluster/snapshot/errors.ts'
 import type { RestoreReport } from '../../cluster/snapshot/plan.ts'
@@ -21,7 +21,7 @@ const REFUSAL_BYTES_MAX = 1 << 20
 export interface CheckedFile extends Archive {
   readonly fileBytes: number
   /** The number of keys in each part that it has. */
-  readonly holds: Readonly<Partial<Record<SnapshotPart, number>>>
+  readonly holds: Readonly<Partial<Record<RestorePart, number>>>
 }
 
 /** The flags of `snapshot restore`. */
@@ -123,7 +123,7 @@ async function openToReadTwice(path: string): Promise<FileHandle> {
 }
 
 async function check(source: AsyncIterable<Buffer>): Promise<CheckedFile> {
-  const holds: Partial<Record<SnapshotPart, number>> = {}
+  const holds: Partial<Record<RestorePart, number>> = {}
   let fileBytes = 0
   async function* counting(): AsyncGenerator<Buffer> {
     for await (const chunk of source) {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isObject } from '../../../runtime/json.ts'
-import type { Fields } from '../client-command.ts'
+import type { AnswerFields } from '../client-command.ts'
 import { parseExact } from '../exact-json.ts'
 import { EventStreamError, type StreamEvent } from './event-stream.ts'
 
@@ -9,7 +9,7 @@ export interface WatchedChange {
   readonly event: 'put' | 'delete'
   readonly key: string
   /** The entry as in /v1/kv, or `{Key, Index}` for a deletion. */
-  readonly fields: Fields
+  readonly fields: AnswerFields
 }
 
 /** The meaning of one event of the stream. */
@@ -62,7 +62,7 @@ export class KeyChanges {
     }
   }
 
-  #put(fields: Fields): readonly WatchedChange[] {
+  #put(fields: AnswerFields): readonly WatchedChange[] {
     const key = keyOf(fields)
     if (!this.#wants(key)) return []
     const hash = contentHash(fields)
@@ -73,7 +73,7 @@ export class KeyChanges {
     return listing && same ? [] : [{ event: 'put', key, fields }]
   }
 
-  #delete(fields: Fields): readonly WatchedChange[] {
+  #delete(fields: AnswerFields): readonly WatchedChange[] {
     const key = keyOf(fields)
     if (!this.#wants(key) || !this.#known.delete(key)) return []
     return [{ event: 'delete', key, fields }]
@@ -94,7 +94,7 @@ export class KeyChanges {
 }
 
 /** Hash of everything that a reader of a key may act on: value, flags and holder. A new index alone is no change. */
-export function contentHash({ Value, Flags, Session }: Fields): string {
+export function contentHash({ Value, Flags, Session }: AnswerFields): string {
   return createHash('sha256')
     .update(JSON.stringify([Value, Flags, Session ?? null]))
     .digest('base64')
@@ -105,12 +105,12 @@ export function changeLine({ event, fields }: WatchedChange): string {
   return JSON.stringify({ Event: event, ...fields })
 }
 
-function keyOf({ Key: key }: Fields): string {
+function keyOf({ Key: key }: AnswerFields): string {
   if (typeof key !== 'string') throw new EventStreamError('an event of the stream names no key')
   return key
 }
 
-function fieldsOf(data: string): Fields {
+function fieldsOf(data: string): AnswerFields {
   let parsed: unknown
   try {
     parsed = parseExact(data)

@@ -1,5 +1,5 @@
 import type { RingJson } from '../../../discovery/keyring/ring-codec.ts'
-import type { ProbeResult } from '../../../discovery/mesh/guests/probe.ts'
+import type { MeshProbeResult } from '../../../discovery/mesh/guests/probe.ts'
 import type { SeenRecord } from '../settings/record.ts'
 
 /** The purpose of a guest that proves the secret of an invitation. */
@@ -46,7 +46,7 @@ export interface Invitation extends Omit<Terms, 'ttlMs'> {
 }
 
 /** The status of an agent in its cluster. */
-export interface MemberStatus {
+export interface JoinStatus {
   /** The tag of its cluster; null before it has one. */
   readonly cluster: string | null
   /** It has a place in a cluster and knows the leader. */
@@ -64,7 +64,7 @@ export type OperatorRequest =
 
 /** The answer to each request. */
 export interface OperatorResults {
-  readonly standing: MemberStatus
+  readonly standing: JoinStatus
   readonly list: readonly Invitation[]
   readonly invite: Invitation & { readonly token: string }
   readonly adopt: Invitation
@@ -102,7 +102,7 @@ export interface Reply {
   readonly clusterId?: string | null
   /** Whether the member is behind NAT itself. Releases that admit no host behind NAT leave it out. */
   readonly behindNat?: boolean
-  readonly dialBack?: ProbeResult
+  readonly dialBack?: MeshProbeResult
   /** Set once the use is counted. */
   readonly welcome?: Welcome
 }

@@ -18,7 +18,7 @@ import {
   recordFile,
 } from './record.ts'
 import { type AddressDecision, judge } from './successor.ts'
-import { type AddressSurvey, floatingOf, type Network, survey, systemNetwork } from './survey.ts'
+import { type AddressSurvey, floatingOf, type LocalNetwork, survey, systemNetwork } from './survey.ts'
 
 /** A new address that has come this shortly before the old one goes is its successor, not its neighbour. */
 const OVERLAP_MS = 60_000
@@ -28,7 +28,7 @@ interface AddressFollowerCollaborators {
   readonly log: Logger
   /** A monotonic clock in milliseconds. */
   readonly now: () => number
-  readonly network?: Network
+  readonly network?: LocalNetwork
   /** The id of the node that answers at `host:port`, if one does. */
   readonly whoAnswers?: (address: string) => Promise<string | undefined>
 }
@@ -41,7 +41,7 @@ interface AddressFollowerCollaborators {
 export class AddressFollower {
   readonly #own: Config
   readonly #with: AddressFollowerCollaborators
-  readonly #network: Network
+  readonly #network: LocalNetwork
   readonly #file: KeptFile
   #record: AddressRecord | null
   /** The address of the last run, if the operator has written another since. */

@@ -7,12 +7,12 @@ import { type AddressRecord, followed } from './record.ts'
 import { type AddressDecision, judge } from './successor.ts'
 
 /** The network of this host. Tests replace it. */
-export interface Network {
+export interface LocalNetwork {
   addresses(): readonly HostAddress[]
   isForeign(host: string): Promise<boolean>
 }
 
-export const systemNetwork: Network = { addresses: hostAddresses, isForeign }
+export const systemNetwork: LocalNetwork = { addresses: hostAddresses, isForeign }
 
 /** The addresses that an agent should listen on and cannot. */
 export interface AddressSurvey {
@@ -37,7 +37,7 @@ export function floatingOf(own: Config): readonly string[] {
 export async function survey(
   own: Config,
   record: AddressRecord | null,
-  network: Network = systemNetwork,
+  network: LocalNetwork = systemNetwork,
 ): Promise<AddressSurvey | null> {
   const { node, dataDir, cluster, mesh, http, tls, dns } = followed(own, record)
   const listeners = { mesh: cluster.keyFile === null ? null : mesh, http, tls, dns }

@@ -7,9 +7,9 @@ import { SettingsError } from './errors.ts'
 import { compare, type SettingsListing } from './listing.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { decodeRecord, encodeRecord, type SettingsRecord } from './record.ts'
-import { SettingsSurvey, type SurveyCollaborators } from './survey.ts'
+import { SettingsSurvey, type SettingsSurveyCollaborators } from './survey.ts'
 
-interface SettingsCollaborators extends SurveyCollaborators {
+interface SettingsCollaborators extends SettingsSurveyCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>
   /** Unix milliseconds. */
   readonly wall: () => number

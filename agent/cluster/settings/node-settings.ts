@@ -7,7 +7,7 @@ import { differences, type Effective, effectiveConfig, warningsOf, withoutRestar
 import { decodeRecord, type SettingsRecord } from './record.ts'
 
 /** What a new file or a new record did to a running agent. */
-export interface Applied {
+export interface AppliedSettings {
   /** The settings that differed from those in force. */
   readonly changed: readonly string[]
   /** Those of them that still do. */
@@ -74,7 +74,7 @@ export class NodeSettings {
   }
 
   /** Takes a file that was read again, and logs all its overridden lines again. */
-  reload(own: Config): Applied {
+  reload(own: Config): AppliedSettings {
     this.#own = own
     this.#voting = null
     const applied = this.#apply([])
@@ -104,7 +104,7 @@ export class NodeSettings {
     return this.#voting.cluster
   }
 
-  #apply(told: readonly string[]): Applied {
+  #apply(told: readonly string[]): AppliedSettings {
     this.#effective = effectiveConfig(this.#own, this.#record)
     const changed = this.pending
     this.#running = withoutRestart(this.#running, this.#effective.config)

@@ -24,7 +24,7 @@ export interface Surveyed {
   readonly report: NodeReport | null
 }
 
-export interface SurveyCollaborators {
+export interface SettingsSurveyCollaborators {
   readonly settings: NodeSettings
   readonly reports: NodeReports
   readonly membership: Pick<Membership, 'local' | 'members'>
@@ -37,9 +37,9 @@ const KNOWS_NONE: NodeReport = { known: [], values: {}, pending: [], ignores: fa
 
 /** Asks the nodes about their settings, and answers when they ask. It needs no leader. */
 export class SettingsSurvey {
-  readonly #with: SurveyCollaborators
+  readonly #with: SettingsSurveyCollaborators
 
-  constructor(collaborators: SurveyCollaborators) {
+  constructor(collaborators: SettingsSurveyCollaborators) {
     this.#with = collaborators
     collaborators.reports.offer(REPORT, (record) => this.#report(isRecord(record) ? record : {}))
   }

@@ -26,7 +26,7 @@ const PART_OF = {
 } as const satisfies Record<(typeof CLUSTER_KEYS)[number], string | null>
 
 /** What a restore decides and reports as a whole. */
-export type SnapshotPart =
+export type RestorePart =
   | 'keys'
   | 'ttl-keys'
   | 'revoked'
@@ -35,10 +35,10 @@ export type SnapshotPart =
   | 'sources'
   | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
 
-const STREAMED: readonly SnapshotPart[] = ['keys', 'ttl-keys', 'declared', 'routes', 'features']
+const STREAMED: readonly RestorePart[] = ['keys', 'ttl-keys', 'declared', 'routes', 'features']
 
 /** Null for a key that no restore brings back. */
-export function partOf({ key, ttlMs }: KeyRecord): SnapshotPart | null {
+export function partOf({ key, ttlMs }: KeyRecord): RestorePart | null {
   const place = clusterKeyOf(key)
   if (place === undefined) return ttlMs === undefined ? 'keys' : 'ttl-keys'
   if (ttlMs !== undefined) return null
@@ -49,7 +49,7 @@ export function partOf({ key, ttlMs }: KeyRecord): SnapshotPart | null {
 }
 
 /** True for the parts that can be large and need no decision. They go from the file to the log, and are never held. */
-export function isStreamed(part: SnapshotPart | null): boolean {
+export function isStreamed(part: RestorePart | null): boolean {
   return part !== null && STREAMED.includes(part)
 }
 
@@ -61,7 +61,7 @@ export class Contents {
   heldBytes = 0
   /** The highest level that one of the keys needs. */
   level: number = LEVEL.first
-  readonly #counts = new Map<SnapshotPart, number>()
+  readonly #counts = new Map<RestorePart, number>()
   readonly #held: KeyRecord[] = []
 
   add(record: KeyRecord): void {
@@ -76,12 +76,12 @@ export class Contents {
   }
 
   /** The number of keys of a part. */
-  count(part: SnapshotPart): number {
+  count(part: RestorePart): number {
     return this.#counts.get(part) ?? 0
   }
 
   /** The keys of a part that is not streamed. */
-  records(part: SnapshotPart): readonly KeyRecord[] {
+  records(part: RestorePart): readonly KeyRecord[] {
     return this.#held.filter((record) => partOf(record) === part)
   }
 }

@@ -21,7 +21,7 @@ import { decodeRecord } from '../settings/record.ts'
 import { decideSettings } from '../settings/restore.ts'
 import { decideAccess } from './access.ts'
 import type { Archive } from './archive.ts'
-import type { Contents, SnapshotPart } from './contents.ts'
+import type { Contents, RestorePart } from './contents.ts'
 import { areSame, type PartDecision, type PartOutcome, type RestoreTarget } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
 import { decideProjects, sealedNamesIn } from './projects.ts'
@@ -33,8 +33,8 @@ const OVERFULL_SHARE = 1.25
 /** etcd stores the keys in the log and again in a snapshot, each time with overhead. */
 const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
-const NOT_IN_OLD_ARCHIVES: readonly SnapshotPart[] = ['ttl-keys', 'revoked', 'autopilot']
-const LISTED_IF_ANY: readonly SnapshotPart[] = ['features', 'projects', 'sources', 'secrets']
+const NOT_IN_OLD_ARCHIVES: readonly RestorePart[] = ['ttl-keys', 'revoked', 'autopilot']
+const LISTED_IF_ANY: readonly RestorePart[] = ['features', 'projects', 'sources', 'secrets']
 /** What features keep, but a restore weighs as parts of their own. */
 const APART = [SECRETS_PREFIX, SECRET_NAMES_PREFIX, PROJECTS_PREFIX, SOURCES_PREFIX]
 const NEVER_SAVED = [
@@ -49,7 +49,7 @@ const NEVER_SAVED = [
 ]
 
 /** A node that applies the log, or may come back to do so. */
-export interface LogReader {
+export interface ReplicaNode {
   readonly id: string
   readonly name: string
 }
@@ -58,14 +58,14 @@ export interface LogReader {
 export interface RestoreContext {
   readonly ring: Pick<RingStore, 'ring' | 'keys'>
   readonly levels: Pick<ClusterLevel, 'refusal'>
-  nodes(): readonly LogReader[]
+  nodes(): readonly ReplicaNode[]
   /** `kv.store_bytes_max` as it is now. */
   storeBytesMax(): number
 }
 
 /** What came back, and what did not. */
 export interface RestoreReport {
-  readonly parts: readonly ({ readonly part: SnapshotPart } & Pick<PartOutcome, 'outcome' | 'detail'>)[]
+  readonly parts: readonly ({ readonly part: RestorePart } & Pick<PartOutcome, 'outcome' | 'detail'>)[]
   readonly neverSaved: readonly string[]
   /** What the operator must do now. An agent of 0.2.0 sends none. */
   readonly warnings?: readonly string[]
@@ -89,9 +89,9 @@ export function planRestore(
   around: RestoreContext,
 ): Plan {
   const refusals: string[] = []
-  const verdicts: (PartOutcome & { readonly part: SnapshotPart })[] = []
+  const verdicts: (PartOutcome & { readonly part: RestorePart })[] = []
   for (const [part, decision] of Object.entries(decide(contents, target, around)) as [
-    SnapshotPart,
+    RestorePart,
     PartDecision,
   ][]) {
     if ('refusal' in decision) refusals.push(decision.refusal)
@@ -150,13 +150,13 @@ function decide(
   contents: Contents,
   target: RestoreTarget,
   around: RestoreContext,
-): Record<SnapshotPart, PartDecision> {
-  const whole = (part: SnapshotPart, noun: string, remark = ''): PartOutcome => {
+): Record<RestorePart, PartDecision> {
+  const whole = (part: RestorePart, noun: string, remark = ''): PartOutcome => {
     const count = contents.count(part)
     if (count === 0 && part !== 'keys') return { outcome: 'absent', detail: '', records: [] }
     return { outcome: 'restored', detail: counted(count, noun) + remark, records: contents.records(part) }
   }
-  const replacing = (part: SnapshotPart, noun: string, prefix: string): PartOutcome => {
+  const replacing = (part: RestorePart, noun: string, prefix: string): PartOutcome => {
     const present = contents.count(part) === 0 ? target.view.kvList(prefix) : []
     const gone = present.filter(({ key }) => !APART.some((each) => key.startsWith(each))).length
     return {
@@ -198,7 +198,7 @@ function decideSealed(
 function decideRevoked(
   saved: PartOutcome,
   { view }: RestoreTarget,
-  nodes: readonly LogReader[],
+  nodes: readonly ReplicaNode[],
 ): PartDecision {
   const added = new Set(saved.records.map(({ key }) => key).filter((key) => view.kvGet(key) === undefined))
   const names = nodes.filter(({ id }) => added.has(REVOKED_PREFIX + id)).map(({ name }) => name)

@@ -7,7 +7,7 @@ import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../secur
 import {
   decodeSealed,
   encodeSealed,
-  type Keyring,
+  type SealingKeyring,
   type Secret,
   seal,
   unseal,
@@ -37,7 +37,7 @@ export interface Readable {
 export function decideSecrets(
   part: readonly KeyRecord[],
   { view, isOwn, choices }: RestoreTarget,
-  ring: Keyring,
+  ring: SealingKeyring,
   needs: Needs,
 ): PartDecision {
   const { secrets: choice, oldKey } = choices
@@ -110,7 +110,7 @@ export function decideSecrets(
 }
 
 /** Answers whether the cluster can read a sealed value, or the secret with a name, once it has these records. */
-export function readableIn(records: readonly KeyRecord[], ring: Keyring): Readable {
+export function readableIn(records: readonly KeyRecord[], ring: SealingKeyring): Readable {
   const byKey = new Map(records.map((each) => [each.key, each]))
   const opens = (key: string): boolean => {
     const record = byKey.get(key)

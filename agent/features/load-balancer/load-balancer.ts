@@ -107,7 +107,7 @@ export class LoadBalancer {
         { node, address, lease, hurriesElection, releaseTicket, ...floatingAddressModule().LOCK_TIMES },
         { client, clock, log },
       )
-      const onHost = new (hostAddressModule().HostAddress)({ address, interface: lb.interface }, { now })
+      const onHost = new (hostAddressModule().KernelAddress)({ address, interface: lb.interface }, { now })
       const parts = { lock, host: onHost, leases, hasSuccessor, now, log }
       return {
         lease,

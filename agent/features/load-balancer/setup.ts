@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { HostAddress } from '../../../providers/floating-address/host-address.ts'
+import { KernelAddress } from '../../../providers/floating-address/host-address.ts'
 import { AddressError } from '../../../providers/floating-address/ip.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
 import { refusal } from '../../cluster/joining/errors.ts'
@@ -66,7 +66,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
 }
 
 async function checkUnused(address: string, device: string | null): Promise<void> {
-  const probe = new HostAddress({ address, interface: device }, { now: () => performance.now() })
+  const probe = new KernelAddress({ address, interface: device }, { now: () => performance.now() })
   const mac = await probe.whoAnswers().catch((error: unknown) => {
     if (!(error instanceof AddressError)) throw error
     throw refusal(

@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
-import type { QueueReport, Selection } from '../../../providers/notify/outbox/queue.ts'
+import type { QueueReport, RetrySelection } from '../../../providers/notify/outbox/queue.ts'
 import { counted } from '../../../runtime/words.ts'
 import {
   type ClientOptions,
@@ -18,7 +18,7 @@ import { cell, paragraphs, renderTable } from '../../cli/table.ts'
 /** Longer than the agent waits for a receiver. */
 const PUT_OPTIONS = { method: 'PUT', timeoutMs: 30_000 } as const
 
-type Options = ClientOptions & Selection & { readonly all?: boolean }
+type Options = ClientOptions & RetrySelection & { readonly all?: boolean }
 
 /** `constellation notify`: try the receivers of notifications, and look after the outbox. */
 export function notifyCommand(io: CliIo): Command {

@@ -3,7 +3,7 @@ import { badRequest, refused } from '../../http/base/errors.ts'
 import type { Fields } from '../../http/base/fields.ts'
 import { HIDDEN, hashSecret } from '../../security/access/state/records.ts'
 import { type Definition, isNamed, isTemplate, NAME_CHARS_MAX, type ServiceQuery } from './query.ts'
-import { compileTemplate, TemplateError } from './template.ts'
+import { compileTemplate, QueryTemplateError } from './template.ts'
 
 const NANOSECONDS_PER_MS = 1e6
 
@@ -73,7 +73,7 @@ export function validate({ definition, token }: Submitted): void {
   try {
     compileTemplate(definition)
   } catch (error) {
-    throw error instanceof TemplateError ? refused(`failed compiling template: ${error.message}`) : error
+    throw error instanceof QueryTemplateError ? refused(`failed compiling template: ${error.message}`) : error
   }
 }
 

@@ -12,7 +12,7 @@ import { nodeAt } from '../../http/reads/near.ts'
 import { readOptions, setReadHeaders } from '../../http/reads/read-options.ts'
 import { markFiltered } from '../../http/reads/readable.ts'
 import type { Queries } from './queries.ts'
-import { NAME_CHARS_MAX, type Query } from './query.ts'
+import { NAME_CHARS_MAX, type PreparedQuery } from './query.ts'
 import { demandToRead, NOT_FOUND, queriesJson } from './reads.ts'
 
 /** GET /v1/query/NAME/execute */
@@ -68,7 +68,7 @@ async function resolve(
   queries: Queries,
   name: string,
   reply: FastifyReply,
-): Promise<{ readonly query: Query; readonly isCurrent: boolean }> {
+): Promise<{ readonly query: PreparedQuery; readonly isCurrent: boolean }> {
   if (name === '') throw badRequest('Missing query ID or name')
   if (name.length > NAME_CHARS_MAX) throw badRequest(`the name is longer than ${NAME_CHARS_MAX} characters`)
   const isCurrent = await refresh(queries, reply)

@@ -4,7 +4,7 @@ import { Follower } from '../../../consensus/records/follower.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
 import { parseJson } from '../../../runtime/json.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
-import { isDefinition, type Query } from './query.ts'
+import { isDefinition, type PreparedQuery } from './query.ts'
 import { QueryTable } from './table.ts'
 
 const FILE_EXAMPLE = { clusterId: '', index: 0, queries: [{ ID: '', CreateIndex: 0, ModifyIndex: 0 }] }
@@ -25,7 +25,7 @@ interface CopyCollaborators {
  * The queries as this node has them. They follow the replicated state and are also kept in a file, because after a restart without a
  * quorum that state is older than it was, and on a node outside the Raft group it is empty.
  */
-export class OwnCopy {
+export class OwnQueryCopy {
   table = new QueryTable([])
   /** The log index of the last change. */
   index = 0
@@ -80,7 +80,7 @@ export class OwnCopy {
     this.isKnown ||= isCurrent
     this.#position = { index: view.appliedIndex, ordinal: null }
     if (before !== null && view.kvChanges(before, this.#prefix, 1)?.changes.length === 0) return
-    const queries: Query[] = []
+    const queries: PreparedQuery[] = []
     const ended: string[] = []
     for (const entry of view.kvList(this.keyPrefix)) {
       const known = before === null ? undefined : this.table.withId(entry.key.slice(this.keyPrefix.length))
@@ -97,7 +97,7 @@ export class OwnCopy {
     this.index = index
   }
 
-  #decode({ key, value, session, createIndex, modifyIndex }: KvEntry): Query | null {
+  #decode({ key, value, session, createIndex, modifyIndex }: KvEntry): PreparedQuery | null {
     const definition = parseJson(Buffer.from(value).toString())
     if (isDefinition(definition)) {
       const ID = key.slice(this.keyPrefix.length)
@@ -121,7 +121,7 @@ export class OwnCopy {
     const kept = parseLike(FILE_EXAMPLE, text)
     if (kept === null || !kept.queries.every(isDefinition)) throw new Error('it holds no list of queries')
     if (kept.clusterId !== this.#with.client.status().clusterId) throw new Error('it is from another cluster')
-    this.table = new QueryTable(kept.queries as Query[])
+    this.table = new QueryTable(kept.queries as PreparedQuery[])
     this.index = kept.index
     this.isKnown = true
   }

@@ -10,8 +10,8 @@ import { instancesOf } from '../../http/reads/catalog-lookups.ts'
 import { sortedNear } from '../../http/reads/near.ts'
 import type { Caller } from '../../security/access/caller.ts'
 import { visibleCatalog } from '../../security/access/visible-catalog.ts'
-import { OwnCopy } from './own-copy.ts'
-import type { Query, ServiceQuery } from './query.ts'
+import { OwnQueryCopy } from './own-copy.ts'
+import type { PreparedQuery, ServiceQuery } from './query.ts'
 import { StoredTokens } from './stored-tokens.ts'
 import { QueryWriter } from './writer.ts'
 
@@ -39,7 +39,7 @@ interface Asker {
 export class Queries implements QueryNames {
   readonly prefix: string
   readonly with: QueryCollaborators
-  readonly copy: OwnCopy
+  readonly copy: OwnQueryCopy
   readonly tokens: StoredTokens
   readonly writer: QueryWriter
   readonly #catalog: Catalog
@@ -51,7 +51,7 @@ export class Queries implements QueryNames {
     const { client, secrets, catalog, membership, clock } = collaborators
     this.prefix = options.prefix
     this.with = collaborators
-    this.copy = new OwnCopy(options, collaborators)
+    this.copy = new OwnQueryCopy(options, collaborators)
     this.tokens = new StoredTokens(secrets)
     this.writer = new QueryWriter(options.prefix, {
       client,
@@ -71,7 +71,7 @@ export class Queries implements QueryNames {
    * The instances that a query finds: in random order, or the nearest first. As in Consul it reads with its stored token if it has
    * one, else as the caller. Null if that stored token is not valid.
    */
-  run(query: Query, { caller, source, onHidden }: Asker): readonly CatalogInstance[] | null {
+  run(query: PreparedQuery, { caller, source, onHidden }: Asker): readonly CatalogInstance[] | null {
     const { access, membership } = this.with
     const reader = query.tokenHash === '' ? caller : access.withSecretHash(query.tokenHash)
     if (query.tokenHash !== '' && reader.kind === 'unknown') return null

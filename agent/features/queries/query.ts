@@ -40,7 +40,7 @@ export interface Definition {
 }
 
 /** A definition with what its key says. */
-export interface Query extends Definition {
+export interface PreparedQuery extends Definition {
   readonly ID: string
   readonly CreateIndex: number
   readonly ModifyIndex: number

@@ -8,7 +8,7 @@ import { readOptions } from '../../http/reads/read-options.ts'
 import { markFiltered } from '../../http/reads/readable.ts'
 import { HIDDEN } from '../../security/access/state/records.ts'
 import type { Queries } from './queries.ts'
-import { isNamed, type Query } from './query.ts'
+import { isNamed, type PreparedQuery } from './query.ts'
 import { mayRead, maySeeTokens, needToRead } from './rights.ts'
 import type { QueryTable } from './table.ts'
 
@@ -34,7 +34,7 @@ export function read(queries: Queries, id: string, reply: FastifyReply): Promise
 }
 
 /** @throws HttpError 403 */
-export function demandToRead(request: FastifyRequest, query: Query): void {
+export function demandToRead(request: FastifyRequest, query: PreparedQuery): void {
   const caller = knownCaller(request)
   if (!mayRead(caller, query)) throw denied(caller, needToRead(query))
 }
@@ -46,7 +46,7 @@ export function demandToRead(request: FastifyRequest, query: Query): void {
 export async function queriesJson(
   { tokens }: Queries,
   request: FastifyRequest,
-  shown: readonly Query[],
+  shown: readonly PreparedQuery[],
   { isCurrent, signal }: { readonly isCurrent: boolean; readonly signal: AbortSignal },
 ): Promise<readonly object[]> {
   if (isCurrent && maySeeTokens(request)) await tokens.catchUp(shown, { signal, timeoutMs: LEADER_WAIT_MS })
@@ -63,7 +63,7 @@ export async function queriesJson(
 async function sendBlocking(
   queries: Queries,
   reply: FastifyReply,
-  choose: (table: QueryTable) => readonly Query[],
+  choose: (table: QueryTable) => readonly PreparedQuery[],
 ): Promise<FastifyReply> {
   const { request } = reply
   const { copy, prefix } = queries

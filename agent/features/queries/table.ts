@@ -1,22 +1,22 @@
 import { compareText } from '../../../runtime/text.ts'
-import { isNamed, isTemplate, type Query } from './query.ts'
+import { isNamed, isTemplate, type PreparedQuery } from './query.ts'
 import { compileTemplate, type Render } from './template.ts'
 
 /** A query is the same object until it changes, so its template is compiled once. */
-const renders = new WeakMap<Query, Render>()
+const renders = new WeakMap<PreparedQuery, Render>()
 
 /** The queries of one moment. Ids and names match in any case. No lookup takes longer because there are more queries. */
 export class QueryTable {
   /** Sorted by id. */
-  readonly all: readonly Query[]
-  readonly #byId = new Map<string, Query>()
-  readonly #byName = new Map<string, Query>()
+  readonly all: readonly PreparedQuery[]
+  readonly #byId = new Map<string, PreparedQuery>()
+  readonly #byName = new Map<string, PreparedQuery>()
   /** The lengths of the names of templates, longest first. */
   readonly #prefixLengths: readonly number[]
   /** What follows a dot in a name. */
   readonly #suffixes = new Set<string>()
 
-  constructor(queries: readonly Query[]) {
+  constructor(queries: readonly PreparedQuery[]) {
     this.all = queries.toSorted((a, b) => compareText(a.ID, b.ID))
     const lengths = new Set<number>()
     for (const query of this.all) {
@@ -32,11 +32,11 @@ export class QueryTable {
     this.#prefixLengths = [...lengths].sort((a, b) => b - a)
   }
 
-  withId(id: string): Query | undefined {
+  withId(id: string): PreparedQuery | undefined {
     return this.#byId.get(id.toLowerCase())
   }
 
-  named(name: string): Query | undefined {
+  named(name: string): PreparedQuery | undefined {
     return this.#byName.get(name.toLowerCase())
   }
 
@@ -48,9 +48,9 @@ export class QueryTable {
   /**
    * The query with this id, else with this name, else the template with the longest prefix of it. A template comes filled in.
    * It cannot be run by its id, which gives `template`.
-   * @throws TemplateError for a template that another release has stored and this one cannot read
+   * @throws QueryTemplateError for a template that another release has stored and this one cannot read
    */
-  resolve(idOrName: string): Query | 'template' | undefined {
+  resolve(idOrName: string): PreparedQuery | 'template' | undefined {
     const identified = this.withId(idOrName)
     if (identified !== undefined) return isTemplate(identified) ? 'template' : identified
     const query = this.named(idOrName) ?? this.#templateFor(idOrName.toLowerCase())
@@ -60,7 +60,7 @@ export class QueryTable {
     return { ...query, Service: render(idOrName) }
   }
 
-  #templateFor(name: string): Query | undefined {
+  #templateFor(name: string): PreparedQuery | undefined {
     for (const length of this.#prefixLengths) {
       const query = length < name.length ? this.#byName.get(name.slice(0, length)) : undefined
       if (query !== undefined && isTemplate(query)) return query

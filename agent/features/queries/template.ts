@@ -7,7 +7,7 @@ import type { Definition, ServiceQuery } from './query.ts'
 const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
 
 /** The message is Consul's where Consul refuses the same. */
-export class TemplateError extends CodedError<'QRY_TEMPLATE'> {
+export class QueryTemplateError extends CodedError<'QRY_TEMPLATE'> {
   override name = 'TemplateError'
 
   constructor(message: string) {
@@ -23,9 +23,10 @@ const PLACEHOLDER = /\$\$|\$\{([^}]*)(\}?)/g
 const MATCH = /^match\(\s*(-?\d+)\s*\)$/
 const ALLOWED = 'name.full, name.prefix, name.suffix, agent.segment and match(N)'
 
-/** @throws TemplateError for another type than `name_prefix_match`, a bad expression or a bad placeholder */
+/** @throws QueryTemplateError for another type than `name_prefix_match`, a bad expression or a bad placeholder */
 export function compileTemplate({ Name: prefix, Template, Service }: Definition): Render {
-  if (Template.Type !== 'name_prefix_match') throw new TemplateError(`Bad Template.Type '${Template.Type}'`)
+  if (Template.Type !== 'name_prefix_match')
+    throw new QueryTemplateError(`Bad Template.Type '${Template.Type}'`)
   const regexp = Template.Regexp === '' ? null : compileRegexp(Template.Regexp)
   const render: Render = (name) => {
     const matcher = regexp?.matcher(name)
@@ -56,14 +57,14 @@ export function compileTemplate({ Name: prefix, Template, Service }: Definition)
 function compileRegexp(expression: string): RE2JS {
   const { regexChars, regexInstructions } = FILTER_LIMITS
   if (expression.length > regexChars)
-    throw new TemplateError(`Bad Regexp: it is longer than ${regexChars} characters`)
+    throw new QueryTemplateError(`Bad Regexp: it is longer than ${regexChars} characters`)
   let regexp: RE2JS
   try {
     regexp = re2jsModule().RE2JS.compile(expression)
   } catch (error) {
-    throw new TemplateError(`Bad Regexp: ${(error as Error).message}`)
+    throw new QueryTemplateError(`Bad Regexp: ${(error as Error).message}`)
   }
-  if (regexp.programSize() > regexInstructions) throw new TemplateError('Bad Regexp: it is too complex')
+  if (regexp.programSize() > regexInstructions) throw new QueryTemplateError('Bad Regexp: it is too complex')
   return regexp
 }
 
@@ -74,10 +75,11 @@ function interpolate(
 ): string {
   return text.replace(PLACEHOLDER, (_, expression: string | undefined, brace: string) => {
     if (expression === undefined) return '$'
-    if (brace === '') throw new TemplateError(`Bad format '${text}' in ${path}: the closing brace is missing`)
+    if (brace === '')
+      throw new QueryTemplateError(`Bad format '${text}' in ${path}: the closing brace is missing`)
     const value = evaluate(expression.trim())
     if (value !== undefined) return value
-    throw new TemplateError(`Bad evaluation for '${text}' in ${path}: a template has only ${ALLOWED}`)
+    throw new QueryTemplateError(`Bad evaluation for '${text}' in ${path}: a template has only ${ALLOWED}`)
   })
 }
 

@@ -11,8 +11,8 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { pause } from '../../../runtime/wait.ts'
 import { HttpError, refused } from '../../http/base/errors.ts'
 import type { Submitted } from './definition.ts'
-import type { OwnCopy } from './own-copy.ts'
-import { type Definition, isNamed, QUERIES_MAX, type Query } from './query.ts'
+import type { OwnQueryCopy } from './own-copy.ts'
+import { type Definition, isNamed, type PreparedQuery, QUERIES_MAX } from './query.ts'
 import type { StoredTokens } from './stored-tokens.ts'
 
 /** How long a change may wait for its turn, and try again because those of other nodes came first. */
@@ -23,7 +23,7 @@ const SWEPT_MAX = 64
 
 interface WriterCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'propose'>
-  readonly copy: OwnCopy
+  readonly copy: OwnQueryCopy
   readonly tokens: StoredTokens
   /** Milliseconds that never go back. */
   readonly now: () => number
@@ -35,7 +35,7 @@ export interface QueryChange {
   /** Null deletes it. */
   readonly after: Submitted | null
   /** Throws to refuse. It gets the present query and state, and is called again after each lost race. */
-  readonly judge: (before: Query | undefined, view: StateView) => void
+  readonly judge: (before: PreparedQuery | undefined, view: StateView) => void
 }
 
 /** Changes queries. Every change writes one key with check-and-set, so names stay unique and the bound holds whoever writes. */
@@ -87,7 +87,7 @@ export class QueryWriter {
     ]
   }
 
-  #requireRoom(definition: Definition, before: Query | undefined, view: StateView): void {
+  #requireRoom(definition: Definition, before: PreparedQuery | undefined, view: StateView): void {
     const { table } = this.#with.copy
     const { Name: name, Session: id } = definition
     const namesake = isNamed(definition) ? table.named(name) : undefined

@@ -28,7 +28,7 @@ export type Phase = (typeof PHASES)[number]
 type NodeName = Pick<Member, 'id' | 'name'>
 
 /** What a node has to remember until it is back in service. */
-export interface Absence {
+export interface RebootAbsence {
   /** Chosen by the client that asked for the lock. */
   readonly ticket: string
   readonly phase: Phase
@@ -45,7 +45,7 @@ type Stored<T> = T & Pick<KvEntry, 'modifyIndex'>
 /** The keys of one moment as one node sees them, and the commands that change them. Each command fails if they have changed. */
 export class LockKeys {
   readonly holder: Stored<NodeName> | null
-  readonly absence: Stored<Absence> | null
+  readonly absence: Stored<RebootAbsence> | null
   /** Ids of the other nodes that have not finished a reboot. */
   readonly absent: readonly string[]
   /** Absences that an operator has ended with `uncordon`. Their nodes may be gone, so the next holder deletes them. */
@@ -66,7 +66,7 @@ export class LockKeys {
     this.#abandoned = others.filter((node) => cordonIndex(node) === 0).map((node) => ABSENCE_PREFIX + node)
     this.absent = others.filter((node) => cordonIndex(node) > 0)
     this.holder = decode(view.kvGet(LOCK_KEY), { id: '', name: 'an unknown node' })
-    this.absence = decode<Absence>(view.kvGet(ABSENCE_PREFIX + id), {
+    this.absence = decode<RebootAbsence>(view.kvGet(ABSENCE_PREFIX + id), {
       ticket: '',
       phase: 'returning',
       bootId: null,
@@ -90,7 +90,7 @@ export class LockKeys {
   }
 
   /** Drains this node and notes its absence. The services named in `exempt` keep their traffic. */
-  begin(absence: Absence, exempt: readonly string[]): Command {
+  begin(absence: RebootAbsence, exempt: readonly string[]): Command {
     const forget = this.#abandoned.map((key): KvOperation => ({ verb: 'delete', key }))
     return {
       type: 'kv.txn',
@@ -98,7 +98,7 @@ export class LockKeys {
     }
   }
 
-  update(absence: Absence): Command {
+  update(absence: RebootAbsence): Command {
     return { type: 'kv.txn', operations: [this.#note(absence)] }
   }
 
@@ -118,7 +118,7 @@ export class LockKeys {
     return { type: 'kv.txn', operations }
   }
 
-  #note({ ticket, phase, bootId, before, services }: Absence): KvOperation {
+  #note({ ticket, phase, bootId, before, services }: RebootAbsence): KvOperation {
     const value = encode({ ticket, phase, bootId, before, services })
     return {
       verb: 'cas',

@@ -9,7 +9,7 @@ import {
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { RebootConditions } from './conditions.ts'
-import { type Absence, LockKeys, type Phase } from './lock-keys.ts'
+import { LockKeys, type Phase, type RebootAbsence } from './lock-keys.ts'
 
 /** How often a node looks whether it can finish its reboot. Without one it does not look. */
 const LOOK_MS = 500
@@ -130,13 +130,23 @@ export class RebootLock {
     if (!(await this.#write(keys.hold(timeoutMs)))) return
     const { id, draining } = this.#with.client.status()
     const before = draining.includes(id) ? 'drained' : keys.isCordoned ? 'cordoned' : 'serving'
-    const absence: Absence = { ticket, phase: 'draining', bootId: this.#options.bootId, before, services: [] }
+    const absence: RebootAbsence = {
+      ticket,
+      phase: 'draining',
+      bootId: this.#options.bootId,
+      before,
+      services: [],
+    }
     // The visitors of an only copy have nowhere else to go, so it serves them for as long as it runs.
     if (await this.#write(keys.begin(absence, this.#with.conditions.onlyCopies())))
       this.#with.log.info('this node holds the reboot lock')
   }
 
-  async #step(keys: LockKeys, absence: Absence, { phase, timeoutMs, ignored }: LockRequest): Promise<void> {
+  async #step(
+    keys: LockKeys,
+    absence: RebootAbsence,
+    { phase, timeoutMs, ignored }: LockRequest,
+  ): Promise<void> {
     if (phase === 'returning' || this.#isOver(keys, absence)) return this.#return(keys, absence)
     if (!(await this.#write(keys.hold(timeoutMs)))) return
     if (phase !== 'running' || absence.phase !== 'draining') return
@@ -145,7 +155,7 @@ export class RebootLock {
     await this.#write(keys.update({ ...absence, phase, services: this.#with.conditions.services() }))
   }
 
-  async #return(keys: LockKeys, absence: Absence): Promise<void> {
+  async #return(keys: LockKeys, absence: RebootAbsence): Promise<void> {
     if (absence.phase === 'running') {
       this.#with.conditions.checkAgain()
       await this.#write(keys.update({ ...absence, phase: 'returning' }))
@@ -155,22 +165,22 @@ export class RebootLock {
   }
 
   /** True if the node has nothing more to expect of its client. */
-  #isOver(keys: LockKeys, absence: Absence): boolean {
+  #isOver(keys: LockKeys, absence: RebootAbsence): boolean {
     const isCalledOff = absence.phase === 'draining' && !keys.isCordoned
     return absence.phase === 'returning' || isCalledOff || !keys.holdsLock || this.#hasBooted(absence)
   }
 
-  #hasBooted({ bootId }: Absence): boolean {
+  #hasBooted({ bootId }: RebootAbsence): boolean {
     return bootId !== null && this.#options.bootId !== null && bootId !== this.#options.bootId
   }
 
-  #toReturn(absence: Absence): readonly string[] {
+  #toReturn(absence: RebootAbsence): readonly string[] {
     return this.#with.conditions.toReturn(absence.services, this.#hasBooted(absence))
   }
 
   async #waitingFor(
     keys: LockKeys,
-    absence: Absence | null,
+    absence: RebootAbsence | null,
     ignored: readonly string[],
   ): Promise<readonly string[]> {
     const { conditions } = this.#with

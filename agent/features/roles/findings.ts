@@ -4,13 +4,13 @@ import type { Host } from '../../contract/host.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { finding } from './codes.ts'
-import type { Replication } from './replication.ts'
+import type { DatabaseReplication } from './replication.ts'
 
 /** What is wrong with the databases of this node, and with the sets whose lease it holds. */
 export function roleSource(
   { node, catalog }: Pick<Host, 'node' | 'catalog'>,
   checks: Pick<RoleChecks, 'refusals'>,
-  replication: Pick<Replication, 'problems'>,
+  replication: Pick<DatabaseReplication, 'problems'>,
 ): FindingSource {
   return {
     find: () => [
@@ -51,7 +51,7 @@ export function roleSource(
 }
 
 function movedFindings(
-  problems: ReturnType<Replication['problems']>,
+  problems: ReturnType<DatabaseReplication['problems']>,
   catalog: Host['catalog']['store'],
 ): Finding[] {
   const moved = problems.filter(({ hasMoved }) => hasMoved)

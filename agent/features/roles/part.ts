@@ -6,7 +6,7 @@ import { SetRecords } from '../../../providers/roles/replication/records.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { roleSource } from './findings.ts'
-import { Replication } from './replication.ts'
+import { DatabaseReplication } from './replication.ts'
 import { addRolesRoutes } from './routes.ts'
 import type { RolesOptions } from './settings.ts'
 
@@ -36,7 +36,7 @@ export function setUp(host: Host<RolesOptions>): void {
     )
   }
   const checks = new RoleChecks({ local, catalog, access, hasSet, timers, log: host.log })
-  const replication = new Replication(host, records)
+  const replication = new DatabaseReplication(host, records)
   new OwnCopies({ ...host, local, access, timers })
   addRolesRoutes(host.routes, {
     records,

@@ -19,7 +19,7 @@ const replicatorModule = onFirstUse<typeof import('../../../providers/roles/repl
  * Claims the lease `replicate/SERVICE` for each service of which this node has a copy with the label, and runs a replicator for each
  * one that it holds. A cluster without the label has no such lease, and no session for one.
  */
-export class Replication {
+export class DatabaseReplication {
   readonly #host: Host
   readonly #records: SetRecords
   readonly #claims: LeaseClaims

@@ -4,7 +4,7 @@ import { type HeldLease, whileHeld } from '../../../consensus/client.ts'
 import type { Copies } from '../../../providers/sources/copies.ts'
 import { withinRoom } from '../../../providers/sources/origins/within-room.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
-import { Disk } from '../../../providers/sources/store/disk.ts'
+import { StoreDisk } from '../../../providers/sources/store/disk.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { onPath } from '../../../runtime/program.ts'
 import type { Host } from '../../contract/host.ts'
@@ -55,7 +55,7 @@ export function setUpFetching(host: Host<FilesOptions>, records: SourceRecords, 
   host.run('the cache of origins', { start, stop: async () => {} })
   const secret = (name: string): Buffer | null => host.views.clusterSecret?.(name) ?? null
   const bytesMax = (): number => host.options().mebibytesMax * 2 ** 20
-  const disk = new Disk(host.config().dataDir, node)
+  const disk = new StoreDisk(host.config().dataDir, node)
   const task = (lease: HeldLease, signal: AbortSignal): Promise<void> => {
     const fetcher = withinRoom(fetchOriginModule().fetchAny, disk)
     return watchersModule().watchOrigins(

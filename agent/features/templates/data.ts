@@ -38,13 +38,13 @@ export interface Instance {
   readonly labels: Texts
 }
 
-export interface Service {
+export interface TemplateService {
   readonly name: string
   readonly tags: readonly string[]
   readonly all_instances: readonly Instance[]
 }
 
-export interface Node {
+export interface TemplateNode {
   readonly name: string
   readonly address: string
   readonly alive: boolean
@@ -53,7 +53,7 @@ export interface Node {
   readonly meta: Texts
 }
 
-export interface Entry {
+export interface TemplateKeyEntry {
   readonly key: string
   /** The key without the prefix that was asked for. */
   readonly name: string
@@ -63,17 +63,17 @@ export interface Entry {
 
 /** The value of each kind of need. */
 export interface Values {
-  readonly services: readonly Service[]
-  readonly service: Service
-  readonly nodes: readonly Node[]
-  readonly this_node: Node | null
+  readonly services: readonly TemplateService[]
+  readonly service: TemplateService
+  readonly nodes: readonly TemplateNode[]
+  readonly this_node: TemplateNode | null
   readonly leases: readonly {
     readonly name: string
     readonly holder: string | null
     readonly local: boolean
   }[]
-  readonly key: Entry | null
-  readonly prefix: readonly Entry[]
+  readonly key: TemplateKeyEntry | null
+  readonly prefix: readonly TemplateKeyEntry[]
   /** Never the value, but a text that changes with it. Null if this node has no such secret. */
   readonly secret: string | null
 }
@@ -91,7 +91,7 @@ export const KINDS: readonly Kind[] = [
 ]
 
 /** Something that a template reads. */
-export interface Need<K extends Kind = Kind> {
+export interface TemplateDependency<K extends Kind = Kind> {
   readonly kind: K
   /** Of the service, key, prefix or secret; else empty. */
   readonly name: string

@@ -3,7 +3,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { pause } from '../../../runtime/wait.ts'
 import { TemplateError } from './language/errors.ts'
 import type { Template } from './language/template.ts'
-import type { Rendered, TemplateReader } from './reader.ts'
+import type { RenderedTemplate, TemplateReader } from './reader.ts'
 
 /** After this long without a change the file is looked at again, so an edit by hand is undone. */
 const IDLE_MS = 60_000
@@ -23,7 +23,7 @@ interface FollowCollaborators {
   /** The template as its file has it now. @throws TemplateError */
   load(): Promise<Template>
   /** @throws Error for the log */
-  install(rendered: Rendered, signal: AbortSignal): Promise<void>
+  install(rendered: RenderedTemplate, signal: AbortSignal): Promise<void>
   /** Called before the agent is asked again after a failure. */
   reconnect(): Promise<void>
   note(line: string): void
@@ -72,7 +72,7 @@ export class Following {
   }
 
   async #update(signal: AbortSignal): Promise<void> {
-    let rendered: Rendered
+    let rendered: RenderedTemplate
     try {
       rendered = await this.#with.reader.render(await this.#with.load(), signal)
     } catch (error) {

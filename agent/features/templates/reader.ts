@@ -7,14 +7,14 @@ import {
   type Kind,
   NAME_CHARS_MAX,
   NEEDS_MAX,
-  type Need,
   type Reading,
   SECRET_PATH,
+  type TemplateDependency,
   type Values,
 } from './data.ts'
 import { TemplateError } from './language/errors.ts'
 import { identifier } from './language/escaping.ts'
-import type { Data } from './language/scope.ts'
+import type { TemplateData } from './language/scope.ts'
 import type { Template } from './language/template.ts'
 import { PLACEHOLDER_PREFIX } from './language/values.ts'
 
@@ -23,12 +23,12 @@ const ROUNDS_MAX = 32
 const ANSWER_MS = 15_000
 
 /** A template with all its data in it. */
-export interface Rendered {
+export interface RenderedTemplate {
   readonly text: string
   readonly hasSecret: boolean
 }
 
-interface Known extends Need {
+interface Known extends TemplateDependency {
   reading?: Reading
   /** The value of a secret, until `reading` changes. */
   secret?: Buffer | undefined
@@ -53,7 +53,7 @@ export class TemplateReader {
    * Renders from the data of the last `refresh`, or from newer ones if the template needs more.
    * @throws TemplateError, which never has the value of a secret; CliError as `refresh`
    */
-  async render(template: Template, signal: AbortSignal): Promise<Rendered> {
+  async render(template: Template, signal: AbortSignal): Promise<RenderedTemplate> {
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const { result, used } = this.#attempt(template, this.#showsSecrets)
       const secrets = [...used.values()].filter(isSecret)
@@ -116,7 +116,7 @@ export class TemplateReader {
       used.set(id, known)
       return known
     }
-    const data: Data = {
+    const data: TemplateData = {
       get<K extends Kind>(kind: K, name = ''): Values[K] | undefined {
         const { reading } = use(kind, name)
         if (reading !== undefined && 'refused' in reading) throw new Error(reading.refused)

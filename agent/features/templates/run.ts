@@ -14,7 +14,7 @@ import { TemplateError } from './language/errors.ts'
 import { TEMPLATE_BYTES_MAX, Template } from './language/template.ts'
 import { Installer, type InstallOptions } from './output/installer.ts'
 import { staleMountOf } from './output/stale-mounts.ts'
-import { type Rendered, TemplateReader } from './reader.ts'
+import { type RenderedTemplate, TemplateReader } from './reader.ts'
 
 /** How long a single run waits for an agent that is starting. */
 const START_WAIT_MS = 30_000
@@ -47,7 +47,7 @@ export async function writeTemplate(
   const name = JSON.stringify(options.install.out)
   const ran = options.install.command.length > 0 ? ', and the command succeeded' : ''
   let isFirst = true
-  const install = async (rendered: Rendered, signal: AbortSignal): Promise<void> => {
+  const install = async (rendered: RenderedTemplate, signal: AbortSignal): Promise<void> => {
     const outcome = await installer.install(rendered, signal)
     if (outcome === 'written') io.note(`wrote ${name}${ran}`)
     else if (outcome === 'reloaded') io.note(`${name} was written before${ran}`)
@@ -89,7 +89,7 @@ async function renderOnce(
   template: Template,
   io: CliIo,
   signal: AbortSignal,
-): Promise<Rendered> {
+): Promise<RenderedTemplate> {
   const endMs = systemClock.now() + START_WAIT_MS
   for (let attempt = 0; ; attempt++) {
     try {

@@ -1,12 +1,12 @@
-import { type Fields, record, records } from '../../cli/client-command.ts'
+import { type AnswerFields, record, records } from '../../cli/client-command.ts'
 import { paragraphs, renderTable } from '../../cli/table.ts'
 
 /** The lines of `constellation traefik explain` for an answer of the API. */
-export function explainText(answer: Fields): readonly string[] {
+export function explainText(answer: AnswerFields): readonly string[] {
   return paragraphs([head(answer), ...records(answer.instances).map(instanceLines), problemLines(answer)])
 }
 
-function head({ reason, counts, held, gone }: Fields): readonly string[] {
+function head({ reason, counts, held, gone }: AnswerFields): readonly string[] {
   const { routers, services, servers } = record(counts)
   const lines = [
     typeof reason === 'string' ? `not served: ${reason}` : 'served',
@@ -19,7 +19,7 @@ function head({ reason, counts, held, gone }: Fields): readonly string[] {
   return lines
 }
 
-function instanceLines(instance: Fields): readonly string[] {
+function instanceLines(instance: AnswerFields): readonly string[] {
   const source = typeof instance.source === 'string' ? ` (${instance.source})` : ''
   const where = `${instance.service} on ${instance.node}, ${instance.instance}${source}`
   const fate = instance.inDocument === true ? 'in the document' : `not in the document: ${instance.why}`
@@ -42,7 +42,7 @@ function instanceLines(instance: Fields): readonly string[] {
   ]
 }
 
-function problemLines({ problems, instances, withoutServer, counts }: Fields): readonly string[] {
+function problemLines({ problems, instances, withoutServer, counts }: AnswerFields): readonly string[] {
   if (instances !== undefined) return []
   const lines = [
     ...records(withoutServer).map(

@@ -1,6 +1,6 @@
 import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
-import type { ProbeResult, ProbeTarget } from '../../../discovery/mesh/guests/probe.ts'
+import type { MeshProbeResult, MeshProbeTarget } from '../../../discovery/mesh/guests/probe.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { Dial, DialResult, DialTarget } from '../rules/reach.ts'
 import { ownAddresses } from './addresses.ts'
@@ -13,12 +13,12 @@ const ASK_MS = 5000
 
 interface DialCollaborators {
   readonly membership: Pick<Membership, 'members' | 'get' | 'local' | 'seeds'>
-  readonly mesh: { probe(target: ProbeTarget): Promise<ProbeResult> }
+  readonly mesh: { probe(target: MeshProbeTarget): Promise<MeshProbeResult> }
   readonly reports: Pick<NodeReports, 'ask' | 'offer'>
 }
 
 /** The result of a probe that this host has made. */
-export function dialOf(from: string, to: string, { outcome, seenAs, clusterName }: ProbeResult): Dial {
+export function dialOf(from: string, to: string, { outcome, seenAs, clusterName }: MeshProbeResult): Dial {
   return { from, to, outcome, seenAs, clusterName, via: ownAddresses().get(seenAs ?? '') }
 }
 

@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isLoopback } from '../../config/host-port.ts'
 import type { Config } from '../../config/types.ts'
-import { type Disk, SYNC_MS_MAX } from '../rules/host.ts'
+import { type DiskFacts, SYNC_MS_MAX } from '../rules/host.ts'
 
 /** By the numbers of statfs(2): tmpfs, ramfs, NFS, CIFS, SMB2. */
-const MEDIA: ReadonlyMap<number, Disk['medium']> = new Map([
+const MEDIA: ReadonlyMap<number, DiskFacts['medium']> = new Map([
   [0x01021994, 'memory'],
   [0x858458f6, 'memory'],
   [0x6969, 'network'],
@@ -17,7 +17,10 @@ const MEDIA: ReadonlyMap<number, Disk['medium']> = new Map([
 const WAIT_MS_MAX = 3000
 
 /** The file system that has the data directory, or will have it. */
-export async function readDisk({ dataDir: path, mesh }: Pick<Config, 'dataDir' | 'mesh'>): Promise<Disk> {
+export async function readDisk({
+  dataDir: path,
+  mesh,
+}: Pick<Config, 'dataDir' | 'mesh'>): Promise<DiskFacts> {
   const isTrial =
     isLoopback(mesh.listen.host) && [tmpdir(), '/dev/shm'].some((folder) => path.startsWith(`${folder}/`))
   for (let folder = path; ; folder = dirname(folder)) {

@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises'
 import { glob, readFile } from 'node:fs/promises'
 import type { DnsServer } from '../../../discovery/dns/server.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { Resolvers } from '../rules/host.ts'
+import type { ResolverFacts } from '../rules/host.ts'
 import { dialable, resolve } from './addresses.ts'
 
 const RESOLVER_FILES = [
@@ -20,7 +20,7 @@ export async function askResolvers(
   node: string,
   domain: string,
   server: Pick<DnsServer, 'address' | 'loops'>,
-): Promise<Resolvers> {
+): Promise<ResolverFacts> {
   const listen = dialable(server.address())
   const [loops, file] = await Promise.all([server.loops(), fileNaming(domain)])
   const name = `${node}.node.${domain}`

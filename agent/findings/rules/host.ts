@@ -9,7 +9,7 @@ const LATE_MS_MAX = 250
 const CLOCK_MS_MAX = 60_000
 
 /** The file system of the data directory. */
-export interface Disk {
+export interface DiskFacts {
   readonly path: string
   readonly freeBytes: number
   readonly medium: 'disk' | 'memory' | 'network'
@@ -18,7 +18,10 @@ export interface Disk {
 }
 
 /** A disk that is full, or that does not keep what it was given. */
-export function diskFindings(node: string, { path, freeBytes, medium, isTrial }: Disk): readonly Finding[] {
+export function diskFindings(
+  node: string,
+  { path, freeBytes, medium, isTrial }: DiskFacts,
+): readonly Finding[] {
   const found: Finding[] = []
   if (freeBytes < (isTrial ? FREE_BYTES_MIN : FREE_BYTES_LOW)) {
     const severity = freeBytes < FREE_BYTES_MIN ? 'fail' : 'warn'
@@ -37,7 +40,7 @@ export function diskFindings(node: string, { path, freeBytes, medium, isTrial }:
 }
 
 /** The line of a disk without findings. */
-export function diskSummary({ path, freeBytes }: Disk): Summary {
+export function diskSummary({ path, freeBytes }: DiskFacts): Summary {
   return ok('disk', `${sized(freeBytes)} free in ${path}`)
 }
 
@@ -94,7 +97,7 @@ export function portFindings(node: string, taken: readonly TakenPort[]): readonl
 }
 
 /** What questions to the resolvers have shown. */
-export interface Resolvers {
+export interface ResolverFacts {
   readonly domain: string
   readonly listen: HostPort
   /** Recursors that sent a question back. */
@@ -106,7 +109,7 @@ export interface Resolvers {
 /** Resolvers that ask the agent too much or not at all. */
 export function resolverFindings(
   node: string,
-  { domain, listen, looping, unresolved }: Resolvers,
+  { domain, listen, looping, unresolved }: ResolverFacts,
 ): readonly Finding[] {
   const loops = looping.map((subject) => {
     const remedy = `Take it out of \`dns.recursors\`. It should send only this domain to the agent: \`Domains=~${domain}\` for systemd-resolved.`

@@ -2,12 +2,12 @@ import type { FastifyRequest } from 'fastify'
 import { invalid } from '../../security/access/errors.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import {
+  type AccessRole,
   type Grants,
   HIDDEN,
   hashSecret,
   type Identity,
   type Policy,
-  type Role,
   type Token,
 } from '../../security/access/state/records.ts'
 import { bodyBytes, bodyJson } from '../base/body.ts'
@@ -40,7 +40,7 @@ export function parsePolicy(fields: Fields, id: string): Policy {
 }
 
 /** A role. @throws AccessError, HttpError 400 */
-export function parseRole(fields: Fields, id: string, directory: Directory): Role {
+export function parseRole(fields: Fields, id: string, directory: Directory): AccessRole {
   return { id, name: fields.string('Name'), ...parseGrants(fields, directory) }
 }
 

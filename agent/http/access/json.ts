@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { ANONYMOUS_SECRET } from '../../security/access/known-callers.ts'
 import { BUILT_IN_TOKEN } from '../../security/access/state/built-in.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
-import type { Grants, Indexes, Policy, Role, Token } from '../../security/access/state/records.ts'
+import type { AccessRole, Grants, Indexes, Policy, Token } from '../../security/access/state/records.ts'
 import { HIDDEN } from '../../security/access/state/records.ts'
 
 /** A policy as Consul shows it. */
@@ -18,7 +18,7 @@ export function policyJson(policy: Policy & Indexes): object {
 }
 
 /** A role as Consul shows it. */
-export function roleJson(role: Role & Indexes, directory: Directory): object {
+export function roleJson(role: AccessRole & Indexes, directory: Directory): object {
   return stamped(role, { ID: role.id, Name: role.name, ...grantsJson(role, directory) })
 }
 
@@ -50,7 +50,7 @@ function grantsJson({ description, policies, identities }: Grants, { records }: 
 
 function linksJson(
   ids: readonly string[],
-  known: ReadonlyMap<string, Policy | Role>,
+  known: ReadonlyMap<string, Policy | AccessRole>,
 ): readonly object[] | undefined {
   return unlessEmpty(ids.flatMap((id) => known.get(id) ?? []).map(({ id, name }) => ({ ID: id, Name: name })))
 }

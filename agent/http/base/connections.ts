@@ -19,7 +19,7 @@ interface Pending {
 }
 
 /** Answers what reaches a connection but no route: errors, and requests that Node would refuse without a text. */
-export class Connections {
+export class HttpConnections {
   /** The request each connection is busy with. */
   readonly #pending = new WeakMap<Socket, Pending>()
   /** The answers that wait behind another one. */

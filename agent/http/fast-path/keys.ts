@@ -10,7 +10,7 @@ import { queryDecisions } from '../reads/decision-reads.ts'
 import { kvJson } from '../reads/kv-entry.ts'
 import { type ReadOptions, readHeaderLines, readOptions } from '../reads/read-options.ts'
 import { FAST_PATH_BYTES_MAX, type FastPathClient } from './connection.ts'
-import { recordWrite, type Sender } from './recorded.ts'
+import { type RequestSender, recordWrite } from './recorded.ts'
 import type { PlainRequest } from './request.ts'
 
 /** An answer without the headers that all have. `headers`: whole lines. `body`: one character for each byte. */
@@ -33,7 +33,7 @@ export function answerKey(
   request: PlainRequest,
   body: Buffer,
   client: FastPathClient,
-  sender: Sender,
+  sender: RequestSender,
 ): Promise<KeyAnswer | null> | null {
   if (!context.hosts.has(request.host) || body.length > context.config.kv.valueBytesMax) return null
   try {

@@ -6,7 +6,7 @@ import { outcomeOf } from '../../security/audit/outcome.ts'
 import { answerFor } from '../base/error-answers.ts'
 
 /** Who sent a request, and from which address. */
-export interface Sender {
+export interface RequestSender {
   readonly caller: Caller
   readonly from: string
 }
@@ -14,7 +14,7 @@ export interface Sender {
 /** Adds the write of one key to the audit log when its proposal ends, before anybody who waits for it later. */
 export function recordWrite(
   auditLog: AuditLog,
-  { caller, from }: Sender,
+  { caller, from }: RequestSender,
   key: ByteKey,
   { type }: Command,
   proposal: Promise<CommandResult>,

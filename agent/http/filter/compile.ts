@@ -1,15 +1,15 @@
 import { FilterError } from './errors.ts'
 import { type Expression, FILTER_LIMITS, type Path } from './expression.ts'
 import { leafTest } from './leaf.ts'
-import type { Shape } from './shape.ts'
+import type { FilterShape } from './shape.ts'
 
 /** A test of an object. `bound`: the values of the names that `any` and `all` introduced. */
 type Test = (root: unknown, bound: readonly unknown[]) => boolean
 
 /** What a selector can begin with: a field of the object, or a bound name. */
 interface Scope {
-  readonly root: Shape
-  readonly names: ReadonlyMap<string, { readonly shape: Shape; readonly slot: number }>
+  readonly root: FilterShape
+  readonly names: ReadonlyMap<string, { readonly shape: FilterShape; readonly slot: number }>
   readonly work: Work
   /** Whether this is inside an `any` or `all`. */
   readonly isNested: boolean
@@ -28,7 +28,7 @@ type Collection = Extract<Expression, { readonly kind: 'any' | 'all' }>
  * @throws FilterError `FLT_SELECTOR` for a field that the objects do not have, `FLT_OPERATOR`, `FLT_VALUE`, `FLT_REGEX`. The test
  * itself throws `FLT_WORK` for an object whose nested collections have too many elements.
  */
-export function compileFilter(expression: Expression, shape: Shape): (object: unknown) => boolean {
+export function compileFilter(expression: Expression, shape: FilterShape): (object: unknown) => boolean {
   const work = { nestedElements: 0 }
   const test = compile(expression, { root: shape, names: new Map(), work, isNested: false })
   return (object) => {
@@ -64,7 +64,7 @@ function compileMatch(match: Match, scope: Scope): Test {
 }
 
 /** Follows a path to its value. A list on the way matches if any of its elements does. */
-function walk(shape: Shape, path: Path, match: Match): (value: unknown) => boolean {
+function walk(shape: FilterShape, path: Path, match: Match): (value: unknown) => boolean {
   const [name, ...rest] = path
   if (name === undefined) return leafTest(shape, match)
   switch (shape.kind) {
@@ -102,7 +102,7 @@ function compileCollection(collection: Collection, scope: Scope): Test {
       `"${collection.kind}" wants a list or a map, which "${collection.path.join('.')}" is not`,
     )
   }
-  const key: Shape = { kind: of.kind === 'list' ? 'number' : 'string' }
+  const key: FilterShape = { kind: of.kind === 'list' ? 'number' : 'string' }
   const [first, second] = collection.names
   const names = new Map(scope.names)
   const slot = [...names.values()].reduce((next, name) => Math.max(next, name.slot + 1), 0)
@@ -129,10 +129,10 @@ function compileCollection(collection: Collection, scope: Scope): Test {
 
 /** Follows a path that must not lead through a list. */
 function straight(
-  shape: Shape,
+  shape: FilterShape,
   path: Path,
   whole: Path,
-): { readonly shape: Shape; readonly value: (object: unknown) => unknown } {
+): { readonly shape: FilterShape; readonly value: (object: unknown) => unknown } {
   let of = shape
   for (const name of path) {
     const next = of.kind === 'struct' ? of.fields.get(name) : of.kind === 'map' ? of.element : undefined

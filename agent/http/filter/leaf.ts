@@ -2,7 +2,7 @@ import { parseBoolean } from '../base/query.ts'
 import { FilterError } from './errors.ts'
 import type { Expression } from './expression.ts'
 import { regexTest } from './regex.ts'
-import type { Shape } from './shape.ts'
+import type { FilterShape } from './shape.ts'
 
 type Match = Extract<Expression, { readonly kind: 'match' }>
 
@@ -19,7 +19,7 @@ const NAMES: Readonly<Record<Match['operator'], string>> = {
  * Makes the test that a comparison applies to the value its selector finds. An undefined value counts as the zero value.
  * @throws FilterError `FLT_OPERATOR` if the operator does not fit the kind of value, `FLT_VALUE`, `FLT_REGEX`
  */
-export function leafTest(shape: Shape, match: Match): (value: unknown) => boolean {
+export function leafTest(shape: FilterShape, match: Match): (value: unknown) => boolean {
   const ask = positiveTest(shape, match)
   if (ask === null) {
     const { operator, isNegated, path } = match
@@ -31,7 +31,7 @@ export function leafTest(shape: Shape, match: Match): (value: unknown) => boolea
 }
 
 function positiveTest(
-  shape: Shape,
+  shape: FilterShape,
   { operator, value: wanted, path }: Match,
 ): ((value: unknown) => boolean) | null {
   const selector = path.join('.')
@@ -74,7 +74,11 @@ function isNil(value: unknown): boolean {
   return value === undefined || value === null
 }
 
-function elementTest(element: Shape, wanted: string, selector: string): ((value: unknown) => boolean) | null {
+function elementTest(
+  element: FilterShape,
+  wanted: string,
+  selector: string,
+): ((value: unknown) => boolean) | null {
   if (element.kind !== 'string' && element.kind !== 'number' && element.kind !== 'boolean') return null
   const sought =
     element.kind === 'string'

@@ -4,7 +4,7 @@ import { firstParam } from '../base/query.ts'
 import { compileFilter } from './compile.ts'
 import { FilterError } from './errors.ts'
 import { parseFilter } from './parse.ts'
-import type { Shape } from './shape.ts'
+import type { FilterShape } from './shape.ts'
 
 /** A test for objects as they are sent. */
 export type WireFilter = (object: unknown) => boolean
@@ -16,7 +16,7 @@ const everything: WireFilter = () => true
  * The test itself also throws if it takes too much work.
  * @throws HttpError with what is wrong: 400 below /v1/agent and 500 elsewhere, as Consul does.
  */
-export function requestFilter(request: FastifyRequest, shape: Shape): WireFilter {
+export function requestFilter(request: FastifyRequest, shape: FilterShape): WireFilter {
   const text = firstParam(request.query, 'filter') ?? ''
   if (text === '') return everything
   const test = told(request, () => compileFilter(parseFilter(text), shape))

@@ -1,13 +1,13 @@
 import type { TSchema } from 'typebox'
 
 /** The kinds of the values in an object. Selectors are checked against it. */
-export type Shape =
+export type FilterShape =
   | { readonly kind: 'string' | 'boolean' | 'number' }
   /** An absent value counts as the zero value, as in Go. */
-  | { readonly kind: 'struct'; readonly fields: ReadonlyMap<string, Shape> }
-  | { readonly kind: 'map' | 'list'; readonly element: Shape }
+  | { readonly kind: 'struct'; readonly fields: ReadonlyMap<string, FilterShape> }
+  | { readonly kind: 'map' | 'list'; readonly element: FilterShape }
 
-const NOTHING: Shape = { kind: 'struct', fields: new Map() }
+const NOTHING: FilterShape = { kind: 'struct', fields: new Map() }
 
 interface JsonSchema {
   readonly type?: string
@@ -19,11 +19,11 @@ interface JsonSchema {
 }
 
 /** The shape of what a schema describes. For a union it is the first kind that is not null. */
-export function shapeOf(schema: TSchema): Shape {
+export function shapeOf(schema: TSchema): FilterShape {
   return read(schema as JsonSchema)
 }
 
-function read(schema: JsonSchema): Shape {
+function read(schema: JsonSchema): FilterShape {
   if (schema.anyOf !== undefined) return read(schema.anyOf.find(({ type }) => type !== 'null') ?? {})
   const type = schema.type ?? typeof schema.const
   if (type === 'string' || type === 'boolean') return { kind: type }

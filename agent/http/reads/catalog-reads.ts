@@ -11,7 +11,7 @@ import type { RouteDescription, Routes } from '../route-table.ts'
 import { instancesOf } from './catalog-lookups.ts'
 import { readOptions, setOwnViewHeaders } from './read-options.ts'
 import { markFiltered } from './readable.ts'
-import type { Rendering } from './shared-renders.ts'
+import type { RenderedBody } from './shared-renders.ts'
 
 /** What a request reads of the catalog. */
 export interface CatalogRead {
@@ -71,7 +71,7 @@ async function sendCatalogRead(
   const isKnown = read.selector.kind === 'service' && instancesOf(catalog, read.selector.name).length > 0
   if (!isKnown) await catalogKnown(context, reply)
   const index = catalog.isOwnIndex(options.index) ? options.index : 0
-  const render = (): Rendering => {
+  const render = (): RenderedBody => {
     let isFiltered = false
     const visible = visibleCatalog(catalog, knownCaller(request), () => {
       isFiltered = true

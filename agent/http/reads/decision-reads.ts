@@ -5,7 +5,7 @@ import { admitted, refusalOf } from '../base/permissions.ts'
 import { clientSignal } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { Pass } from './blocking.ts'
-import { type ReadOptions, type ReadState, readOptions, setReadHeaders } from './read-options.ts'
+import { type ReadMeta, type ReadOptions, readOptions, setReadHeaders } from './read-options.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -33,7 +33,7 @@ export interface DecisionQuery<B = Body> {
   body(view: StateView): B
 }
 
-interface Answer<B> extends ReadState {
+interface Answer<B> extends ReadMeta {
   readonly body: B
 }
 

@@ -20,7 +20,7 @@ export interface ReadOptions {
 }
 
 /** What the headers of a store read say. */
-export interface ReadState extends ContactState {
+export interface ReadMeta extends ContactState {
   readonly index: number | bigint
   readonly consistency: Consistency
 }
@@ -80,7 +80,7 @@ export function parseWait(text: string): number {
 }
 
 /** Sets Consul's four headers. They always go together, because Go's client stops reading them at the first that is missing. */
-export function setReadHeaders(reply: FastifyReply, state: ReadState): void {
+export function setReadHeaders(reply: FastifyReply, state: ReadMeta): void {
   reply.header('x-consul-index', shownIndex(state))
   setContactHeaders(reply, state)
   // The node's own copy is the cache: it has every answer, and changes are pushed to it.
@@ -89,18 +89,18 @@ export function setReadHeaders(reply: FastifyReply, state: ReadState): void {
 }
 
 /** The same four headers as lines of text. */
-export function readHeaderLines(state: ReadState): string {
+export function readHeaderLines(state: ReadMeta): string {
   return (
     `x-consul-index: ${shownIndex(state)}\r\nx-consul-knownleader: ${state.knownLeader}\r\n` +
     `x-consul-lastcontact: ${shownContact(state)}\r\nx-consul-effective-consistency: ${shownConsistency(state)}\r\n`
   )
 }
 
-function shownIndex({ index }: ReadState): string {
+function shownIndex({ index }: ReadMeta): string {
   return String(index < 1 ? 1 : index)
 }
 
-function shownConsistency({ consistency }: ReadState): string {
+function shownConsistency({ consistency }: ReadMeta): string {
   return consistency === 'default' ? 'leader' : consistency
 }
 

@@ -1,11 +1,11 @@
 /** A body, and whether the rights of its reader kept something out of it. */
-export interface Rendering {
+export interface RenderedBody {
   readonly text: string
   readonly isFiltered: boolean
 }
 
 /** A body that several replies share. */
-interface SharedRender extends Rendering {
+interface SharedRender extends RenderedBody {
   readonly bytes: Buffer
 }
 
@@ -56,7 +56,7 @@ export class SharedRenders {
   }
 
   /** The body of this URL for callers of one `scope`, as of `index`. `render` makes it if none is kept. */
-  get(url: string, index: number, scope: string, render: () => Rendering): SharedRender {
+  get(url: string, index: number, scope: string, render: () => RenderedBody): SharedRender {
     const key = `${scope} ${material(url)}`
     const now = this.#options.now()
     const known = this.#entries.get(key)

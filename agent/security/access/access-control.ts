@@ -9,7 +9,7 @@ import { isShutOut } from './cluster-boundary.ts'
 import { RightsChanged } from './errors.ts'
 import { KnownCallers } from './known-callers.ts'
 import type { Directory } from './state/directory.ts'
-import { OwnCopy } from './state/own-copy.ts'
+import { OwnAccessCopy } from './state/own-copy.ts'
 import type { Purpose } from './state/records.ts'
 
 const UNDECIDED = uniformCaller('undecided', 'unknown', false)
@@ -47,7 +47,7 @@ export class AccessControl implements Callers {
   runsProjects = false
   readonly #options: AccessOptions
   readonly #with: AccessCollaborators
-  readonly #copy: OwnCopy
+  readonly #copy: OwnAccessCopy
   readonly #peers = new WeakMap<Socket, Peer>()
   readonly #listeners = new Listeners()
   readonly #stops: (() => void)[] = []
@@ -59,7 +59,7 @@ export class AccessControl implements Callers {
   constructor(options: AccessOptions, collaborators: AccessCollaborators) {
     this.#options = options
     this.#with = collaborators
-    this.#copy = new OwnCopy(options.dataDir, { ...collaborators, onChange: this.#review })
+    this.#copy = new OwnAccessCopy(options.dataDir, { ...collaborators, onChange: this.#review })
     this.#callers = new KnownCallers(this.#copy.directory, collaborators.wall)
   }
 

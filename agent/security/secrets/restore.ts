@@ -1,6 +1,6 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
 import type { Choice, RestoreTarget } from '../../cluster/snapshot/decision.ts'
-import { decodeSealed, encodeSealed, type Keyring, type SecretKind, seal, unseal } from './seal.ts'
+import { decodeSealed, encodeSealed, type SealingKeyring, type SecretKind, seal, unseal } from './seal.ts'
 
 /** What a restore does with a secret. */
 interface SecretPlan {
@@ -19,7 +19,7 @@ export function planSecret(
   kind: SecretKind,
   saved: KeyRecord | undefined,
   { view, isOwn, choices: { oldKey } }: RestoreTarget,
-  { ring, choice }: { readonly ring: Keyring; readonly choice: Choice | undefined },
+  { ring, choice }: { readonly ring: SealingKeyring; readonly choice: Choice | undefined },
 ): SecretPlan {
   const present = view.kvGet(kind.key)
   const records = present === undefined ? [] : [present]

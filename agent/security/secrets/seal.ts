@@ -26,14 +26,14 @@ export interface Sealed {
 }
 
 /** The cluster keys of this node. */
-export type Keyring = Pick<RingStore, 'ring' | 'keys'>
+export type SealingKeyring = Pick<RingStore, 'ring' | 'keys'>
 
 const CIPHER = 'aes-256-gcm'
 const NONCE_BYTES = 12
 const HEAD_BYTES = NONCE_BYTES + 16
 
 /** Encrypts a secret with the primary key. Nobody without that key can exchange its label. @throws Error if there is no key */
-export function seal(kind: SecretKind, { label, text }: Secret, ring: Keyring): Sealed {
+export function seal(kind: SecretKind, { label, text }: Secret, ring: SealingKeyring): Sealed {
   const [primary] = ring.keys()
   if (primary === undefined) throw new Error(`the ${kind.purpose} needs a cluster key`)
   const nonce = randomBytes(NONCE_BYTES)
@@ -89,7 +89,7 @@ export function decodeSealed(
 }
 
 /** The `keyVersion` of what this node seals now. */
-export function keyVersionOf({ ring }: Keyring): number {
+export function keyVersionOf({ ring }: SealingKeyring): number {
   return ring?.primary.version ?? 0
 }
 

@@ -42,7 +42,7 @@ export function whenChanged<T>(paths: readonly string[], read: () => T): () => T
  * The last usable secrets of the HTTPS server. It looks for new ones when it is asked, at most once a second. So an idle agent
  * does nothing, and a host that wakes from sleep serves no expired certificate.
  */
-export class Credentials {
+export class TlsCredentials {
   readonly #with: CredentialSources
   #secrets: ServerSecrets | null = null
   #problem: string | null = null

@@ -5,7 +5,7 @@ import type { Logger } from 'pino'
 import type { Counter } from 'prom-client'
 import type { TlsConfig } from '../../config/types.ts'
 import type { Peer } from '../access/caller.ts'
-import type { Credentials, ServerSecrets } from './credentials.ts'
+import type { ServerSecrets, TlsCredentials } from './credentials.ts'
 
 interface HandshakeOptions extends Pick<TlsConfig, 'clientCaFile' | 'clientAuth' | 'clientRoles'> {
   /** Most unfinished handshakes. The oldest one makes room for a new one. */
@@ -13,7 +13,7 @@ interface HandshakeOptions extends Pick<TlsConfig, 'clientCaFile' | 'clientAuth'
 }
 
 interface HandshakeCollaborators {
-  readonly credentials: Pick<Credentials, 'current'>
+  readonly credentials: Pick<TlsCredentials, 'current'>
   /** Takes a connection whose handshake is done. */
   readonly serve: (socket: TLSSocket, client: Peer | null) => void
   readonly log: Logger

@@ -8,7 +8,7 @@ import { type KeyPair, readClientCa, readKeyPair } from '../../config/certificat
 import type { Config, TlsConfig } from '../../config/types.ts'
 import type { Peer } from '../access/caller.ts'
 import type { ClusterAuthority } from './cluster-authority.ts'
-import { type CertificateReport, Credentials, whenChanged } from './credentials.ts'
+import { type CertificateReport, TlsCredentials, whenChanged } from './credentials.ts'
 import { Handshakes } from './handshakes.ts'
 
 /** How this node serves HTTPS. */
@@ -37,7 +37,7 @@ export class Https {
   readonly #with: HttpsCollaborators
   readonly #refused: Counter<'reason'>
   #authority: ClusterAuthority | null = null
-  #credentials: Credentials | null = null
+  #credentials: TlsCredentials | null = null
   #handshakes: Handshakes | null = null
 
   constructor(config: Config, collaborators: HttpsCollaborators) {
@@ -76,7 +76,7 @@ export class Https {
         : whenChanged([files.cert, files.key], () => readKeyPair(files))
     const clientCa =
       clientCaFile === null ? null : whenChanged([clientCaFile], () => readClientCa(clientCaFile))
-    this.#credentials = new Credentials({ ...this.#with, pair, clientCa })
+    this.#credentials = new TlsCredentials({ ...this.#with, pair, clientCa })
     // The files may be damaged before the first client comes.
     if (files !== null) this.#credentials.current()
   }

@@ -1,7 +1,7 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
 import type { PartDecision, RestoreTarget } from '../../cluster/snapshot/decision.ts'
 import { planSecret } from '../secrets/restore.ts'
-import type { Keyring } from '../secrets/seal.ts'
+import type { SealingKeyring } from '../secrets/seal.ts'
 import { AUTHORITY } from './authority-secret.ts'
 
 const OR_KEEP = 'or go on without that root with --tls-root keep (?tls-root=keep over HTTP)'
@@ -10,7 +10,7 @@ const OR_KEEP = 'or go on without that root with --tls-root keep (?tls-root=keep
 export function decideAuthority(
   saved: readonly KeyRecord[],
   target: RestoreTarget,
-  ring: Keyring,
+  ring: SealingKeyring,
 ): PartDecision {
   const { tlsRoot: choice, oldKey } = target.choices
   const { outcome, records } = planSecret(AUTHORITY, saved[0], target, { ring, choice })

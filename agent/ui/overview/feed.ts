@@ -40,7 +40,7 @@ export class OverviewFeed {
     this.#witnesses = new Witnesses(context)
   }
 
-  /** Server-sent events, each with an `Update`, until `signal` aborts. A slow reader skips states, so nothing queues. */
+  /** Server-sent events, each with an `OverviewUpdate`, until `signal` aborts. A slow reader skips states, so nothing queues. */
   async *texts(signal: AbortSignal, may: (right: Right) => boolean): AsyncGenerator<string> {
     const { catalog, membership, clusterEvents } = this.#context
     const change = new WakeUp()

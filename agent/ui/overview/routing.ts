@@ -7,10 +7,10 @@ import { type JsonObject, objectAt } from '../../../providers/traefik/syntax/jso
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
-import type { Break, Copy, Router } from '../model.ts'
+import type { Break, OverviewCopy, Router } from '../model.ts'
 
 /** The routers that an instance declares or gets requests from, and how far its route works. */
-export interface Routing extends Pick<Copy, 'route'> {
+export interface Routing extends Pick<OverviewCopy, 'route'> {
   readonly routers: readonly Router[]
   /** Its label `constellation.drain` keeps traffic away. */
   readonly isDrained?: boolean

@@ -8,22 +8,22 @@ import {
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { nodesJson } from '../../http/api/nodes.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
-import type { Check, Copy, Host, Service } from '../model.ts'
+import type { Check, OverviewCopy, OverviewHost, OverviewService } from '../model.ts'
 import type { Routing, RoutingOf } from './routing.ts'
 import type { Witnesses } from './witnesses.ts'
 
 /** An overview is made after each change, and most records are still the same. */
-const summaries = new WeakMap<NodeRecord, Pick<Host, 'services' | 'checks'>>()
-const declaredRows = new WeakMap<NodeRecord, Host>()
+const summaries = new WeakMap<NodeRecord, Pick<OverviewHost, 'services' | 'checks'>>()
+const declaredRows = new WeakMap<NodeRecord, OverviewHost>()
 
-type HostStatus = Pick<Host, 'id' | 'name' | 'address' | 'status' | 'role' | 'cordoned' | 'draining'>
+type HostStatus = Pick<OverviewHost, 'id' | 'name' | 'address' | 'status' | 'role' | 'cordoned' | 'draining'>
 
 /** A service with its copies and routers. There is no `routingOf` without the provider for Traefik. */
 export function serviceRow(
   name: string,
   instances: readonly CatalogInstance[],
   routingOf: RoutingOf = () => ({ routers: [], route: null }),
-): Service {
+): OverviewService {
   const all = instances.map((instance) => ({ instance, ...routingOf(instance) }))
   return {
     name,
@@ -32,7 +32,10 @@ export function serviceRow(
   }
 }
 
-function copyOf({ node, service, checks, status }: CatalogInstance, { route, isDrained }: Routing): Copy {
+function copyOf(
+  { node, service, checks, status }: CatalogInstance,
+  { route, isDrained }: Routing,
+): OverviewCopy {
   const host = service.address || node.record.address
   const isOut = isDrained || node.cordoned || checks.some(isMaintenance)
   return {
@@ -54,12 +57,12 @@ function failing(checks: readonly HealthCheck[]): readonly Check[] {
 }
 
 /** The nodes of the cluster, and the declared ones. */
-export function hostRows(context: HttpContext, witnesses: Witnesses): readonly Host[] {
+export function hostRows(context: HttpContext, witnesses: Witnesses): readonly OverviewHost[] {
   const { catalog } = context
   const agents = nodesJson(context)
   const names = new Set(agents.map(({ name }) => name))
   const declared = catalog.nodes().filter(({ record }) => !names.has(record.name))
-  const rowOf = ({ id, name, address, status, role, cordoned, draining }: HostStatus): Host => {
+  const rowOf = ({ id, name, address, status, role, cordoned, draining }: HostStatus): OverviewHost => {
     const named = catalog.node(name)?.record
     // A member that is gone may share its name with the one that replaced it.
     const record = named?.id === id ? named : undefined
@@ -91,14 +94,14 @@ export function hostRows(context: HttpContext, witnesses: Witnesses): readonly H
   ]
 }
 
-function summaryOf({ services, checks }: NodeRecord): Pick<Host, 'services' | 'checks'> {
+function summaryOf({ services, checks }: NodeRecord): Pick<OverviewHost, 'services' | 'checks'> {
   return {
     services: new Set(services.values().map(({ name }) => name)).size,
     checks: failing([...checks.values()].filter(({ serviceId }) => serviceId === '')),
   }
 }
 
-function factsOf(record: NodeRecord | undefined): Host['facts'] {
+function factsOf(record: NodeRecord | undefined): OverviewHost['facts'] {
   const facts = Object.entries(record?.facts ?? {}).map(([name, { status, addresses, output }]) => {
     const parts = [addresses.join(', '), status === 'passing' ? '' : status, output]
     return [name, parts.filter(Boolean).join(' · ')] as const

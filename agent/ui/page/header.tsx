@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { url } from './data/api.ts'
 import { useApp } from './data/app.ts'
-import type { Place } from './place.ts'
+import type { PageLocation } from './place.ts'
 
 const TABS = [
   'Overview',
@@ -19,7 +19,7 @@ const TABS = [
   'Tokens',
 ]
 
-export function Header({ place }: { readonly place: Place }): VNode {
+export function Header({ place }: { readonly place: PageLocation }): VNode {
   const cluster = useApp().live.cluster.value?.self.cluster
   const screen = place.screen === 'key' ? 'keys' : place.screen || 'overview'
   const current = TABS.find((tab) => tab.toLowerCase() === screen)
@@ -41,7 +41,7 @@ export function Header({ place }: { readonly place: Place }): VNode {
   )
 }
 
-function Search({ search }: Pick<Place, 'search'>): VNode {
+function Search({ search }: Pick<PageLocation, 'search'>): VNode {
   const input = useRef<HTMLInputElement>(null)
   useLayoutEffect(() => {
     // The URL is read again, because the next letter may have been typed since this was drawn.

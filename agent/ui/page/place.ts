@@ -1,13 +1,13 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 
 /** What the URL says after its `#`: `/SCREEN/NAME?q=SEARCH`. */
-export interface Place {
+export interface PageLocation {
   readonly screen: string
   readonly name: string
   readonly search: string
 }
 
-export function usePlace(): Place {
+export function usePlace(): PageLocation {
   const [hash, setHash] = useState(location.hash)
   useLayoutEffect(() => {
     const follow = (): void => setHash(location.hash)

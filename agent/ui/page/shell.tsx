@@ -5,7 +5,7 @@ import { Header } from './header.tsx'
 import { Dialog } from './parts/dialog.tsx'
 import { Head } from './parts/layout.tsx'
 import { Time } from './parts/text.tsx'
-import { type Place, usePlace } from './place.ts'
+import { type PageLocation, usePlace } from './place.ts'
 import { CertificatesScreen } from './screens/certificates.tsx'
 import { DnsScreen } from './screens/dns.tsx'
 import { HostScreen, HostsScreen } from './screens/hosts.tsx'
@@ -79,7 +79,7 @@ function useReloadAfterUpgrade(): void {
   }, [isDue])
 }
 
-function Screen({ screen, name, search }: Place): VNode {
+function Screen({ screen, name, search }: PageLocation): VNode {
   const { live } = useApp()
   const without =
     live.denial.value === null ? (

@@ -4,7 +4,7 @@ import { ok } from '../../findings/finding.ts'
 import { readDisk, SyncTimer } from '../../findings/probes/disk.ts'
 import { askResolvers } from '../../findings/probes/resolvers.ts'
 import {
-  type Disk,
+  type DiskFacts,
   diskFindings,
   diskSummary,
   loadFindings,
@@ -22,9 +22,9 @@ export function hostSources(
 ): readonly FindingSource[] {
   const node = config.node.name
   const syncTimer = new SyncTimer(config.dataDir)
-  let reading: Promise<Disk> | null = null
+  let reading: Promise<DiskFacts> | null = null
   // Questions to a file system that hangs must not use up the threads of the pool.
-  const disk = (): Promise<Disk> =>
+  const disk = (): Promise<DiskFacts> =>
     (reading ??= readDisk(config).finally(() => {
       reading = null
     }))

@@ -1,4 +1,4 @@
-import type { NodeId, Update } from './types.ts'
+import type { MemberId, Update } from './types.ts'
 
 interface Broadcast {
   readonly update: Update
@@ -22,7 +22,7 @@ export function retransmitLimit(mult: number, n: number): number {
  * bounds it. Updates that were sent least often go first, the newest of them before the others.
  */
 export class BroadcastQueue {
-  readonly #items = new Map<NodeId, Broadcast>()
+  readonly #items = new Map<MemberId, Broadcast>()
   /** Indexed by how often the updates were sent; each level in order of arrival. */
   readonly #levels: Broadcast[][] = []
   #order = 0
@@ -40,7 +40,7 @@ export class BroadcastQueue {
   }
 
   /** Drops the queued update about a member. */
-  drop(id: NodeId): void {
+  drop(id: MemberId): void {
     const item = this.#items.get(id)
     if (!item) return
     this.#items.delete(id)

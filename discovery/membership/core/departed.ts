@@ -1,4 +1,4 @@
-import type { LeftUpdate, NodeId } from './types.ts'
+import type { LeftUpdate, MemberId } from './types.ts'
 
 /** The last known state of a node that is not in the table. Older updates about the node are ignored. */
 interface Departure {
@@ -20,7 +20,7 @@ const DEPARTED_MAX = 1024
  */
 export class Departed {
   readonly #keptMs: number
-  readonly #nodes = new Map<NodeId, Departure>()
+  readonly #nodes = new Map<MemberId, Departure>()
 
   constructor(keptMs: number) {
     this.#keptMs = keptMs
@@ -31,7 +31,7 @@ export class Departed {
   }
 
   /** Keeps the departure with the higher incarnation; with equal ones, a prune wins. True if this one was kept. */
-  remember(id: NodeId, departure: Departure): boolean {
+  remember(id: MemberId, departure: Departure): boolean {
     const known = this.get(id, departure.at)
     const { incarnation, prune } = known ?? { incarnation: -1, prune: false }
     const more =
@@ -45,7 +45,7 @@ export class Departed {
     return true
   }
 
-  get(id: NodeId, now: number): Departure | undefined {
+  get(id: MemberId, now: number): Departure | undefined {
     const departure = this.#nodes.get(id)
     if (!departure || now - departure.at < this.#keptMs) return departure
     this.#nodes.delete(id)
@@ -53,14 +53,14 @@ export class Departed {
   }
 
   /** Called when the node is back, or listed again. */
-  forget(id: NodeId): void {
+  forget(id: MemberId): void {
     this.#nodes.delete(id)
   }
 }
 
 /** The update that tells others about a departed node. */
 export function leftOf(
-  id: NodeId,
+  id: MemberId,
   { incarnation, prune }: Pick<Departure, 'incarnation' | 'prune'>,
 ): LeftUpdate {
   return { status: 'left', id, incarnation, ...(prune ? { prune } : {}) }

@@ -1,7 +1,7 @@
 import type { CoordinateBook } from './coordinate-book.ts'
 import type { MemberTable } from './member-table.ts'
 import { bucketCount, bucketOf, digestOf, type StateDigest } from './state-digest.ts'
-import type { NodeId, SyncEntry } from './types.ts'
+import type { MemberId, SyncEntry } from './types.ts'
 
 /**
  * Random coordinates sent with each exchange: coordinates change even if nothing else differs. They are left out where all are
@@ -11,7 +11,7 @@ const PLACES_MAX = 32
 
 /** The coordinate a member had `ageMs` ago. */
 export interface CoordinateUpdate extends NonNullable<SyncEntry['place']> {
-  readonly id: NodeId
+  readonly id: MemberId
 }
 
 /** Begins an exchange: a digest of everything the sender knows. */

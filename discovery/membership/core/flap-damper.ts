@@ -1,4 +1,4 @@
-import type { MemberRecord, MemberState, NodeId } from './types.ts'
+import type { MemberId, MemberRecord, MemberState } from './types.ts'
 
 /** A member came or went, as reported to the outside. */
 export interface MemberEvent {
@@ -41,7 +41,7 @@ interface Track {
  * longer (serf's coalescing with the penalty of route flap damping). Pure; holds only members that changed recently.
  */
 export class FlapDamper {
-  readonly #tracks = new Map<NodeId, Track>()
+  readonly #tracks = new Map<MemberId, Track>()
   #flaps = 0
   #coalesced = 0
 
@@ -56,7 +56,7 @@ export class FlapDamper {
   }
 
   /** Members that flapped within the last minute. */
-  flapping(now: number): NodeId[] {
+  flapping(now: number): MemberId[] {
     return [...this.#tracks].filter(([, track]) => recent(track, now).length > 0).map(([id]) => id)
   }
 

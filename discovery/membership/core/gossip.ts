@@ -2,7 +2,7 @@ import { type BroadcastQueue, retransmitLimit } from './broadcast-queue.ts'
 import type { Links } from './links.ts'
 import type { MemberTable } from './member-table.ts'
 import { isLive } from './roster.ts'
-import type { CoreContext, NodeId, Update } from './types.ts'
+import type { CoreContext, MemberId, Update } from './types.ts'
 
 /** Chooses the updates for each message, and sends messages that carry only updates (SWIM §4.1). */
 export class Gossip {
@@ -25,7 +25,7 @@ export class Gossip {
   }
 
   /** Updates for a message to `to`: first what `to` may have to refute, then the verdict on `about`, then the queue. */
-  news(to: NodeId, now: number, about?: NodeId): Update[] {
+  news(to: MemberId, now: number, about?: MemberId): Update[] {
     const first: Update[] = []
     for (const id of about === undefined ? [to] : [to, about]) {
       const verdict = this.#table.verdictOn(id, now)

@@ -2,7 +2,7 @@ import type { MemberTable } from './member-table.ts'
 import { Neighbourhood, neighbours } from './neighbours.ts'
 import { sample } from './random.ts'
 import { isLive } from './roster.ts'
-import type { CoreContext, DialOutcome, MemberRecord, NodeId } from './types.ts'
+import type { CoreContext, DialOutcome, MemberId, MemberRecord } from './types.ts'
 
 interface Dial {
   underWay: boolean
@@ -30,16 +30,16 @@ const YIELDS_MAX = 10
 export class Links {
   readonly #ctx: CoreContext
   readonly #table: MemberTable
-  readonly #connected = new Set<NodeId>()
+  readonly #connected = new Set<MemberId>()
   /** Members without a connection. */
-  readonly #dials = new Map<NodeId, Dial>()
+  readonly #dials = new Map<MemberId, Dial>()
   #underWay = 0
   #stopped = false
   #connectedAt = Number.NEGATIVE_INFINITY
   /** When the next attempt is due; null: not computed yet. */
   #nextAt: number | null = null
   /** The members to keep connected or to redial; null: everybody. */
-  #kept: ReadonlySet<NodeId> | null = null
+  #kept: ReadonlySet<MemberId> | null = null
   #neighbourhood: Neighbourhood | null = null
   /** True if the set of living members has changed since `#kept` was chosen. */
   #stale = false
@@ -49,32 +49,32 @@ export class Links {
     this.#table = table
   }
 
-  isConnected(id: NodeId): boolean {
+  isConnected(id: MemberId): boolean {
     return this.#connected.has(id)
   }
 
   /** Whether to keep a connection to this member. */
-  keeps(id: NodeId): boolean {
+  keeps(id: MemberId): boolean {
     return this.#kept === null || this.#kept.has(id)
   }
 
   /** Whether a message can reach this member, over an open connection or one made on demand. */
-  reaches(id: NodeId): boolean {
+  reaches(id: MemberId): boolean {
     return this.#connected.has(id) || this.#kept !== null
   }
 
   /** The connected members that also keep a connection to this one. Empty if everybody is connected to everybody. */
-  between(id: NodeId): readonly NodeId[] {
+  between(id: MemberId): readonly MemberId[] {
     return this.#neighbourhood?.with(id).filter((other) => this.#connected.has(other)) ?? []
   }
 
   /** Factor by which to wait longer for an answer of this member, because it may have to be connected first. */
-  patience(id: NodeId): number {
+  patience(id: MemberId): number {
     return this.#kept === null || this.#connected.has(id) ? 1 : DIAL_PATIENCE
   }
 
   /** A random living member whose connection is kept. Using an on-demand connection would keep it from being closed. */
-  randomPeer(): NodeId | undefined {
+  randomPeer(): MemberId | undefined {
     return this.pick(1, (m) => isLive(m) && this.keeps(m.id))[0]?.id
   }
 
@@ -87,14 +87,14 @@ export class Links {
     return sample(this.#table.among(this.#connected, accept), count, this.#ctx.random)
   }
 
-  connected(id: NodeId, now: number): void {
+  connected(id: MemberId, now: number): void {
     this.#connectedAt = now
     this.#connected.add(id)
     this.#drop(id)
   }
 
   /** The last connection to `id` closed. With `evidence` the next attempts follow each other quickly. */
-  disconnected(id: NodeId, evidence: boolean, now: number): void {
+  disconnected(id: MemberId, evidence: boolean, now: number): void {
     this.#connected.delete(id)
     this.#drop(id)
     const member = this.#table.get(id)
@@ -137,7 +137,7 @@ export class Links {
   }
 
   /** The lost connection to this member has been judged. */
-  endEvidence(id: NodeId): void {
+  endEvidence(id: MemberId): void {
     const dial = this.#dials.get(id)
     if (!dial) return
     dial.evidence = false
@@ -145,23 +145,23 @@ export class Links {
   }
 
   /** Whether a lost connection to this member is being judged and nobody has reached it since. */
-  hasEvidence(id: NodeId): boolean {
+  hasEvidence(id: MemberId): boolean {
     return this.#dials.get(id)?.evidence ?? false
   }
 
   /** Whether the member was dialled since the connection was lost, or is being dialled. */
-  isTried(id: NodeId): boolean {
+  isTried(id: MemberId): boolean {
     const dial = this.#dials.get(id)
     return dial !== undefined && (dial.underWay || dial.outcome !== null)
   }
 
   /** How the last attempt since the connection was lost ended; null if none has ended. */
-  outcome(id: NodeId): DialOutcome | null {
+  outcome(id: MemberId): DialOutcome | null {
     return this.#dials.get(id)?.outcome ?? null
   }
 
   /** Reports the end of an attempt. */
-  dialed(id: NodeId, outcome: DialOutcome, now: number): void {
+  dialed(id: MemberId, outcome: DialOutcome, now: number): void {
     const dial = this.#dials.get(id)
     if (!dial?.underWay) return
     dial.underWay = false
@@ -248,7 +248,7 @@ export class Links {
     this.#underWay = 0
   }
 
-  #drop(id: NodeId): void {
+  #drop(id: MemberId): void {
     if (this.#dials.get(id)?.underWay) this.#underWay--
     if (this.#dials.delete(id)) this.#nextAt = null
   }
@@ -267,7 +267,7 @@ export class Links {
     }
   }
 
-  #delay(id: NodeId, dial: Dial): number {
+  #delay(id: MemberId, dial: Dial): number {
     const { redialMs, dialBackoffMinMs, dialBackoffMaxMs } = this.#ctx.timings
     const member = this.#table.get(id)
     if (member && !isLive(member)) return this.#failedDelay()
@@ -281,7 +281,7 @@ export class Links {
   }
 }
 
-function sameSet(a: ReadonlySet<NodeId> | null, b: ReadonlySet<NodeId> | null): boolean {
+function sameSet(a: ReadonlySet<MemberId> | null, b: ReadonlySet<MemberId> | null): boolean {
   if (a === null || b === null) return a === b
   return a.size === b.size && [...a].every((id) => b.has(id))
 }

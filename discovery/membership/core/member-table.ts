@@ -9,8 +9,8 @@ import type {
   CoreContext,
   ForceLeaveRefusal,
   LeftUpdate,
+  MemberId,
   MemberRecord,
-  NodeId,
   SyncEntry,
   Update,
 } from './types.ts'
@@ -26,11 +26,11 @@ const BACK_MS = 60_000
 export class MemberTable {
   readonly #ctx: CoreContext
   readonly #queue: BroadcastQueue
-  readonly #selfId: NodeId
+  readonly #selfId: MemberId
   readonly #roster: Roster
   readonly #suspicions: Suspicions
   /** When each failed member came back. */
-  readonly #backAt = new Map<NodeId, number>()
+  readonly #backAt = new Map<MemberId, number>()
   readonly #departed: Departed
   readonly #names: NameConflicts
   #fullReported = false
@@ -52,7 +52,7 @@ export class MemberTable {
     return this.#roster.self
   }
 
-  get(id: NodeId): MemberRecord | undefined {
+  get(id: MemberId): MemberRecord | undefined {
     return this.#roster.get(id)
   }
 
@@ -71,7 +71,7 @@ export class MemberTable {
   }
 
   /** The members of `ids` that pass `accept`. Unknown ids are left out. */
-  among(ids: Iterable<NodeId>, accept: MemberFilter): MemberRecord[] {
+  among(ids: Iterable<MemberId>, accept: MemberFilter): MemberRecord[] {
     return this.#roster.among(ids, accept)
   }
 
@@ -102,7 +102,7 @@ export class MemberTable {
   }
 
   /** Whether the member is failed here, or was until recently. Then one of the two was cut off, and its verdicts are doubtful. */
-  isJustBack(id: NodeId, now: number): boolean {
+  isJustBack(id: MemberId, now: number): boolean {
     const at = this.#backAt.get(id)
     if (at !== undefined && now - at < BACK_MS) return true
     this.#backAt.delete(id)
@@ -113,7 +113,7 @@ export class MemberTable {
    * Applies another node's full state. A remote `failed` only makes a living member suspect, so that it can refute. True if
    * this node refuted something.
    */
-  merge(from: NodeId, entries: readonly SyncEntry[], now: number): boolean {
+  merge(from: MemberId, entries: readonly SyncEntry[], now: number): boolean {
     const strangers = entries.filter(({ member: m }) => isLive(m) && !this.#roster.has(m.id)).length
     this.#newcomer = strangers > this.liveCount
     this.#names.beginMerge(from, entries)
@@ -133,7 +133,7 @@ export class MemberTable {
   }
 
   /** The update that tells a node that it counts as suspect, failed or left here, so that it can refute. */
-  verdictOn(id: NodeId, now: number): Update | undefined {
+  verdictOn(id: MemberId, now: number): Update | undefined {
     const member = this.get(id)
     const departed = this.#departed.get(id, now)
     if (!member && departed) return leftOf(id, departed)
@@ -162,7 +162,7 @@ export class MemberTable {
    * Declares a failed member left, for the whole cluster. A member that already left can still be pruned. A living one is
    * refused, since it would refute it. Null when done.
    */
-  forceLeave(id: NodeId, prune: boolean, now: number): ForceLeaveRefusal | null {
+  forceLeave(id: MemberId, prune: boolean, now: number): ForceLeaveRefusal | null {
     const member = this.get(id)
     if (!member) return 'unknown'
     if (id === this.#selfId) return 'self'
@@ -177,7 +177,7 @@ export class MemberTable {
   }
 
   /** Suspects whose time is nearly over and which this node should probe once more. Each is returned once. */
-  suspectsToLookAt(now: number): NodeId[] {
+  suspectsToLookAt(now: number): MemberId[] {
     return this.#suspicions.toLookAt(now)
   }
 
@@ -295,7 +295,7 @@ export class MemberTable {
     this.#admitWaiting(known.name, now)
   }
 
-  #mergeOne(from: NodeId, { member, ageMs }: SyncEntry, now: number): boolean {
+  #mergeOne(from: MemberId, { member, ageMs }: SyncEntry, now: number): boolean {
     const { id, incarnation } = member
     if (id === this.#selfId || this.#roster.has(id) || isLive(member)) {
       let refuted = false

@@ -1,4 +1,4 @@
-import type { AliveUpdate, CoreContext, MemberRecord, NodeId, SyncEntry } from './types.ts'
+import type { AliveUpdate, CoreContext, MemberId, MemberRecord, SyncEntry } from './types.ts'
 
 /** A claim to a name expires if it is not repeated for this long. Longer than the interval of the state exchange. */
 const CLAIM_KEPT_MS = 60_000
@@ -18,7 +18,7 @@ export class NameClaims {
   /** Newcomers that wait for a name, by name. */
   readonly #waiting = new Map<string, { readonly update: AliveUpdate; readonly heardAt: number }>()
   /** For each peer: whether it lists this node under its name (true), or another one (false). */
-  readonly #witnesses = new Map<NodeId, boolean>()
+  readonly #witnesses = new Map<MemberId, boolean>()
 
   constructor(ctx: CoreContext) {
     this.#ctx = ctx
@@ -42,7 +42,7 @@ export class NameClaims {
   }
 
   /** Reports that `newcomer` is not admitted, once per pair. `by`: the peer that refuses this node. */
-  report(name: string, holder: Claimant, newcomer: Claimant, by: NodeId | null = null): void {
+  report(name: string, holder: Claimant, newcomer: Claimant, by: MemberId | null = null): void {
     const pair = JSON.stringify([holder.id, newcomer.id])
     if (this.#conflicts.has(pair)) return
     if (this.#conflicts.size >= CONFLICTS_REMEMBERED_MAX) this.#conflicts.clear()
@@ -55,7 +55,7 @@ export class NameClaims {
    * claims the name, the majority of the peers decides. On a tie it belongs to the node that knows more members, and if both
    * know as many, to the one with the smaller id.
    */
-  testimony(self: MemberRecord, live: number, from: NodeId, entries: readonly SyncEntry[]): void {
+  testimony(self: MemberRecord, live: number, from: MemberId, entries: readonly SyncEntry[]): void {
     const listed = entries.filter(({ member }) => member.status === 'alive' || member.status === 'suspect')
     const rival = listed.find(({ member }) => member.name === self.name && member.id !== self.id)?.member
     if (rival?.id !== from && (rival || listed.some(({ member }) => member.id === self.id))) {
@@ -69,7 +69,7 @@ export class NameClaims {
     else this.report(self.name, rival, self, from)
   }
 
-  #witness(from: NodeId, forSelf: boolean): void {
+  #witness(from: MemberId, forSelf: boolean): void {
     this.#witnesses.delete(from)
     const [oldest] = this.#witnesses.keys()
     if (oldest !== undefined && this.#witnesses.size >= WITNESSES_MAX) this.#witnesses.delete(oldest)

@@ -1,7 +1,7 @@
 import { NameClaims } from './name-claims.ts'
 import { NameVotes } from './name-votes.ts'
 import { isLive, type Roster } from './roster.ts'
-import type { AliveUpdate, CoreContext, MemberRecord, NodeId, SyncEntry } from './types.ts'
+import type { AliveUpdate, CoreContext, MemberId, MemberRecord, SyncEntry } from './types.ts'
 
 /**
  * Decides which of two living nodes has a name that both claim. The one that was there first keeps it, unless most members list
@@ -12,7 +12,7 @@ export class NameConflicts {
   readonly #claims: NameClaims
   readonly #votes = new NameVotes()
   /** The peer whose full state is being merged. */
-  #mergingFrom: NodeId | null = null
+  #mergingFrom: MemberId | null = null
 
   constructor(ctx: CoreContext, roster: Roster) {
     this.#roster = roster
@@ -20,7 +20,7 @@ export class NameConflicts {
   }
 
   /** The full state of a peer is about to be merged. Takes in which nodes it lists under contested names. */
-  beginMerge(from: NodeId, entries: readonly SyncEntry[]): void {
+  beginMerge(from: MemberId, entries: readonly SyncEntry[]): void {
     const { self, liveCount } = this.#roster
     if (self.status !== 'left') this.#claims.testimony(self, liveCount, from, entries)
     this.#mergingFrom = from
@@ -57,7 +57,7 @@ export class NameConflicts {
   }
 
   /** Counts a peer's vote on contested names. If its state names no rival, it lists the same holder as this node. */
-  #countVotes(from: NodeId, entries: readonly SyncEntry[]): void {
+  #countVotes(from: MemberId, entries: readonly SyncEntry[]): void {
     for (const name of [...this.#votes.names()]) {
       const holder = this.#roster.called(name)
       if (holder?.status !== 'alive') this.#votes.forget(name)

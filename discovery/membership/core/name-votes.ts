@@ -1,4 +1,4 @@
-import type { NodeId } from './types.ts'
+import type { MemberId } from './types.ts'
 
 const NAMES_MAX = 64
 const VOTES_MAX = 64
@@ -7,7 +7,7 @@ const ELECTORATE_MAX = 16
 
 /** A node that has or claims a name. */
 interface Candidate {
-  readonly id: NodeId
+  readonly id: MemberId
   readonly incarnation: number
 }
 
@@ -18,7 +18,7 @@ interface Candidate {
  */
 export class NameVotes {
   /** The candidate each peer lists, by name. */
-  readonly #votes = new Map<string, Map<NodeId, NodeId>>()
+  readonly #votes = new Map<string, Map<MemberId, MemberId>>()
 
   /** The contested names. */
   names(): IterableIterator<string> {
@@ -26,8 +26,8 @@ export class NameVotes {
   }
 
   /** Notes that `peer` lists `candidate` under the name. */
-  cast(name: string, peer: NodeId, candidate: NodeId): void {
-    const votes = this.#votes.get(name) ?? new Map<NodeId, NodeId>()
+  cast(name: string, peer: MemberId, candidate: MemberId): void {
+    const votes = this.#votes.get(name) ?? new Map<MemberId, MemberId>()
     if (!this.#votes.has(name)) {
       evict(this.#votes, NAMES_MAX)
       this.#votes.set(name, votes)

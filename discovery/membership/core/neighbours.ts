@@ -1,4 +1,4 @@
-import type { NodeId } from './types.ts'
+import type { MemberId } from './types.ts'
 
 /**
  * Chooses the nodes to keep connected when there are too many to connect to all. All ids in order form a ring; the neighbours
@@ -8,25 +8,25 @@ import type { NodeId } from './types.ts'
  * @param ids every living node, `self` included, sorted
  * @param max most neighbours, at least 2; if that is fewer than there are distances, some are left out evenly
  */
-export function neighbours(self: NodeId, ids: readonly NodeId[], max: number): readonly NodeId[] {
+export function neighbours(self: MemberId, ids: readonly MemberId[], max: number): readonly MemberId[] {
   return [...new Neighbourhood(self, ids, max).offsets.keys()]
 }
 
 /** The {@link neighbours} of a node, and which of them are neighbours of each other. */
 export class Neighbourhood {
   /** Distance of each neighbour along the ring, from 1 on. */
-  readonly offsets: ReadonlyMap<NodeId, number>
+  readonly offsets: ReadonlyMap<MemberId, number>
   readonly #size: number
   readonly #distances: ReadonlySet<number> | null
 
   /** As for {@link neighbours}. */
-  constructor(self: NodeId, ids: readonly NodeId[], max: number) {
+  constructor(self: MemberId, ids: readonly MemberId[], max: number) {
     const n = ids.length
     const at = ids.indexOf(self)
     if (at === -1) throw new Error('invariant: a node is always on its own ring')
     this.#size = n
     this.#distances = n - 1 <= max ? null : new Set(ringDistances(n, max))
-    const offsets = new Map<NodeId, number>()
+    const offsets = new Map<MemberId, number>()
     const near = this.#distances
       ? [...this.#distances].flatMap((distance) => [distance, n - distance])
       : Array.from({ length: n - 1 }, (_, i) => i + 1)
@@ -38,10 +38,10 @@ export class Neighbourhood {
   }
 
   /** The neighbours that are also neighbours of `id`. Empty if `id` is not a neighbour itself. */
-  with(id: NodeId): readonly NodeId[] {
+  with(id: MemberId): readonly MemberId[] {
     const from = this.offsets.get(id)
     if (from === undefined) return []
-    const common: NodeId[] = []
+    const common: MemberId[] = []
     for (const [other, to] of this.offsets) {
       const apart = Math.abs(from - to)
       if (apart !== 0 && this.#areNeighbours(apart)) common.push(other)

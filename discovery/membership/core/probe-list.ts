@@ -1,5 +1,5 @@
 import { shuffle } from './random.ts'
-import type { NodeId } from './types.ts'
+import type { MemberId } from './types.ts'
 
 /**
  * The order of probing: round robin over a list that is shuffled after each round, so that every member is probed within
@@ -7,22 +7,22 @@ import type { NodeId } from './types.ts'
  */
 export class ProbeList {
   readonly #random: () => number
-  readonly #known = new Set<NodeId>()
-  #list: NodeId[] = []
+  readonly #known = new Set<MemberId>()
+  #list: MemberId[] = []
   #at = 0
 
   constructor(random: () => number) {
     this.#random = random
   }
 
-  add(id: NodeId): void {
+  add(id: MemberId): void {
     if (this.#known.has(id)) return
     this.#known.add(id)
     this.#list.splice(Math.floor(this.#random() * (this.#list.length + 1)), 0, id)
   }
 
   /** Drops the members that do not pass `keep`. The round continues with the others. */
-  retain(keep: (id: NodeId) => boolean): void {
+  retain(keep: (id: MemberId) => boolean): void {
     const due = this.#list.slice(this.#at).filter(keep)
     const done = this.#list.slice(0, this.#at).filter(keep)
     this.#list = [...done, ...due]
@@ -32,7 +32,7 @@ export class ProbeList {
   }
 
   /** The next member that passes `accept`. Those that do not are removed until they are added again. */
-  next(accept: (id: NodeId) => boolean): NodeId | undefined {
+  next(accept: (id: MemberId) => boolean): MemberId | undefined {
     for (let tries = this.#list.length; tries > 0; tries--) {
       if (this.#at >= this.#list.length) this.#startRound()
       const id = this.#list[this.#at]

@@ -6,7 +6,7 @@ import { sample } from './random.ts'
 import { isLive } from './roster.ts'
 import { STALLS_FORGIVEN_MAX } from './suspicion.ts'
 import type { ProbeTally } from './tally.ts'
-import type { CoreContext, MemberRecord, NodeId } from './types.ts'
+import type { CoreContext, MemberId, MemberRecord } from './types.ts'
 
 /** A helper sends its nack before the asker's own deadline (Lifeguard: after 80 % of the timeout). */
 const NACK_FRACTION = 0.8
@@ -14,13 +14,13 @@ const RELAYS_MAX = 1024
 
 interface Probe {
   readonly seq: number
-  readonly target: NodeId
+  readonly target: MemberId
   /** Incarnation of the target when the probe started. Silence says nothing about a later one. */
   readonly incarnation: number
   /** This probe judges a lost connection: it asks the others at once, and may declare the target failed. */
   readonly evidence: boolean
-  readonly helpers: Set<NodeId>
-  readonly nacks: Set<NodeId>
+  readonly helpers: Set<MemberId>
+  readonly nacks: Set<MemberId>
   /** When the ping was sent; null once this process was stalled, since the answer then measures nothing. */
   sentAt: number | null
   asked: boolean
@@ -31,8 +31,8 @@ interface Probe {
 }
 
 interface Relay {
-  readonly target: NodeId
-  readonly asker: NodeId
+  readonly target: MemberId
+  readonly asker: MemberId
   readonly askerSeq: number
   nackAt: number
   expiresAt: number
@@ -42,17 +42,17 @@ interface Relay {
 /** Callbacks for failed probes. */
 interface ProbeVerdicts {
   /** There was no ack in time: the target is suspect. */
-  onSilent(id: NodeId, now: number): void
+  onSilent(id: MemberId, now: number): void
   /** The connection is lost, nobody listens at the address, and nobody else reaches the target: it has failed. */
-  onGone(id: NodeId, now: number): void
+  onGone(id: MemberId, now: number): void
 }
 
 /** Sends the messages of the prober. `SwimCore` adds the piggybacked updates. */
 interface ProbeSender {
-  ping(to: NodeId, seq: number): void
-  pingReq(to: NodeId, seq: number, target: NodeId): void
-  ack(to: NodeId, seq: number): void
-  nack(to: NodeId, seq: number): void
+  ping(to: MemberId, seq: number): void
+  pingReq(to: MemberId, seq: number, target: MemberId): void
+  ack(to: MemberId, seq: number): void
+  nack(to: MemberId, seq: number): void
 }
 
 /**
@@ -112,14 +112,14 @@ export class Prober {
   }
 
   /** The connections that are kept have changed. Null: everybody's. */
-  keptChanged(kept: readonly NodeId[] | null): void {
+  keptChanged(kept: readonly MemberId[] | null): void {
     this.#list.retain((id) => this.#links.keeps(id))
     for (const { id } of kept ? this.#table.among(kept, isLive) : this.#table.others(isLive))
       this.#list.add(id)
   }
 
   /** Probes one member now, out of turn. */
-  probe(target: NodeId, now: number): void {
+  probe(target: MemberId, now: number): void {
     if (this.#probeOf(target)) return
     const { probeTimeoutMs, probeIntervalMs } = this.#ctx.timings
     const patience = this.#links.patience(target)
@@ -129,7 +129,7 @@ export class Prober {
   }
 
   /** Judges a member whose last connection closed: pings it and asks the others at once, and gives a verdict at the deadline. */
-  judge(target: NodeId, now: number): void {
+  judge(target: MemberId, now: number): void {
     const running = this.#probeOf(target)
     if (running) this.#probes.delete(running.seq)
     const deadline = now + this.#ctx.timings.evidenceTimeoutMs
@@ -138,13 +138,13 @@ export class Prober {
   }
 
   /** The member is connected again, so there is nothing to judge. */
-  cancelJudgement(target: NodeId): void {
+  cancelJudgement(target: MemberId): void {
     const running = this.#probeOf(target)
     if (running?.evidence) this.#probes.delete(running.seq)
   }
 
   /** Takes an ack. Returns the round trip in ms if the target itself answered in time, else null. */
-  onAck(from: NodeId, seq: number, now: number): number | null {
+  onAck(from: MemberId, seq: number, now: number): number | null {
     const relay = this.#relays.get(seq)
     if (relay) {
       if (from !== relay.target) return null
@@ -161,13 +161,13 @@ export class Prober {
     return from === probe.target && probe.sentAt !== null ? now - probe.sentAt : null
   }
 
-  onNack(from: NodeId, seq: number): void {
+  onNack(from: MemberId, seq: number): void {
     const probe = this.#probes.get(seq)
     if (probe?.helpers.has(from)) probe.nacks.add(from)
   }
 
   /** Pings `target` on behalf of `asker`, who cannot reach it. */
-  onPingReq(asker: NodeId, askerSeq: number, target: NodeId, now: number): void {
+  onPingReq(asker: MemberId, askerSeq: number, target: MemberId, now: number): void {
     const known = this.#table.get(target)
     if (!known || !this.#links.reaches(target) || this.#relays.size >= RELAYS_MAX) {
       this.#send.nack(asker, askerSeq)
@@ -225,12 +225,16 @@ export class Prober {
     }
   }
 
-  #probeOf(target: NodeId): Probe | undefined {
+  #probeOf(target: MemberId): Probe | undefined {
     for (const probe of this.#probes.values()) if (probe.target === target) return probe
     return undefined
   }
 
-  #start(target: NodeId, evidence: boolean, times: { now: number; askAt: number; deadline: number }): Probe {
+  #start(
+    target: MemberId,
+    evidence: boolean,
+    times: { now: number; askAt: number; deadline: number },
+  ): Probe {
     const seq = this.nextSeq()
     const probe: Probe = {
       seq,

@@ -1,5 +1,5 @@
 import { sample } from './random.ts'
-import type { MemberRecord, MemberState, NodeId } from './types.ts'
+import type { MemberId, MemberRecord, MemberState } from './types.ts'
 
 /** Up to this many members, `pick` looks at all of them. In a larger roster a few random tries usually suffice. */
 const SCANNED_MAX = 64
@@ -18,10 +18,10 @@ export type MemberFilter = (member: MemberRecord, since: number) => boolean
 export class Roster {
   readonly #random: () => number
   /** Index of each member in the lists, in order of arrival. */
-  readonly #index = new Map<NodeId, number>()
+  readonly #index = new Map<MemberId, number>()
   readonly #members: MemberRecord[] = []
   readonly #since: number[] = []
-  readonly #byName = new Map<string, NodeId>()
+  readonly #byName = new Map<string, MemberId>()
   #live = 0
 
   constructor(self: MemberRecord, now: number, random: () => number) {
@@ -43,12 +43,12 @@ export class Roster {
     return this.#live
   }
 
-  get(id: NodeId): MemberRecord | undefined {
+  get(id: MemberId): MemberRecord | undefined {
     const at = this.#index.get(id)
     return at === undefined ? undefined : this.#members[at]
   }
 
-  has(id: NodeId): boolean {
+  has(id: MemberId): boolean {
     return this.#index.has(id)
   }
 
@@ -75,7 +75,7 @@ export class Roster {
   }
 
   /** The members of `ids` that pass `accept`. This node and unknown ids are left out. */
-  among(ids: Iterable<NodeId>, accept: MemberFilter): MemberRecord[] {
+  among(ids: Iterable<MemberId>, accept: MemberFilter): MemberRecord[] {
     return this.#filter(
       Iterator.from(ids).map((id) => this.#index.get(id) ?? SELF_AT),
       accept,
@@ -112,7 +112,7 @@ export class Roster {
   }
 
   /** Removes a member. Does nothing for this node itself. */
-  remove(id: NodeId): void {
+  remove(id: MemberId): void {
     const at = this.#index.get(id)
     if (at === undefined || at === SELF_AT) return
     const removed = this.#members[at] as MemberRecord

@@ -1,4 +1,4 @@
-import type { MemberRecord, MemberState, NodeId } from './types.ts'
+import type { MemberId, MemberRecord, MemberState } from './types.ts'
 
 /**
  * A digest of everything a node knows: members fall into buckets by their id, and each bucket is one 32-bit number. If all
@@ -20,7 +20,7 @@ export function bucketCount(members: number): number {
 }
 
 /** The bucket of a member if there are `buckets` of them. */
-export function bucketOf(id: NodeId, buckets: number): number {
+export function bucketOf(id: MemberId, buckets: number): number {
   return hashOf(id) % buckets
 }
 
@@ -37,7 +37,7 @@ export function digestOf(members: readonly MemberRecord[], buckets: number): Sta
 }
 
 /** Not cached: a thousand ids take 0.4 ms, and exchanges are about half a minute apart. */
-function hashOf(id: NodeId): number {
+function hashOf(id: MemberId): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < id.length; i++) hash = Math.imul(hash ^ id.charCodeAt(i), 0x01000193)
   return mix(hash)

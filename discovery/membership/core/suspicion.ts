@@ -1,4 +1,4 @@
-import type { NodeId, SwimTimings } from './types.ts'
+import type { MemberId, SwimTimings } from './types.ts'
 
 /**
  * How long a suspicion still lasts. It starts at `maxMs` and falls logarithmically with each independent confirmation, down to
@@ -29,7 +29,7 @@ export class Suspicion {
   readonly #minMs: number
   readonly #maxMs: number
   readonly #lookMs: number
-  readonly #accusers: Set<NodeId>
+  readonly #accusers: Set<MemberId>
   #concludedAt: number | null = null
   #looked = false
   #shifts = 0
@@ -39,7 +39,7 @@ export class Suspicion {
    * @param k expected confirmations; with 0 the suspicion always lasts `minMs`
    * @param lookMs how long before the end this node probes the suspect once more, so that nobody is given up on hearsay
    */
-  constructor(from: NodeId, now: number, k: number, minMs: number, maxMs: number, lookMs = 0) {
+  constructor(from: MemberId, now: number, k: number, minMs: number, maxMs: number, lookMs = 0) {
     this.#accusers = new Set([from])
     this.#startedAt = now
     this.#k = k
@@ -54,7 +54,7 @@ export class Suspicion {
   }
 
   /** Counts an accuser. True if it is new and still needed, so that the accusation is worth passing on. */
-  confirm(from: NodeId): boolean {
+  confirm(from: MemberId): boolean {
     if (this.confirmations >= this.#k || this.#accusers.has(from)) return false
     this.#accusers.add(from)
     return true

@@ -1,10 +1,10 @@
 import { Suspicion, suspicionMinMs } from './suspicion.ts'
-import type { NodeId, SwimTimings } from './types.ts'
+import type { MemberId, SwimTimings } from './types.ts'
 
 /** The open suspicions, by suspect. All times in ms. */
 export class Suspicions {
   readonly #timings: SwimTimings
-  readonly #open = new Map<NodeId, Suspicion>()
+  readonly #open = new Map<MemberId, Suspicion>()
   /** When the next one is due; null: not computed yet. */
   #nextAt: number | null = Number.POSITIVE_INFINITY
 
@@ -12,12 +12,12 @@ export class Suspicions {
     this.#timings = timings
   }
 
-  has(suspect: NodeId): boolean {
+  has(suspect: MemberId): boolean {
     return this.#open.has(suspect)
   }
 
   /** Begins a suspicion in a cluster of `n` living members. */
-  begin(suspect: NodeId, from: NodeId, n: number, now: number): void {
+  begin(suspect: MemberId, from: MemberId, n: number, now: number): void {
     const { suspicionMult, suspicionMaxMult, probeIntervalMs } = this.#timings
     const wanted = suspicionMult - 2
     // Neither this node nor the suspect can confirm, so in a small cluster there may not be enough others.
@@ -28,24 +28,24 @@ export class Suspicions {
   }
 
   /** Counts an accuser, see {@link Suspicion.confirm}. */
-  confirm(suspect: NodeId, from: NodeId): boolean {
+  confirm(suspect: MemberId, from: MemberId): boolean {
     const isNew = this.#open.get(suspect)?.confirm(from) ?? false
     if (isNew) this.#nextAt = null
     return isNew
   }
 
   /** Another node gave the suspect up, see {@link Suspicion.conclude}. */
-  conclude(suspect: NodeId, now: number): void {
+  conclude(suspect: MemberId, now: number): void {
     if (this.#open.get(suspect)?.conclude(now)) this.#nextAt = null
   }
 
-  end(suspect: NodeId): void {
+  end(suspect: MemberId): void {
     if (this.#open.delete(suspect)) this.#nextAt = null
   }
 
   /** Suspects whose time is nearly over and which this node should probe once more. Each is returned once. */
-  toLookAt(now: number): NodeId[] {
-    const out: NodeId[] = []
+  toLookAt(now: number): MemberId[] {
+    const out: MemberId[] = []
     if (this.deadline > now) return out
     for (const [id, suspicion] of this.#open) if (suspicion.takeLook(now)) out.push(id)
     this.#nextAt = null
@@ -53,7 +53,7 @@ export class Suspicions {
   }
 
   /** The suspects whose time is over. */
-  expired(now: number): NodeId[] {
+  expired(now: number): MemberId[] {
     if (this.deadline > now) return []
     return [...this.#open].filter(([, suspicion]) => suspicion.deadline <= now).map(([id]) => id)
   }

@@ -14,8 +14,8 @@ import type {
   CoreContext,
   DialOutcome,
   ForceLeaveRefusal,
+  MemberId,
   MemberRecord,
-  NodeId,
   SwimAction,
   SwimMessage,
   SwimTimings,
@@ -110,7 +110,7 @@ export class SwimCore {
     return this.#table.all()
   }
 
-  get(id: NodeId): MemberRecord | undefined {
+  get(id: MemberId): MemberRecord | undefined {
     return this.#table.get(id)
   }
 
@@ -167,7 +167,7 @@ export class SwimCore {
   }
 
   /** Takes a message from a peer. */
-  message(from: NodeId, message: SwimMessage, now: number): SwimAction[] {
+  message(from: MemberId, message: SwimMessage, now: number): SwimAction[] {
     this.#arriveAt(now)
     const outdated = this.#applyAll(message.updates, now)
     if (outdated && message.type !== 'ping') {
@@ -192,7 +192,7 @@ export class SwimCore {
    * A connection to `id` has opened. If the peer is not alive in this node's table, it is new, or one of the two was cut off. Then
    * this node compares everything known with it. Otherwise gossip and the regular exchanges are enough.
    */
-  peerConnected(id: NodeId, now: number): SwimAction[] {
+  peerConnected(id: MemberId, now: number): SwimAction[] {
     this.#arriveAt(now)
     this.#links.connected(id, now)
     if (this.#left) return this.#drain()
@@ -207,7 +207,7 @@ export class SwimCore {
    * The last connection to `id` closed. This node dials it again and asks others to ping it. The lost connection alone is no
    * accusation: a node that was cut off loses all its connections at once, and would make every other member refute.
    */
-  peerDisconnected(id: NodeId, now: number): SwimAction[] {
+  peerDisconnected(id: MemberId, now: number): SwimAction[] {
     this.#arriveAt(now)
     const member = this.#table.get(id)
     const judged = member !== undefined && isLive(member) && !this.#left
@@ -220,14 +220,14 @@ export class SwimCore {
   }
 
   /** The connection to `id` was closed because neither side needed it. This says nothing about the member. */
-  peerParted(id: NodeId, now: number): SwimAction[] {
+  peerParted(id: MemberId, now: number): SwimAction[] {
     this.#arriveAt(now)
     this.#links.disconnected(id, false, now)
     return this.#drain()
   }
 
   /** Reports the result of a `dial` action. */
-  dialed(id: NodeId, outcome: DialOutcome, now: number): SwimAction[] {
+  dialed(id: MemberId, outcome: DialOutcome, now: number): SwimAction[] {
     this.#arriveAt(now)
     this.#links.dialed(id, outcome, now)
     if (outcome !== 'connected' && this.#links.hasEvidence(id)) this.#accuse('suspect', id, now)
@@ -256,7 +256,7 @@ export class SwimCore {
 
   /** Takes the answer to an offer. `rest`: the members to send to the peer, which it does not know yet; may be empty. */
   takeAnswer(
-    from: NodeId,
+    from: MemberId,
     offer: SyncOffer,
     answer: SyncAnswer,
     now: number,
@@ -267,7 +267,7 @@ export class SwimCore {
   }
 
   /** Takes in the members that a peer knows. */
-  merge(from: NodeId, entries: readonly SyncEntry[], now: number): SwimAction[] {
+  merge(from: MemberId, entries: readonly SyncEntry[], now: number): SwimAction[] {
     this.#arriveAt(now)
     if (this.#table.merge(from, entries, now)) this.#refuted()
     for (const { member, place } of entries) {
@@ -303,7 +303,7 @@ export class SwimCore {
 
   /** Declares a failed member left, for the whole cluster; `prune` also removes it from the list. `refused`: why not, or null. */
   forceLeave(
-    id: NodeId,
+    id: MemberId,
     prune: boolean,
     now: number,
   ): { refused: ForceLeaveRefusal | null; actions: SwimAction[] } {
@@ -353,17 +353,17 @@ export class SwimCore {
     return actions
   }
 
-  #acked(from: NodeId, seq: number, coordinate: Coordinate | undefined, now: number): void {
+  #acked(from: MemberId, seq: number, coordinate: Coordinate | undefined, now: number): void {
     const rttMs = this.#prober.onAck(from, seq, now)
     if (rttMs !== null) this.#emit({ type: 'rtt', id: from, rttMs })
     if (coordinate && this.#table.get(from)) this.#places.answered(from, coordinate, rttMs, now)
   }
 
-  #send(to: NodeId, message: SwimMessage): void {
+  #send(to: MemberId, message: SwimMessage): void {
     this.#emit({ type: 'send', to, message })
   }
 
-  #news(to: NodeId, about?: NodeId): Update[] {
+  #news(to: MemberId, about?: MemberId): Update[] {
     return this.#gossip.news(to, this.#now, about)
   }
 
@@ -411,7 +411,7 @@ export class SwimCore {
     this.#awareness.apply(1)
   }
 
-  #accuse(status: 'suspect' | 'failed', id: NodeId, now: number): void {
+  #accuse(status: 'suspect' | 'failed', id: MemberId, now: number): void {
     const member = this.#table.get(id)
     if (!member) return
     if (status === 'suspect' && member.status === 'alive') this.#tally.accuses(id)

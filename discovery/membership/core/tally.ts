@@ -1,4 +1,4 @@
-import type { MemberRecord, NodeId } from './types.ts'
+import type { MemberId, MemberRecord } from './types.ts'
 
 /** Counts of probes and suspicions since the start of a core. Every number only grows. */
 export interface TallyCounts {
@@ -18,7 +18,7 @@ export interface TallyCounts {
 
 /** Counts probes and suspicions. Holds the ids of members that this node accuses. */
 export class ProbeTally {
-  readonly #accused = new Set<NodeId>()
+  readonly #accused = new Set<MemberId>()
   readonly #counts = {
     answered: 0,
     relayed: 0,
@@ -39,7 +39,7 @@ export class ProbeTally {
   }
 
   /** This node is about to suspect `id`. */
-  accuses(id: NodeId): void {
+  accuses(id: MemberId): void {
     this.#accused.add(id)
   }
 

@@ -1,14 +1,14 @@
 import type { Coordinate } from './coordinate.ts'
 
 /** Identity of a node (its peer id). */
-export type NodeId = string
+export type MemberId = string
 
 /** What the protocol believes about a member. `left`: it left on purpose, or an operator declared it left. */
 export type MemberState = 'alive' | 'suspect' | 'failed' | 'left'
 
 /** A member in the core; structurally the `Member` of the membership contract. */
 export interface MemberRecord {
-  readonly id: NodeId
+  readonly id: MemberId
   readonly name: string
   /** host:port of its mesh listener. */
   readonly address: string
@@ -20,7 +20,7 @@ export interface MemberRecord {
 /** "This member lives, and this is its data." Originates from the member itself. */
 export interface AliveUpdate {
   readonly status: 'alive'
-  readonly id: NodeId
+  readonly id: MemberId
   readonly incarnation: number
   readonly name: string
   readonly address: string
@@ -30,9 +30,9 @@ export interface AliveUpdate {
 /** "`from` cannot reach this member" (suspect), or "`from` has given it up" (failed). */
 export interface AccusationUpdate {
   readonly status: 'suspect' | 'failed'
-  readonly id: NodeId
+  readonly id: MemberId
   readonly incarnation: number
-  readonly from: NodeId
+  readonly from: MemberId
 }
 
 /**
@@ -41,7 +41,7 @@ export interface AccusationUpdate {
  */
 export interface LeftUpdate {
   readonly status: 'left'
-  readonly id: NodeId
+  readonly id: MemberId
   readonly incarnation: number
   /** Removes the member from every node's list. */
   readonly prune?: true
@@ -71,7 +71,7 @@ export type SwimMessage =
   | {
       readonly type: 'ping-req'
       readonly seq: number
-      readonly target: NodeId
+      readonly target: MemberId
       readonly updates: readonly Update[]
     }
   | { readonly type: 'gossip'; readonly updates: readonly Update[] }
@@ -84,15 +84,15 @@ export type ForceLeaveRefusal = 'unknown' | 'self' | 'living'
 
 /** What the driver has to do. Actions are performed in the order they are returned. */
 export type SwimAction =
-  | { readonly type: 'send'; readonly to: NodeId; readonly message: SwimMessage }
+  | { readonly type: 'send'; readonly to: MemberId; readonly message: SwimMessage }
   /** Connect, then report with `dialed`. */
-  | { readonly type: 'dial'; readonly id: NodeId; readonly address: string }
+  | { readonly type: 'dial'; readonly id: MemberId; readonly address: string }
   /** Keep the connections to these members. Others may be closed when nobody needs them. Null: keep all. */
-  | { readonly type: 'keep'; readonly ids: readonly NodeId[] | null }
+  | { readonly type: 'keep'; readonly ids: readonly MemberId[] | null }
   /** The member has failed: close a connection that is still open. A new one will prove that the member is back. */
-  | { readonly type: 'close'; readonly id: NodeId }
+  | { readonly type: 'close'; readonly id: MemberId }
   /** Exchange the full state with this peer (`snapshot`, `merge`). */
-  | { readonly type: 'sync'; readonly peer: NodeId }
+  | { readonly type: 'sync'; readonly peer: MemberId }
   | {
       readonly type: 'change'
       readonly member: MemberRecord
@@ -107,15 +107,15 @@ export type SwimAction =
   | {
       readonly type: 'conflict'
       readonly name: string
-      readonly holder: { readonly id: NodeId; readonly address: string }
-      readonly newcomer: { readonly id: NodeId; readonly address: string }
-      readonly by: NodeId | null
+      readonly holder: { readonly id: MemberId; readonly address: string }
+      readonly newcomer: { readonly id: MemberId; readonly address: string }
+      readonly by: MemberId | null
     }
   /** The table is full and this member was not admitted. Reported once until there is room again. */
-  | { readonly type: 'full'; readonly name: string; readonly id: NodeId }
-  | { readonly type: 'leave-acked'; readonly by: NodeId }
+  | { readonly type: 'full'; readonly name: string; readonly id: MemberId }
+  | { readonly type: 'leave-acked'; readonly by: MemberId }
   /** Round trip of a ping that the member itself answered. */
-  | { readonly type: 'rtt'; readonly id: NodeId; readonly rttMs: number }
+  | { readonly type: 'rtt'; readonly id: MemberId; readonly rttMs: number }
 
 /** Shared by the parts of the core. `random` returns numbers in [0, 1). */
 export interface CoreContext {

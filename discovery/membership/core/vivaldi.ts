@@ -9,7 +9,7 @@ import {
   RTT_MAX_S,
   rawDistanceS,
 } from './coordinate.ts'
-import type { NodeId } from './types.ts'
+import type { MemberId } from './types.ts'
 
 /** How fast the error (Vivaldi's c_e) and the coordinate (c_c) follow a measurement. */
 const ERROR_RATE = 0.25
@@ -24,7 +24,7 @@ const STEP_MAX_S = 0.1
 /** The coordinate of this node, corrected with every measured round trip. Pure; `random` returns numbers in [0, 1). */
 export class Vivaldi {
   readonly #random: () => number
-  readonly #latencies = new Map<NodeId, number[]>()
+  readonly #latencies = new Map<MemberId, number[]>()
   readonly #offsets: number[] = []
   #offsetAt = 0
   #coordinate = ORIGIN
@@ -41,7 +41,7 @@ export class Vivaldi {
    * Takes a measurement: `peer`, with the coordinate `theirs`, answered in `rttMs`. False if one of the two is impossible. If the
    * own coordinate becomes invalid, it starts again from the origin.
    */
-  observe(peer: NodeId, theirs: Coordinate, rttMs: number): boolean {
+  observe(peer: MemberId, theirs: Coordinate, rttMs: number): boolean {
     const rttS = rttMs / 1000
     if (!isValidCoordinate(theirs) || !(rttS >= 0 && rttS <= RTT_MAX_S)) return false
     const usual = Math.max(NEAR_S, this.#usualS(peer, rttS))
@@ -53,12 +53,12 @@ export class Vivaldi {
   }
 
   /** Forgets the measurements with a peer that is gone. */
-  forget(peer: NodeId): void {
+  forget(peer: MemberId): void {
     this.#latencies.delete(peer)
   }
 
   /** Median of the last round trips with the peer, so that a single late answer does not count. */
-  #usualS(peer: NodeId, rttS: number): number {
+  #usualS(peer: MemberId, rttS: number): number {
     const last = [...(this.#latencies.get(peer) ?? []), rttS].slice(-LATENCY_WINDOW)
     this.#latencies.set(peer, last)
     return last.toSorted((a, b) => a - b)[Math.floor(last.length / 2)] ?? rttS

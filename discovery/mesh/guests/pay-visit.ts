@@ -8,7 +8,7 @@ import { allowBytes } from '../handshake/byte-allowance.ts'
 import { GUEST_PROTOCOL, STRANGER_BYTES_MAX, Visit } from './visit.ts'
 
 /** Why a visit did not begin. */
-export type Obstacle =
+export type VisitObstacle =
   /** The machine refused the connection: nothing listens, or a firewall rejects it. */
   | 'refused'
   /** Nothing came back: the machine is off, or a firewall drops the packets. */
@@ -22,7 +22,7 @@ export type Obstacle =
 
 const VISIT_MS_MAX = 120_000
 
-const SENTENCES: Readonly<Record<Obstacle, string>> = {
+const SENTENCES: Readonly<Record<VisitObstacle, string>> = {
   refused: 'the connection is refused',
   no_answer: 'nothing answers',
   unreachable: 'there is no route to it',
@@ -32,9 +32,9 @@ const SENTENCES: Readonly<Record<Obstacle, string>> = {
 
 /** A visit did not begin. */
 export class ObstacleError extends MeshError {
-  readonly obstacle: Obstacle
+  readonly obstacle: VisitObstacle
 
-  constructor(address: string, obstacle: Obstacle, cause: unknown) {
+  constructor(address: string, obstacle: VisitObstacle, cause: unknown) {
     super('MSH_UNREACHABLE', `${address}: ${SENTENCES[obstacle]}`, { cause })
     this.obstacle = obstacle
   }
@@ -103,7 +103,7 @@ export async function payVisit<T>(options: VisitOptions, talk: (visit: Visit) =>
   }
 }
 
-function obstacleOf(failure: unknown, isOpen: boolean): Obstacle {
+function obstacleOf(failure: unknown, isOpen: boolean): VisitObstacle {
   const errors: unknown[] = failure instanceof AggregateError ? failure.errors : [failure]
   const text = errors.join()
   if (isOpen) return text.includes('could not negotiate') ? 'older_release' : 'no_agent'

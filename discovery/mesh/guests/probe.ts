@@ -3,7 +3,7 @@ import { MeshError } from '../errors.ts'
 import type { Keyring } from '../handshake/cluster-key.ts'
 import { decodeHello, encodeHello, NONCE_BYTES, sameCluster } from '../handshake/proof-messages.ts'
 import type { PeerId } from '../types.ts'
-import { type Obstacle, ObstacleError, payVisit } from './pay-visit.ts'
+import { ObstacleError, payVisit, type VisitObstacle } from './pay-visit.ts'
 import { base64, bytesOf, textOf, type Visit } from './visit.ts'
 
 /** The purpose that a probe names. */
@@ -13,10 +13,16 @@ const BALLAST_BYTES = 48 * 1024
 const TIMEOUT_MS = 3_000
 
 /** What a probe found. `large_lost`: small messages pass and large ones vanish, as with an MTU that is too large. */
-export type ProbeOutcome = 'ok' | Obstacle | 'large_lost' | 'other_key' | 'other_cluster' | 'other_identity'
+export type ProbeOutcome =
+  | 'ok'
+  | VisitObstacle
+  | 'large_lost'
+  | 'other_key'
+  | 'other_cluster'
+  | 'other_identity'
 
 /** The result of a probe. It survives JSON. */
-export interface ProbeResult {
+export interface MeshProbeResult {
   readonly outcome: ProbeOutcome
   /** Who answered. */
   readonly peer?: PeerId
@@ -35,7 +41,7 @@ interface Credentials {
 }
 
 /** Where a probe goes. */
-export interface ProbeTarget {
+export interface MeshProbeTarget {
   /** host:port of a mesh. */
   readonly address: string
   /** Who should answer there. Without it, any member will do. */
@@ -48,7 +54,7 @@ export interface ProbeTarget {
  * Dials an address afresh, compares cluster and key, and sends 64 KiB each way. It touches no connection of the mesh and needs no
  * running agent. A failure of the network is an outcome, not an error.
  */
-export async function probe(target: ProbeTarget, credentials: Credentials): Promise<ProbeResult> {
+export async function probe(target: MeshProbeTarget, credentials: Credentials): Promise<MeshProbeResult> {
   const { address, timeoutMs = TIMEOUT_MS } = target
   try {
     return await payVisit({ address, purpose: PROBE, timeoutMs }, (visit) => ask(visit, target, credentials))
@@ -60,9 +66,9 @@ export async function probe(target: ProbeTarget, credentials: Credentials): Prom
 
 async function ask(
   visit: Visit,
-  target: ProbeTarget,
+  target: MeshProbeTarget,
   { clusterName, keys }: Credentials,
-): Promise<ProbeResult> {
+): Promise<MeshProbeResult> {
   visit.send({ proof: keys.usable ? base64(keys.sign(visit.transcript('guest'))) : '' })
   const answer = await visit.receive()
   const stranger = { peer: visit.peer, seenAs: textOf(answer.seenAs) }

@@ -3,7 +3,14 @@ import { fieldsOf, isObject, parseJson } from '../../../runtime/json.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { AcmeError } from './errors.ts'
 import { readProblem } from './problem.ts'
-import type { AccountState, AcmeChallenge, Authorization, Directory, Order, RenewalInfo } from './types.ts'
+import type {
+  AccountState,
+  AcmeChallenge,
+  AcmeDirectory,
+  Authorization,
+  Order,
+  RenewalInfo,
+} from './types.ts'
 
 const URL_CHARS_MAX = 2048
 const ITEMS_MAX = 1000
@@ -30,7 +37,7 @@ export function isHttpsUrl(value: unknown): value is string {
   return url?.protocol === 'https:' && url.username + url.password === ''
 }
 
-export function readDirectory(answer: AcmeResponse): Directory {
+export function readDirectory(answer: AcmeResponse): AcmeDirectory {
   const body = bodyOf(answer)
   const meta = fieldsOf(body.meta)
   return {

@@ -15,8 +15,8 @@ import { SigningKey } from './keys.ts'
 import type {
   AccountState,
   AcmeAccount,
+  AcmeDirectory,
   Authorization,
-  Directory,
   ExternalAccount,
   Order,
   OrderRequest,
@@ -49,7 +49,7 @@ export class AcmeClient {
   readonly #directoryUrl: string
   readonly #clock: AcmeCollaborators['clock']
   readonly #exchange: AcmeExchange
-  #directory: { readonly value: Directory; readonly at: number } | null = null
+  #directory: { readonly value: AcmeDirectory; readonly at: number } | null = null
   #signer: { readonly pem: string; readonly key: SigningKey } | null = null
 
   constructor(
@@ -62,7 +62,7 @@ export class AcmeClient {
   }
 
   /** What the CA offers, as of `ageMsMax` ago at most; by default an hour. */
-  async directory(signal: AbortSignal, ageMsMax = DIRECTORY_AGE_MS_MAX): Promise<Directory> {
+  async directory(signal: AbortSignal, ageMsMax = DIRECTORY_AGE_MS_MAX): Promise<AcmeDirectory> {
     if (this.#directory === null || this.#clock.now() - this.#directory.at >= ageMsMax) {
       const call = { what: 'its directory', url: this.#directoryUrl, read: readDirectory, signal }
       this.#directory = { value: await this.#exchange.request('GET', call), at: this.#clock.now() }

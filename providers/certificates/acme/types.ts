@@ -1,5 +1,5 @@
 /** What a CA offers (RFC 8555, section 7.1.1). */
-export interface Directory {
+export interface AcmeDirectory {
   readonly newNonce: string
   readonly newAccount: string
   readonly newOrder: string

@@ -11,7 +11,7 @@ export interface KeyMaterial {
   readonly keys: readonly KeyObject[]
 }
 
-export interface ReadOptions {
+export interface MaterialReadOptions {
   /** How a command in a message names the file. */
   readonly file: string
   readonly passphrase?: string | undefined
@@ -33,7 +33,7 @@ const IMPORT = 'constellation certificates import'
  * Reads PEM, DER, or either of them in base64. Both lists are empty for a file with anything else, such as a request.
  * @throws ImportRefusal if a certificate or key is damaged or encrypted, or the file must be converted first
  */
-export function readMaterial(bytes: Buffer, options: ReadOptions): KeyMaterial {
+export function readMaterial(bytes: Buffer, options: MaterialReadOptions): KeyMaterial {
   const binary = readBinary(bytes, options)
   if (binary !== null) return binary
   const text = textOf(bytes)
@@ -55,7 +55,7 @@ export function textOf(bytes: Buffer): string {
   }
 }
 
-function readBinary(bytes: Buffer, options: ReadOptions): KeyMaterial | null {
+function readBinary(bytes: Buffer, options: MaterialReadOptions): KeyMaterial | null {
   const { file } = options
   const head = bytes.subarray(0, 24).toString('hex')
   if (PKCS12.test(head))
@@ -81,7 +81,7 @@ function readBinary(bytes: Buffer, options: ReadOptions): KeyMaterial | null {
   return readBlocks([{ label, line: 1, der: bytes, dekInfo: null }], options)
 }
 
-function readBlocks(blocks: readonly PemBlock[], options: ReadOptions): KeyMaterial {
+function readBlocks(blocks: readonly PemBlock[], options: MaterialReadOptions): KeyMaterial {
   const certificates: X509Certificate[] = []
   const keys: KeyObject[] = []
   for (const block of blocks) {

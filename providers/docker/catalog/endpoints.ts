@@ -7,7 +7,7 @@ import { byPort, type Container, type ContainerPort, type PortBinding } from '..
 import type { ContainerWishes } from '../labels/labels.ts'
 
 /** What decides where other nodes reach the containers of this one. */
-export interface Reachability {
+export interface ContainerReachability {
   /** Address at which other nodes reach this one. */
   readonly nodeAddress: string
   /** Networks, such as an overlay, whose addresses other hosts can reach directly. */
@@ -40,7 +40,7 @@ const SHARED_MAX = 8
 export function endpointsOf(
   container: Container,
   wishes: ContainerWishes,
-  reach: Reachability,
+  reach: ContainerReachability,
 ): readonly [Endpoint | null, readonly Endpoint[]] {
   const owner = networkOwner(container, reach.lookUp)
   const ports = new Map(container.ports.map((port) => [nameOf(port), port]))
@@ -78,7 +78,7 @@ export function placeFromHere(
   endpoint: Endpoint,
   container: Container,
   wishes: ContainerWishes,
-  reach: Reachability,
+  reach: ContainerReachability,
 ): ContainerPlace | null {
   if (wishes.address === null) return endpoint.problem === undefined ? endpoint : null
   return placeInside(endpoint, container, wishes, reach)
@@ -89,7 +89,7 @@ export function placeInside(
   endpoint: Endpoint,
   container: Container,
   wishes: ContainerWishes,
-  reach: Reachability,
+  reach: ContainerReachability,
 ): ContainerPlace | null {
   const owner = networkOwner(container, reach.lookUp)
   if (owner === null) return null
@@ -139,7 +139,7 @@ function endpointOf(
   owner: Container | null,
   container: Container,
   wishes: ContainerWishes,
-  reach: Reachability,
+  reach: ContainerReachability,
 ): Endpoint {
   const base = { name: nameOf(port), protocol: port.protocol, containerPort: port.port }
   const at = (address: string, number: number): Endpoint => ({ ...base, address, port: number })
@@ -186,7 +186,10 @@ function why(port: ContainerPort, bindings: readonly PortBinding[], owner: Conta
  * The binding that others can use. Prefers the address family of this node's address, then bindings on all addresses over
  * those on one.
  */
-function choose(bindings: readonly PortBinding[], { nodeAddress }: Reachability): PortBinding | null {
+function choose(
+  bindings: readonly PortBinding[],
+  { nodeAddress }: ContainerReachability,
+): PortBinding | null {
   const rank = ({ hostIp }: PortBinding) => {
     if (hostIp === nodeAddress) return 0
     // Docker writes "0.0.0.0" and "::" for Podman's "", and each may have a port of its own.

@@ -3,10 +3,10 @@ import { formatHostPort } from '../../../discovery/host-port.ts'
 import type { Container } from '../engine/container.ts'
 import { CHECK_ELSEWHERE, type CheckWish, type ContainerWishes } from '../labels/labels.ts'
 import type { DockerProblem } from '../labels/problem.ts'
-import { type ContainerPlace, placeFromHere, type Reachability } from './endpoints.ts'
+import { type ContainerPlace, type ContainerReachability, placeFromHere } from './endpoints.ts'
 
 /** What decides where a check of a label looks. */
-export interface ProbeReach extends Reachability {
+export interface ProbeReach extends ContainerReachability {
   /** IP addresses of this host. */
   readonly ownAddresses?: ReadonlySet<string>
 }

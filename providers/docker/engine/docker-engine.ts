@@ -7,7 +7,7 @@ import { type Container, readContainer, type SecretsOf } from './container.ts'
 import { type EngineEvent, LineSplitter, readEvent } from './events.ts'
 import { ownContainerId } from './own-container.ts'
 import { refusalIn, unlessStatus } from './refusals.ts'
-import type { Engine, EngineAddress, EngineInfo, EventStream } from './types.ts'
+import type { ContainerEngine, EngineAddress, EngineInfo, EventStream } from './types.ts'
 
 /** Settings of the client of an engine. */
 interface DockerEngineOptions {
@@ -38,7 +38,7 @@ const GROUP_ADD = 'start the container with --group-add $(stat -c %g /var/run/do
  * Talks to Docker, and to Podman over its compatible socket. Negotiates the version of the API, because Docker 29.0 refuses
  * versions below 1.44 and an old Docker refuses versions above its own.
  */
-export class DockerEngine implements Engine {
+export class DockerEngine implements ContainerEngine {
   readonly #address: EngineAddress
   readonly #timeoutMs: number
   readonly #secretsOf: SecretsOf | undefined

@@ -24,7 +24,7 @@ export interface EventStream {
 }
 
 /** A container engine. Every call rejects with a DockerError, or with the reason of an aborted signal. */
-export interface Engine {
+export interface ContainerEngine {
   /** Asks the engine about itself, and settles the version of the API for all other calls. */
   connect(signal: AbortSignal): Promise<EngineInfo>
   /** Resolves when every event from now on reaches `onEvent`. */

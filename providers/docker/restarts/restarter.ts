@@ -4,7 +4,7 @@ import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { within } from '../../../runtime/wait.ts'
-import type { Engine } from '../engine/types.ts'
+import type { ContainerEngine } from '../engine/types.ts'
 import type { RestartWish } from '../labels/labels.ts'
 import type { DockerMetrics } from '../metrics.ts'
 import type { ContainerFate, DockerSource } from '../source.ts'
@@ -25,7 +25,7 @@ type RestartEvent = 'container-restarted' | 'container-restart-failed' | 'contai
 /** What the restarter works with. */
 interface RestarterCollaborators {
   readonly source: Pick<DockerSource, 'fates' | 'standing' | 'onChange'>
-  readonly engine: Pick<Engine, 'restart' | 'stop'>
+  readonly engine: Pick<ContainerEngine, 'restart' | 'stop'>
   readonly brake: RestartBrake
   readonly timers: Timers
   readonly log: Logger

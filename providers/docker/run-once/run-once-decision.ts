@@ -1,5 +1,5 @@
 /** A container of a service that runs once in the cluster. */
-export interface Candidate {
+export interface RunOnceCandidate {
   readonly id: string
   readonly name: string
   /** `up`: it is running, paused or about to run. `down`: it can be started. `gone`: neither. */
@@ -11,7 +11,7 @@ export interface Candidate {
 /** Everything on which a host's decision about one service depends. */
 export interface RunOnceSituation {
   /** The containers of this host, in the order in which they are tried. */
-  readonly candidates: readonly Candidate[]
+  readonly candidates: readonly RunOnceCandidate[]
   /** The engine is connected. */
   readonly engineUp: boolean
   /** This host may act as the holder of the lease now. */
@@ -99,10 +99,10 @@ export function decideRunOnce(situation: RunOnceSituation): RunOnceDecision {
   return decision({ kind: 'none' }, claims, note)
 }
 
-function held(situation: RunOnceSituation, up: readonly Candidate[]): RunOnceDecision {
+function held(situation: RunOnceSituation, up: readonly RunOnceCandidate[]): RunOnceDecision {
   const { candidates, mayKeep, othersCan, leaving, failure, hasRun, downForMs } = situation
   const [first, second] = up
-  const stop = ({ id }: Candidate, note: string, failed = false) =>
+  const stop = ({ id }: RunOnceCandidate, note: string, failed = false) =>
     decision({ kind: 'stop', id, fenced: false, failed }, !leaving, note)
   const release = (failed: boolean, note: string) =>
     decision({ kind: 'release', failed }, !failed && !leaving, note)

@@ -4,12 +4,17 @@ import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { Container } from '../engine/container.ts'
-import type { Engine } from '../engine/types.ts'
+import type { ContainerEngine } from '../engine/types.ts'
 import { DockerError, type DockerErrorCode } from '../errors.ts'
 import type { DockerMetrics } from '../metrics.ts'
 import type { ContainerFate, DockerSource } from '../source.ts'
 import { stopMs } from '../stops.ts'
-import { type Candidate, decideRunOnce, type RunOnceDecision, type RunOnceStep } from './run-once-decision.ts'
+import {
+  decideRunOnce,
+  type RunOnceCandidate,
+  type RunOnceDecision,
+  type RunOnceStep,
+} from './run-once-decision.ts'
 
 /** The leases of services that run once in the cluster, by name of the service. */
 export interface RunOnceLeases {
@@ -38,7 +43,7 @@ type RunOnceEvent = 'run-once-started' | 'run-once-stopped' | 'run-once-failed'
 /** What the runner works with. */
 interface RunOnceCollaborators {
   readonly source: Pick<DockerSource, 'fates' | 'standing' | 'onChange'>
-  readonly engine: Pick<Engine, 'start' | 'stop'>
+  readonly engine: Pick<ContainerEngine, 'start' | 'stop'>
   readonly leases: RunOnceLeases
   readonly timers: Timers
   readonly log: Logger
@@ -283,7 +288,7 @@ export class DockerRunOnce {
   }
 
   /** The current container first, then those that have been running longest, then by name. */
-  #candidates(fates: readonly ContainerFate[], { current }: ServiceState): Candidate[] {
+  #candidates(fates: readonly ContainerFate[], { current }: ServiceState): RunOnceCandidate[] {
     const rank = ({ translation }: ContainerFate) => Number(translation.container.id !== current)
     return fates
       .toSorted((a, b) => {
@@ -309,7 +314,7 @@ export class DockerRunOnce {
   }
 
   /** The state that the source shows, unless that is older than the last start or stop by this class. */
-  #stateOf({ id, state, startedAt }: Container): Candidate['state'] {
+  #stateOf({ id, state, startedAt }: Container): RunOnceCandidate['state'] {
     const seen = STATES[state]
     if (seen === 'up' && this.#stopped.get(id) === startedAt) return 'down'
     if (seen === 'down' && this.#started.get(id) === startedAt) return 'up'

@@ -1,5 +1,5 @@
 import { IDLE_MS, type NotifyContext } from '../context.ts'
-import type { Message, Notice } from '../message.ts'
+import type { Notice, NotifyMessage } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { fresh, isWaiting, put, remove } from '../outbox/records.ts'
 import { isQuiet } from './local-time.ts'
@@ -67,6 +67,6 @@ function wants(receiver: ReceiverOptions, { severity, findings }: Notice): boole
 }
 
 /** Nobody should be woken by a problem that ended before its notification left. */
-function replaces({ type, thread }: Notice, { body }: Message): boolean {
+function replaces({ type, thread }: Notice, { body }: NotifyMessage): boolean {
   return type !== 'update' && body.type === 'problem' && body.thread === thread
 }

@@ -1,7 +1,7 @@
-import type { Policy } from '../options.ts'
+import type { NotifyPolicy } from '../options.ts'
 
 /** "2026-03-01 22:05 CET". A notification may arrive late, so it names times and never says "now". */
-export function localTime({ timeZone }: Pick<Policy, 'timeZone'>, wallMs: number): string {
+export function localTime({ timeZone }: Pick<NotifyPolicy, 'timeZone'>, wallMs: number): string {
   const parts = new Intl.DateTimeFormat('en-GB', {
     ...(timeZone === 'local' ? {} : { timeZone }),
     year: 'numeric',
@@ -19,7 +19,7 @@ export function localTime({ timeZone }: Pick<Policy, 'timeZone'>, wallMs: number
 }
 
 /** Whether this moment lies in the quiet hours, which may span midnight. */
-export function isQuiet(policy: Pick<Policy, 'timeZone' | 'quietHours'>, wallMs: number): boolean {
+export function isQuiet(policy: Pick<NotifyPolicy, 'timeZone' | 'quietHours'>, wallMs: number): boolean {
   const [from = '', to] = policy.quietHours.split('-')
   if (to === undefined) return false
   const [, time = ''] = localTime(policy, wallMs).split(' ')

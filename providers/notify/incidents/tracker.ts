@@ -1,5 +1,5 @@
 import { cut, idOf, type Notice, worst } from '../message.ts'
-import type { Policy } from '../options.ts'
+import type { NotifyPolicy } from '../options.ts'
 import type { Incident, OutboxChange, Told } from '../outbox/records.ts'
 import { type Cause, newsAfter, type Situation } from './situation.ts'
 import { endOf, problemOf } from './wording.ts'
@@ -22,7 +22,7 @@ interface News {
 interface Look {
   readonly situation: Situation
   readonly incidents: readonly Incident[]
-  readonly policy: Policy
+  readonly policy: NotifyPolicy
   readonly now: number
   readonly wall: number
 }

@@ -1,5 +1,5 @@
-import { cut, idOf, type Message, type Notice, worst } from '../message.ts'
-import type { Policy } from '../options.ts'
+import { cut, idOf, type Notice, type NotifyMessage, worst } from '../message.ts'
+import type { NotifyPolicy } from '../options.ts'
 import type { Incident, Told } from '../outbox/records.ts'
 import { localTime } from './local-time.ts'
 import type { Cause } from './situation.ts'
@@ -8,7 +8,7 @@ const LINES_MAX = 10
 const SUMMARY_LINES_MAX = 30
 
 /** The beginning of an incident. The remedy comes before the lists, which a receiver may cut. */
-export function problemOf(incident: Incident, causes: readonly Cause[], policy: Policy): Notice {
+export function problemOf(incident: Incident, causes: readonly Cause[], policy: NotifyPolicy): Notice {
   const title = `${incident.severity === 'fail' ? 'Failure' : 'Warning'}: ${headline(causes)}`
   return noticeOf('problem', incident, causes, title, [
     `Since ${localTime(policy, incident.since)}. ${causes[0]?.remedy}`,
@@ -19,7 +19,7 @@ export function problemOf(incident: Incident, causes: readonly Cause[], policy: 
 }
 
 /** The end of some findings. `rest` is the incident without them. It names both times, because it may replace the beginning. */
-export function endOf(rest: Incident, ended: readonly Told[], until: number, policy: Policy): Notice {
+export function endOf(rest: Incident, ended: readonly Told[], until: number, policy: NotifyPolicy): Notice {
   const over = [
     `From ${localTime(policy, rest.since)} until ${localTime(policy, until)}:`,
     ...bullets(ended.map(({ seen }) => seen)),
@@ -35,7 +35,7 @@ export function endOf(rest: Incident, ended: readonly Told[], until: number, pol
 }
 
 /** One notice for all that waited during the quiet hours. */
-export function summaryOf(messages: readonly Message[]): Notice {
+export function summaryOf(messages: readonly NotifyMessage[]): Notice {
   const notices = messages.flatMap(({ body }) => (body.type === 'events' ? [] : body))
   const titles = notices
     .toSorted((a, b) => Number(a.type === 'resolved') - Number(b.type === 'resolved'))
@@ -57,7 +57,7 @@ export function asDirect(notice: Notice, node: string): Notice {
 export function testMessage(
   { node, cluster }: { readonly node: string; readonly cluster: string },
   now: number,
-): Message {
+): NotifyMessage {
   const id = idOf(node, now)
   const body = noticeOf('test', { thread: id, severity: 'warn' }, [], `Test from ${node}`, [
     'Notifications from this node reach you.',

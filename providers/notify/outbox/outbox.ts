@@ -1,7 +1,7 @@
 import type { OutboxEntry, ReadonlyOutbox } from './records.ts'
 
 /** Keeps the notifications by receiver too. So a sender reads only its own, and pays nothing for those of the others. */
-export class Outbox implements ReadonlyOutbox {
+export class NotifyOutbox implements ReadonlyOutbox {
   readonly #all = new Map<string, OutboxEntry>()
   readonly #byReceiver = new Map<string, Map<string, OutboxEntry>>()
 

@@ -1,4 +1,4 @@
-import type { Message } from '../message.ts'
+import type { NotifyMessage } from '../message.ts'
 import { isWaiting, type OutboxChange, type OutboxEntry, type OutboxRecords, put } from './records.ts'
 
 /** How a receiver stands. `retrying`: one attempt has failed. `stopped`: it has answered 410. */
@@ -14,11 +14,12 @@ export interface ReceiverReport {
 export interface QueueReport {
   readonly sender: string | null
   readonly receivers: readonly ReceiverReport[]
-  readonly messages: readonly (Omit<OutboxEntry, 'message' | 'since' | 'partly'> & Omit<Message, 'cluster'>)[]
+  readonly messages: readonly (Omit<OutboxEntry, 'message' | 'since' | 'partly'> &
+    Omit<NotifyMessage, 'cluster'>)[]
 }
 
 /** Narrows a retry. With an id, a notification that was sent is sent again. */
-export interface Selection {
+export interface RetrySelection {
   readonly receiver?: string | undefined
   readonly id?: string | undefined
 }
@@ -60,7 +61,7 @@ export function queueOf(records: OutboxRecords, names: readonly string[]): Omit<
 /** What makes the selected notifications due now, and how many they are. The pauses end last, so that the order is kept. */
 export function retryOf(
   { outbox, breakers }: OutboxRecords,
-  { receiver, id }: Selection,
+  { receiver, id }: RetrySelection,
   now: number,
 ): { readonly changes: readonly OutboxChange[]; readonly count: number } {
   const chosen = [...outbox.values()]

@@ -1,9 +1,9 @@
-import type { Message, Severity } from '../message.ts'
+import type { NotifyMessage, NotifySeverity } from '../message.ts'
 
 /** A notification for one receiver. */
 export interface OutboxEntry {
   readonly receiver: string
-  readonly message: Message
+  readonly message: NotifyMessage
   /** `held`: it waits for the end of the quiet hours. `failed`: it was given up. */
   readonly state: 'held' | 'due' | 'sent' | 'failed'
   /** When it got this state, in Unix milliseconds like all times here. */
@@ -28,7 +28,7 @@ export interface ReceiverBreaker {
 export interface Told {
   readonly id: string
   readonly code: string
-  readonly severity: Severity
+  readonly severity: NotifySeverity
   readonly node: string | null
   readonly service: string | null
   readonly seen: string
@@ -39,7 +39,7 @@ export interface Told {
 /** Findings that were told in one notification and whose end is still to be told. */
 export interface Incident {
   readonly thread: string
-  readonly severity: Severity
+  readonly severity: NotifySeverity
   readonly since: number
   readonly isFlapping: boolean
   readonly findings: readonly Told[]
@@ -81,7 +81,7 @@ export function remove(entry: OutboxEntry): OutboxChange {
 }
 
 /** An entry that nobody has tried yet. */
-export function fresh(receiver: string, message: Message, now: number): OutboxEntry {
+export function fresh(receiver: string, message: NotifyMessage, now: number): OutboxEntry {
   return { receiver, message, state: 'due', since: now, attempts: 0, error: null }
 }
 

@@ -7,7 +7,7 @@ import {
 } from '../../../consensus/client.ts'
 import { refused } from '../../../consensus/errors.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
-import { Outbox } from './outbox.ts'
+import { NotifyOutbox } from './outbox.ts'
 import {
   type Incident,
   isWaiting,
@@ -32,13 +32,13 @@ export interface OutboxStore {
 
 /** Records that can be changed. */
 interface Tables extends OutboxRecords {
-  readonly outbox: Outbox
+  readonly outbox: NotifyOutbox
   readonly breakers: Map<string, ReceiverBreaker>
   readonly incidents: Map<string, Incident>
 }
 
 export function emptyTables(): Tables {
-  return { outbox: new Outbox(), breakers: new Map(), incidents: new Map() }
+  return { outbox: new NotifyOutbox(), breakers: new Map(), incidents: new Map() }
 }
 
 /** The records in the store. Its methods throw `ConsensusError`. */

@@ -1,7 +1,7 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { asDeliveryError, type DeliveryError } from '../errors.ts'
-import type { Message, Notice } from '../message.ts'
+import type { Notice, NotifyMessage } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { email } from './email.ts'
 import { send } from './request.ts'
@@ -16,7 +16,7 @@ export const ATTEMPT_MS = 15_000
 /** Makes one attempt, and answers null if the receiver took the notification. Never rejects. */
 export type Deliver = (
   receiver: ReceiverOptions,
-  message: Message,
+  message: NotifyMessage,
   signal: AbortSignal,
 ) => Promise<DeliveryError | null>
 
@@ -26,7 +26,7 @@ export const deliver: Deliver = async (receiver, message, signal) => {
   const timer = setTimeout(() => late.abort(), ATTEMPT_MS)
   try {
     // Only the relay is given batches, and a webhook takes any body.
-    await (await open(receiver))(message as Message<Notice>, AbortSignal.any([signal, late.signal]))
+    await (await open(receiver))(message as NotifyMessage<Notice>, AbortSignal.any([signal, late.signal]))
     return null
   } catch (error) {
     return asDeliveryError(error)
@@ -44,17 +44,17 @@ export function whyUnusable(receiver: ReceiverOptions): Promise<string | null> {
 }
 
 /** The server to which a notification would go. @throws DeliveryError `NTF_UNUSABLE` */
-export async function serverOf(receiver: ReceiverOptions, message: Message): Promise<HostPort> {
+export async function serverOf(receiver: ReceiverOptions, message: NotifyMessage): Promise<HostPort> {
   const { name } = receiver
   if (name === 'email') return serverAt(new URL(receiver.url))
   if (name === 'heartbeat' || name === 'webhook' || name === 'relay')
     return serverAt(await readUrl(receiver.urlFile))
-  return serverAt((await SERVICES[name](receiver))(message as Message<Notice>).url)
+  return serverAt((await SERVICES[name](receiver))(message as NotifyMessage<Notice>).url)
 }
 
 async function open(
   receiver: ReceiverOptions,
-): Promise<(message: Message<Notice>, signal: AbortSignal) => Promise<void>> {
+): Promise<(message: NotifyMessage<Notice>, signal: AbortSignal) => Promise<void>> {
   const { name } = receiver
   if (name === 'email') return email(receiver)
   if (name === 'heartbeat') {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, isIPv6 } from 'node:net'
 import { hostname as ownHostname } from 'node:os'
 import { DeliveryError } from '../errors.ts'
-import type { Message, Notice } from '../message.ts'
+import type { Notice, NotifyMessage } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { subjectOf, textOf } from './layout.ts'
 import { readSecret } from './secrets.ts'
@@ -31,7 +31,7 @@ export async function email({
   secretFile,
   from,
   to,
-}: ReceiverOptions): Promise<(message: Message<Notice>, signal: AbortSignal) => Promise<void>> {
+}: ReceiverOptions): Promise<(message: NotifyMessage<Notice>, signal: AbortSignal) => Promise<void>> {
   const login = user === '' ? {} : { auth: { user, pass: await readSecret(secretFile) } }
   const { protocol } = new URL(url)
   const server = serverAt(new URL(url))

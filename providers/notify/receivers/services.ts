@@ -1,12 +1,12 @@
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
-import type { Message, Notice } from '../message.ts'
+import type { Notice, NotifyMessage } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { subjectOf, textOf, titleOf, urgencyOf, wholeOf } from './layout.ts'
 import type { Request } from './request.ts'
 import { mustHold, readToken, readUrl } from './secrets.ts'
 
 /** Reads the secrets of a service, and answers how a notification becomes its request. */
-type Service = (options: ReceiverOptions) => Promise<(message: Message<Notice>) => Request>
+type Service = (options: ReceiverOptions) => Promise<(message: NotifyMessage<Notice>) => Request>
 
 const DISCORD_FLAGS = { noEmbeds: 1 << 2, silent: 1 << 12 }
 
@@ -48,7 +48,7 @@ const gotify: Service = async ({ url, secretFile }) => {
 }
 
 /** Chats that imitate Slack ignore `blocks` and `mrkdwn`. They find Markdown and mentions everywhere but in a block of code. */
-function codeBlockOf(message: Message<Notice>): string {
+function codeBlockOf(message: NotifyMessage<Notice>): string {
   const fence = '```'
   // Mattermost rewrites Slack's <…> even there, and would show an entity as it is written.
   const inert = (text: string) => text.replaceAll(fence, "'''").replaceAll('<', '‹').replaceAll('>', '›')

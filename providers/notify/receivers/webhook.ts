@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { Message } from '../message.ts'
+import type { NotifyMessage } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import type { Request } from './request.ts'
 import { mustHold, readSecret, readUrl } from './secrets.ts'
@@ -8,7 +8,7 @@ import { mustHold, readSecret, readUrl } from './secrets.ts'
 export async function webhook({
   urlFile,
   secretFile,
-}: ReceiverOptions): Promise<(message: Message) => Request> {
+}: ReceiverOptions): Promise<(message: NotifyMessage) => Request> {
   const url = await readUrl(urlFile)
   const keys = (await readSecret(secretFile)).split(/\s+/).map((secret) => {
     const key = /^whsec_([A-Za-z\d+/]{32,}={0,2})$/.exec(secret)?.[1]

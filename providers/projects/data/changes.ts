@@ -1,6 +1,6 @@
 import type { Home } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { DataItem, Shape } from '../version.ts'
+import type { DataItem, ProjectShape } from '../version.ts'
 import { type DataLocations, nestedPlace, splitKey } from './places.ts'
 
 /** Something that the plan of a deploy says. */
@@ -17,7 +17,7 @@ export interface DataChanges {
   readonly notes: readonly DataRemark[]
 }
 
-type Layout = Pick<Shape, 'services' | 'data'>
+type Layout = Pick<ProjectShape, 'services' | 'data'>
 
 const ANEW = 'to go on without the old data, remove the project, which keeps them, and deploy it again'
 
@@ -172,6 +172,6 @@ export function serviceOf(key: string): string {
   return key.startsWith('anonymous:') ? splitKey(splitKey(key).rest).kind : ''
 }
 
-function has({ services }: Layout, service: string): Shape['services'][number] | undefined {
+function has({ services }: Layout, service: string): ProjectShape['services'][number] | undefined {
   return services.find(({ name }) => name === service)
 }

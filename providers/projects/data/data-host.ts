@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Marks } from './marks.ts'
+import type { DataMarks } from './marks.ts'
 import type { Storage } from './storage.ts'
 
 /** What the code that manages projects' data needs of this host. */
@@ -8,6 +8,6 @@ export interface DataHost {
   /** `projects.data_dir`. */
   readonly dataDir: () => string
   readonly storage: Storage
-  readonly marks: Marks
+  readonly marks: DataMarks
   readonly log: Logger
 }

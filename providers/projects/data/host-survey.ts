@@ -4,7 +4,7 @@ import { byKey } from '../../../runtime/text.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { type DataPlace, LABELS } from '../project.ts'
 import { isSystemPath, tidy } from '../spec/mounts.ts'
-import type { DataItem, Shape } from '../version.ts'
+import type { DataItem, ProjectShape } from '../version.ts'
 import type { DataHost } from './data-host.ts'
 import { usedPlace } from './local-data.ts'
 import { leftMarkOf, wasUsed } from './marks.ts'
@@ -16,7 +16,7 @@ import type { HostSurvey } from './survey.ts'
 /** What a survey asks a host. */
 export interface SurveyQuestion {
   readonly name: string
-  readonly shape: Shape
+  readonly shape: ProjectShape
   /** Where the Compose file lies on this host, if the command runs here. */
   readonly folder: string | null
 }
@@ -123,7 +123,7 @@ export async function surveyHost(
 }
 
 /** What a container mounts belongs to the item that the new files mount at the same target of the same service. */
-function tracesOf({ Labels, Mounts }: Docker.ContainerInfo, shape: Shape): readonly Trace[] {
+function tracesOf({ Labels, Mounts }: Docker.ContainerInfo, shape: ProjectShape): readonly Trace[] {
   const service = Labels[COMPOSE_LABELS.service] ?? ''
   const mounts = shape.services.find(({ name }) => name === service)?.mounts ?? []
   return Mounts.flatMap(({ Type, Name = '', Source, Destination, RW }): Trace[] => {
@@ -145,7 +145,7 @@ function tracesOf({ Labels, Mounts }: Docker.ContainerInfo, shape: Shape): reado
 }
 
 /** The item that the `VOLUME` of an image would be, if the new files have its service and mount nothing there. */
-function anonymousItem(key: string, shape: Shape): DataItem | null {
+function anonymousItem(key: string, shape: ProjectShape): DataItem | null {
   const { kind, rest } = splitKey(key)
   const { kind: name, rest: target } = splitKey(rest)
   const service = shape.services.find((each) => kind === 'anonymous' && each.name === name)

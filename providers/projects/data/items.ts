@@ -1,6 +1,6 @@
 import { compareText } from '../../../runtime/text.ts'
 import { tidy } from '../spec/mounts.ts'
-import type { DataItem, ServiceShape, Shape, Version } from '../version.ts'
+import type { DataItem, ProjectShape, ServiceShape, Version } from '../version.ts'
 import type { Storage } from './storage.ts'
 
 /** The items of a version, with the `VOLUME`s of its images that the files do not cover. @throws DockerError, also for a missing image */
@@ -23,7 +23,7 @@ export async function itemsOf(
 
 /** The items of the files, followed by one for each path of `volumesOf` at which the files mount nothing. */
 export function withImageVolumes(
-  { services, data }: Shape,
+  { services, data }: ProjectShape,
   volumesOf: (service: ServiceShape) => readonly string[],
 ): readonly DataItem[] {
   const items = new Map(data.map((item) => [item.key, item]))

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { modeOf } from '../mode.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
-import type { Data } from '../runner/collaborators.ts'
+import type { RunnerData } from '../runner/collaborators.ts'
 import type { DataItem, FileOwner, Version } from '../version.ts'
 import { dataChanges } from './changes.ts'
 import type { DataHost } from './data-host.ts'
@@ -33,7 +33,7 @@ interface Choice {
 }
 
 /** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
-export class LocalData implements Data {
+export class LocalData implements RunnerData {
   readonly #host: DataHost
 
   constructor(host: DataHost) {

@@ -65,7 +65,7 @@ const MARK_BYTES_MAX = 1024 * 1024
  * What a host knows about its own data, as small files below `projects.data_dir`. They outlast the record of a project, a restore,
  * the agent's own folder and `docker system prune`. All methods throw DockerError.
  */
-export class Marks {
+export class DataMarks {
   readonly #storage: Storage
   readonly #dataDir: () => string
   readonly #queues = new Map<string, SerialQueue>()

@@ -7,7 +7,7 @@ import { deletePlace, homeOf, newestVersionAt } from './settle.ts'
 /**
  * Deletes the volumes and folders of a project on this host, also those that moves have left. These stay: external volumes,
  * absolute paths, shared data, volumes that another project has made or a container uses, and adopted folders outside of
- * `projects.data_dir`. Call it within `Marks.alone`. @throws DockerError
+ * `projects.data_dir`. Call it within `DataMarks.alone`. @throws DockerError
  */
 export async function removeData(host: DataHost, project: Project, signal: AbortSignal): Promise<void> {
   const { storage, marks } = host

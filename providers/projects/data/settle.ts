@@ -15,7 +15,7 @@ export function homeOf({ homes, formerHomes = [] }: Project, node: string): Home
 
 /**
  * Brings the marks of this host up to what has become of moves, deletes the copies of those that were given up, and answers the
- * marks. It acts only on what a record shows to have happened, so an old record does no harm. Call it within `Marks.alone`.
+ * marks. It acts only on what a record shows to have happened, so an old record does no harm. Call it within `DataMarks.alone`.
  * @throws DockerError, ProjectError
  */
 export async function settle(host: DataHost, project: Project, signal: AbortSignal): Promise<ProjectMarks> {

@@ -7,7 +7,7 @@ import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { LineSplitter } from '../../docker/engine/events.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
 import { DockerError } from '../../docker/errors.ts'
-import type { Login } from '../version.ts'
+import type { RegistryLogin } from '../version.ts'
 import { type LocalImage, readImage, textsOf } from './local-image.ts'
 import { authOf, type RegistryAnswer, readDistribution, readFailure, reasonOf } from './registry-answer.ts'
 
@@ -59,7 +59,7 @@ export class EngineImages {
   /** Asks the registry of a name, and pulls nothing. @throws only the reason of the signal */
   async lookUp(
     name: string,
-    login: Login | null,
+    login: RegistryLogin | null,
     timeoutMs: number,
     signal: AbortSignal,
   ): Promise<RegistryAnswer> {
@@ -79,7 +79,7 @@ export class EngineImages {
   /** Only the signal limits its time. */
   pull(
     name: string,
-    login: Login | null,
+    login: RegistryLogin | null,
     onLine: (line: ProgressLine) => void,
     signal: AbortSignal,
   ): Promise<void> {

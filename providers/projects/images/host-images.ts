@@ -7,7 +7,7 @@ import { abortable, pause } from '../../../runtime/wait.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
 import { ProjectError } from '../errors.ts'
 import type { Images } from '../runner/collaborators.ts'
-import type { Login, PinnedImage, Version } from '../version.ts'
+import type { PinnedImage, RegistryLogin, Version } from '../version.ts'
 import type { EngineImages } from './engine-images.ts'
 import { parseName, repositoryOf } from './names.ts'
 import { downloads, meter, StallTimeout } from './progress.ts'
@@ -46,7 +46,12 @@ export class HostImages implements Images {
     collaborators.sockets.accept(PURPOSE, (_from, socket) => this.#serve(socket))
   }
 
-  async fetch(version: Version, logins: readonly Login[], tell: Tell, signal: AbortSignal): Promise<void> {
+  async fetch(
+    version: Version,
+    logins: readonly RegistryLogin[],
+    tell: Tell,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { tags } = this.#with
     for (const [name, image] of Object.entries(version.images))
       await abortable(
@@ -57,7 +62,7 @@ export class HostImages implements Images {
 
   async #fetch(
     wanted: WantedImage,
-    logins: readonly Login[],
+    logins: readonly RegistryLogin[],
     tell: Tell,
     signal: AbortSignal,
   ): Promise<void> {
@@ -99,7 +104,7 @@ export class HostImages implements Images {
 
   async #pull(
     name: string,
-    login: Login | null,
+    login: RegistryLogin | null,
     show: ReturnType<typeof meter>,
     signal: AbortSignal,
   ): Promise<void> {

@@ -5,13 +5,13 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { fieldsOf, isObject, parseJson } from '../../../runtime/json.ts'
 import { outputOf } from '../../../runtime/program.ts'
 import { readIfThere } from '../../../runtime/read.ts'
-import type { Login } from '../version.ts'
+import type { RegistryLogin } from '../version.ts'
 import { DOCKER_HUB, parseName, registryOf } from './names.ts'
 import { IDENTITY_TOKEN } from './registry-answer.ts'
 
 /** The caller's logins, and what kept others from being read. The warnings hold no secret. */
 export interface Logins {
-  readonly logins: readonly Login[]
+  readonly logins: readonly RegistryLogin[]
   readonly warnings: readonly string[]
 }
 
@@ -37,7 +37,7 @@ const HELPER_BYTES_MAX = 64 * 1024
  */
 export async function loginsFor(images: readonly string[], env: Environment): Promise<Logins> {
   const registries = new Set(images.flatMap((image) => parseName(image)?.registry ?? []))
-  const logins: Login[] = []
+  const logins: RegistryLogin[] = []
   const warnings: string[] = []
   for (const account of await accountsOf(env)) {
     if (registries.size === 0) break
@@ -91,7 +91,7 @@ async function loginOf(
   registry: string,
   { auths, credHelpers, credsStore }: Readonly<Record<string, unknown>>,
   account: Account,
-): Promise<Omit<Login, 'registry'> | null> {
+): Promise<Omit<RegistryLogin, 'registry'> | null> {
   const usual = registry === DOCKER_HUB ? HUB_KEY : registry
   const keyIn = (map: unknown): string =>
     Object.hasOwn(fieldsOf(map), usual)
@@ -113,7 +113,7 @@ function askHelper(
   helper: string,
   key: string,
   { helpers }: Account,
-): Promise<Omit<Login, 'registry'> | null> {
+): Promise<Omit<RegistryLogin, 'registry'> | null> {
   if (!/^[\w.-]{1,64}$/.test(helper))
     throw new Error('config.json has no proper name for its credential helper')
   const program = `docker-credential-${helper}`
@@ -131,7 +131,7 @@ function askHelper(
   })
 }
 
-function pair(username: unknown, password: unknown): Omit<Login, 'registry'> | null {
+function pair(username: unknown, password: unknown): Omit<RegistryLogin, 'registry'> | null {
   return typeof username === 'string' && typeof password === 'string' && password !== ''
     ? { username, password }
     : null

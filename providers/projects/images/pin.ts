@@ -2,7 +2,7 @@ import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
-import type { Login, PinnedImage } from '../version.ts'
+import type { PinnedImage, RegistryLogin } from '../version.ts'
 import type { ImageChoice, ImageEvidence } from './choice.ts'
 import { ourTag, parseName, repositoryOf } from './names.ts'
 import type { ImageHost } from './questions.ts'
@@ -57,7 +57,7 @@ export class Pinner {
    */
   async pin(
     names: readonly string[],
-    logins: readonly Login[],
+    logins: readonly RegistryLogin[],
     nodes: readonly string[],
     { previous = {}, signal }: PinOptions,
   ): Promise<Pinned> {
@@ -134,7 +134,7 @@ export class Pinner {
   /** The first answer that says something about the image. One host may be cut off from a registry that others reach. */
   async #askRegistry(
     hosts: readonly ImageHost[],
-    question: { readonly name: string; readonly login: Login | null },
+    question: { readonly name: string; readonly login: RegistryLogin | null },
     signal: AbortSignal,
   ): Promise<RegistryAnswer> {
     const { reports, timers } = this.#with

@@ -1,7 +1,7 @@
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
-import type { Login } from '../version.ts'
+import type { RegistryLogin } from '../version.ts'
 import type { ImageOnHost } from './choice.ts'
 import type { EngineImages } from './engine-images.ts'
 import { type LocalImage, textsOf } from './local-image.ts'
@@ -46,7 +46,7 @@ export function offerAnswers(reports: Reports, engine: EngineImages): void {
   )
   reports.offer(REGISTRY, (question, _from, signal) => {
     const { name, login } = fieldsOf(question)
-    return engine.lookUp(checked(name), (login ?? null) as Login | null, REGISTRY_MS, signal)
+    return engine.lookUp(checked(name), (login ?? null) as RegistryLogin | null, REGISTRY_MS, signal)
   })
 }
 
@@ -80,7 +80,7 @@ export async function askHoldings(
 export async function askRegistry(
   reports: Reports,
   host: ImageHost,
-  question: { readonly name: string; readonly login: Login | null },
+  question: { readonly name: string; readonly login: RegistryLogin | null },
   signal: AbortSignal,
 ): Promise<RegistryAnswer> {
   const options = { timeoutMs: REGISTRY_MS + 2000, signal }

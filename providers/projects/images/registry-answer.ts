@@ -1,6 +1,6 @@
 import { fieldsOf } from '../../../runtime/json.ts'
 import { shorten } from '../../../runtime/text.ts'
-import type { Login } from '../version.ts'
+import type { RegistryLogin } from '../version.ts'
 import { DIGEST } from './names.ts'
 
 /**
@@ -35,7 +35,7 @@ export function readDistribution(answer: unknown): RegistryAnswer {
 }
 
 /** Reads the message with which an engine fails. Its status says little: Docker 20.10 answers a missing login with 500. */
-export function readFailure(message: string, login: Login | null): RegistryAnswer {
+export function readFailure(message: string, login: RegistryLogin | null): RegistryAnswer {
   const reason = reasonOf(message, login)
   const answer = (kind: Exclude<RegistryAnswer['kind'], 'found'>): RegistryAnswer => ({ kind, reason })
   // Podman has no such route, and says so differently from version 5 on.
@@ -52,7 +52,7 @@ export function readFailure(message: string, login: Login | null): RegistryAnswe
 }
 
 /** What a registry or an engine has said, as one short line without control characters and without the password. */
-export function reasonOf(message: string, login: Login | null): string {
+export function reasonOf(message: string, login: RegistryLogin | null): string {
   const hidden = login?.password ? message.replaceAll(login.password, '…') : message
   // containerd repeats the whole digest before it names the cause, which would then be cut off.
   const brief = hidden
@@ -62,7 +62,7 @@ export function reasonOf(message: string, login: Login | null): string {
 }
 
 /** A login as the engine takes it. */
-export function authOf(login: Login | null): object | undefined {
+export function authOf(login: RegistryLogin | null): object | undefined {
   if (login === null) return undefined
   const { registry: serveraddress, username, password } = login
   return username === IDENTITY_TOKEN

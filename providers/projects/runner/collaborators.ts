@@ -5,7 +5,7 @@ import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
-import type { DataItem, FileOwner, Login, Version } from '../version.ts'
+import type { DataItem, FileOwner, RegistryLogin, Version } from '../version.ts'
 import type { Subnets } from './networks/subnets.ts'
 import type { Compose } from './plan/compose-program.ts'
 
@@ -14,14 +14,14 @@ export interface Images {
   /** Fetches the missing images of a version from a registry or from another host. @throws ProjectError, DockerError */
   fetch(
     version: Version,
-    logins: readonly Login[],
+    logins: readonly RegistryLogin[],
     tell: (text: string) => void,
     signal: AbortSignal,
   ): Promise<void>
 }
 
 /** The data of projects on this host. */
-export interface Data {
+export interface RunnerData {
   /** Returns the data items of a version, including the `VOLUME`s of its images. The images must be on this host. @throws DockerError */
   itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]>
   /**
@@ -90,7 +90,7 @@ export interface RunnerCollaborators {
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   readonly subnets: Pick<Subnets, 'create'>
   readonly images: Images
-  readonly data: Data
+  readonly data: RunnerData
   readonly mounts: Mounts
   readonly traffic: Traffic
   readonly fence: Fence

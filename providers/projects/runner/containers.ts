@@ -32,7 +32,7 @@ export interface ProjectContainer extends Container {
 }
 
 /** A network of the engine. */
-export interface Network {
+export interface DockerNetwork {
   readonly name: string
   /** The network has the Compose label of this project. */
   readonly isOwn: boolean
@@ -152,7 +152,7 @@ export class Containers {
     return Array.fromAsync(stampedLines(Readable.from([Buffer.from(body)])))
   }
 
-  async networks(signal: AbortSignal): Promise<Network[]> {
+  async networks(signal: AbortSignal): Promise<DockerNetwork[]> {
     const all = await this.#engine.use(signal, (client, abortSignal) => client.listNetworks({ abortSignal }))
     return all.map(({ Name, Labels }) => ({
       name: Name,

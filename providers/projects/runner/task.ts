@@ -8,7 +8,7 @@ import { digestOf } from './folders.ts'
 import type { VersionPlan } from './plan/plan.ts'
 import { idOf } from './plan/versions.ts'
 import { removeCopy, restorePrevious } from './update/cleanup.ts'
-import { type OpenedVersion, Update } from './update/update.ts'
+import { CopyUpdate, type OpenedVersion } from './update/update.ts'
 
 /** How long the old version may continue to prepare after the preparation of the new version has failed. */
 const OLD_VERSION_WAIT_MS = 5_000
@@ -141,7 +141,7 @@ async function run(
   await saved.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
-  const update = new Update(context, { main, beside: other, isRepair, tell })
+  const update = new CopyUpdate(context, { main, beside: other, isRepair, tell })
   await update.run(signal).catch((error) => {
     const { fence } = context.with
     // Without the lease, the guard may have killed the container, so the error does not count against the version.

@@ -1,7 +1,7 @@
 import { decodeUtf8, EncodingError } from '../../../runtime/encoding.ts'
 import { ComposeError } from '../../compose/errors.ts'
 import type { TargetRules } from '../../traefik/targets/allowed.ts'
-import type { Shape } from '../version.ts'
+import type { ProjectShape } from '../version.ts'
 import { type BundleFiles, excessOf, flawOf, SHIP_LESS } from './bounds.ts'
 import { dataOf } from './data.ts'
 import { type CheckTimes, checkTimesOf } from './health.ts'
@@ -13,19 +13,19 @@ import { secretsOf } from './secrets.ts'
 import { checkServices } from './services.ts'
 import { shapesOf } from './shape.ts'
 import { checkShipped, creatablePaths, Shipped } from './shipped.ts'
-import { type MountedSource, mountedSources } from './sources.ts'
+import { mountedSources, type SourceVolume } from './sources.ts'
 import { checkVariables } from './variables.ts'
 import { dataFolders, volumesOf } from './volumes.ts'
 
 /** What the files of a project mean for the cluster. */
 export interface Analysis {
   /** Whole only if nothing is refused. */
-  readonly shape: Shape
+  readonly shape: ProjectShape
   /** Each keeps the project from being deployed. In the order of the files, as are the notes. */
   readonly refusals: readonly Remark[]
   readonly notes: readonly Remark[]
   /** Where the files name the sources of the shape. */
-  readonly mounted: readonly MountedSource[]
+  readonly mounted: readonly SourceVolume[]
   /** The keys of the absolute paths that a first deploy may create as folders. */
   readonly creatable: readonly string[]
   /** What the health checks of the files say about time. */

@@ -2,7 +2,7 @@ import { basename, dirname, relative, resolve } from 'node:path'
 import { ComposeError } from '../../compose/errors.ts'
 import { type BundleFiles, excessOf, SHIP_LESS } from './bounds.ts'
 import { discover } from './discover.ts'
-import { type Disk, OWN_DISK, refusal } from './disk.ts'
+import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
 import { type Environment, offered } from './environment.ts'
 import { FileGatherer, holdsFiles } from './gathering.ts'
 import { load, remarkOf } from './load.ts'
@@ -21,7 +21,7 @@ export interface CollectOptions {
   /** In place of the name that Compose would give the project. */
   readonly name?: string | undefined
   /** In place of the caller's machine. */
-  readonly disk?: Disk
+  readonly disk?: ProjectDisk
 }
 
 /** A folder for data that has files on the caller's machine. They are not shipped, so the remark is a refusal unless a host has them. */
@@ -140,7 +140,7 @@ function requireInside({ leftAt }: FileGatherer, where: string): void {
 }
 
 function filled(
-  disk: Disk,
+  disk: ProjectDisk,
   { source, where, shown, isReadOnly }: Volume,
   folder: string,
 ): FilledFolder | null {

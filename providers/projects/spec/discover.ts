@@ -1,6 +1,6 @@
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { readEnvFile } from '../../compose/dotenv.ts'
-import { type Disk, refusal } from './disk.ts'
+import { type ProjectDisk, refusal } from './disk.ts'
 import type { Environment } from './environment.ts'
 import { FileGatherer } from './gathering.ts'
 
@@ -28,7 +28,7 @@ export interface Discovered {
  * @throws ProjectError, ComposeError
  */
 export async function discover(
-  disk: Disk,
+  disk: ProjectDisk,
   path: string,
   given: readonly string[],
   env: Environment,
@@ -72,7 +72,7 @@ export async function discover(
 }
 
 /** The paths of a source begin with its name, and are none that a user has typed. */
-function placeText({ top }: Disk, folder: string): string {
+function placeText({ top }: ProjectDisk, folder: string): string {
   if (!top) return `"${folder}"`
   const source = `the source "${basename(top)}"`
   return folder === top ? source : `"${relative(top, folder)}" in ${source}`

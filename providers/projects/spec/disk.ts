@@ -13,7 +13,7 @@ export interface DiskEntry {
 }
 
 /** Where the files of a project are read. Paths are absolute. `where` is the line that names one, for the ProjectError of a failure. */
-export interface Disk {
+export interface ProjectDisk {
   /** The folder in which relative paths begin, and which none may leave; null on the caller's own machine. */
   readonly top: string | null
   /** Follows links. Null if nothing is there. */
@@ -34,7 +34,7 @@ export function refusal(where: string, message: string, remedy: string): Project
 }
 
 /** The caller's machine. */
-export const OWN_DISK: Disk = {
+export const OWN_DISK: ProjectDisk = {
   top: null,
   stat: (file, where) =>
     attempt(file, where, () => {

@@ -4,7 +4,7 @@ import { compareText } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
 import type { ProjectFile } from '../version.ts'
 import { BOUNDS, isPlainPath, kib, SHIP_LESS } from './bounds.ts'
-import { type Disk, type DiskEntry, refusal } from './disk.ts'
+import { type DiskEntry, type ProjectDisk, refusal } from './disk.ts'
 import { isOutside, pathBelow } from './mounts.ts'
 
 /** Stands in a folder without files, since a bundle has only files. */
@@ -18,7 +18,7 @@ export class FileGatherer {
   leftAt: string | null = null
   /** The shipped files that not everybody may read here, with their modes and the lines that name them. */
   readonly private: { readonly path: string; readonly mode: number; readonly where: string }[] = []
-  readonly #disk: Disk
+  readonly #disk: ProjectDisk
   readonly #folder: string
   /** By absolute path. */
   readonly #files = new Map<string, { readonly bytes: Buffer; readonly isExecutable: boolean }>()
@@ -27,7 +27,7 @@ export class FileGatherer {
   #height = 0
 
   /** @param folder absolute */
-  constructor(disk: Disk, folder: string) {
+  constructor(disk: ProjectDisk, folder: string) {
     this.#disk = disk
     this.#folder = folder
   }
@@ -165,7 +165,7 @@ export class FileGatherer {
 }
 
 /** Whether a folder holds anything but empty folders and their placeholders. One that the caller cannot read is taken to. */
-export function holdsFiles(disk: Disk, folder: string): boolean {
+export function holdsFiles(disk: ProjectDisk, folder: string): boolean {
   const folders = [folder]
   try {
     if (disk.stat(folder, '') === null) return false

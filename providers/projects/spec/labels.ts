@@ -2,7 +2,7 @@ import { lintProject } from '../../compose/lint.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf } from '../../compose/values.ts'
 import type { TargetRules } from '../../traefik/targets/allowed.ts'
-import type { LoadedProject, Service } from './load.ts'
+import type { LoadedProject, LoadedService } from './load.ts'
 import type { Remarks } from './remark.ts'
 
 /** Refuses labels that would not work. A container with a wrong route gets healthy all the same, so nothing would roll it back. */
@@ -43,13 +43,13 @@ export function checkLabels(
 }
 
 /** Its image may expose a port, and routes without one are not looked at further. */
-function withPort({ tree, ports, exposed, where }: Service): Service['tree'] {
+function withPort({ tree, ports, exposed, where }: LoadedService): LoadedService['tree'] {
   if (ports.length + exposed.length > 0) return tree
   const expose: Tree = { kind: 'list', where, items: [{ kind: 'scalar', where, value: 80 }] }
   return { ...tree, entries: new Map(tree.entries).set('expose', expose) }
 }
 
-function checkOwn({ labels, swarmLabels }: Service, remarks: Remarks): void {
+function checkOwn({ labels, swarmLabels }: LoadedService, remarks: Remarks): void {
   for (const [label, { where, value }] of labels) {
     if (label.toLowerCase() === 'constellation.run-once' && !/^(false|no|off|0)$/i.test(value))
       remarks.refuse(

@@ -12,7 +12,7 @@ import { tidy } from './mounts.ts'
 import type { Remark } from './remark.ts'
 
 /** A service, and all that the files say about it. */
-export interface Service extends ComposeService {
+export interface LoadedService extends ComposeService {
   readonly tree: Tree & { readonly kind: 'map' }
 }
 
@@ -20,7 +20,7 @@ export interface Service extends ComposeService {
 export interface LoadedProject {
   readonly project: ComposeProject
   /** Those that the chosen profiles start. */
-  readonly services: ReadonlyMap<string, Service>
+  readonly services: ReadonlyMap<string, LoadedService>
   readonly unset: readonly UnsetVariable[]
   /** About env files. */
   readonly errors: readonly ComposeError[]
@@ -51,7 +51,7 @@ export async function load(
   const project = await loadProject(files, { env, folderName, onEnvValue, read: async (path) => read(path) })
   checkSize(project, files[0] ?? '')
   const profiles = (project.variables('COMPOSE_PROFILES') ?? '').split(',').map((each) => each.trim())
-  const isChosen = ({ profiles: own }: Service) =>
+  const isChosen = ({ profiles: own }: LoadedService) =>
     own.length === 0 || profiles.includes('*') || own.some((each) => profiles.includes(each))
   const services = [...project.services]
     .map(([name, tree]) => ({ ...readService(name, tree), tree }))
@@ -115,7 +115,10 @@ export function remedyForMissing(path: string): string {
 }
 
 /** The `environment` of a service. A name without a value takes that of the variable, and is undefined without one. */
-export function environmentOf({ tree }: Service, project: ComposeProject): Map<string, string | undefined> {
+export function environmentOf(
+  { tree }: LoadedService,
+  project: ComposeProject,
+): Map<string, string | undefined> {
   const entries = [...entriesOf(tree, 'environment')]
   const { variables } = tree.scope ?? project
   return new Map(
@@ -127,7 +130,7 @@ export function environmentOf({ tree }: Service, project: ComposeProject): Map<s
 }
 
 async function* readEnvFiles(
-  service: Service,
+  service: LoadedService,
   project: ComposeProject,
   read: ReadText,
   onValue: (name: string, value: string) => void,

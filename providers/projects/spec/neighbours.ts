@@ -1,5 +1,5 @@
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
-import { type LoadedProject, pathFrom, type Service } from './load.ts'
+import { type LoadedProject, type LoadedService, pathFrom } from './load.ts'
 import type { Shipped } from './shipped.ts'
 import { isRelative, type Volume } from './volumes.ts'
 
@@ -21,7 +21,7 @@ interface Files {
 export function reliances(
   files: Files,
   jobs: ReadonlySet<string>,
-  lendersOf: (service: Service) => Iterable<string>,
+  lendersOf: (service: LoadedService) => Iterable<string>,
 ): ReadonlyMap<string, readonly string[]> {
   const services = [...files.loaded.services.values()]
   const awaited = new Map(
@@ -50,12 +50,12 @@ export function reliances(
   return found
 }
 
-function declared({ tree }: Service): string[] {
+function declared({ tree }: LoadedService): string[] {
   const links = itemsOf(fieldOf(tree, 'links')).map((link) => scalarText(link).replace(/:.*/, ''))
   return [...entriesOf(tree, 'depends_on').keys(), ...links]
 }
 
-function namesOf({ name, containerName, tree }: Service, project: string): string[] {
+function namesOf({ name, containerName, tree }: LoadedService, project: string): string[] {
   const aliases = [...entriesOf(tree, 'networks').values()].flatMap((each) =>
     itemsOf(fieldOf(each, 'aliases')),
   )
@@ -64,7 +64,7 @@ function namesOf({ name, containerName, tree }: Service, project: string): strin
 
 /** @param byFile keeps what was found in each file, since many services may mount one folder */
 function hostsNamedBy(
-  { name, tree }: Service,
+  { name, tree }: LoadedService,
   { loaded, volumes, shipped }: Files,
   byFile: Map<string, readonly string[]>,
 ): string[] {

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
 import { isEverywhere } from '../../docker/catalog/endpoints.ts'
-import type { LoadedProject, Service } from './load.ts'
+import type { LoadedProject, LoadedService } from './load.ts'
 import { quotedKey, type Remarks } from './remark.ts'
 import { isFixed } from './shape.ts'
 import { isExternal } from './volumes.ts'
@@ -9,7 +9,7 @@ import { isExternal } from './volumes.ts'
 const OF_TRAEFIK: ReadonlySet<number | null> = new Set([80, 443])
 
 /** Refuses networks that a service cannot join, and notes those that hosts must have. */
-export function checkNetworks({ tree }: Service, { project }: LoadedProject, remarks: Remarks): void {
+export function checkNetworks({ tree }: LoadedService, { project }: LoadedProject, remarks: Remarks): void {
   const defined = entriesOf(project.root, 'networks')
   const own = entriesOf(tree, 'networks')
   const mode = fieldOf(tree, 'network_mode')
@@ -47,7 +47,7 @@ export function checkNetworks({ tree }: Service, { project }: LoadedProject, rem
 }
 
 /** Refuses ports that are none or are taken twice, and notes those that not every host can give. */
-export function checkPorts(services: readonly Service[], remarks: Remarks): void {
+export function checkPorts(services: readonly LoadedService[], remarks: Remarks): void {
   const taken = new Map<string, { readonly name: string; readonly hostIp: string }[]>()
   for (const { name, ports, problems, replicas } of services) {
     for (const { where } of problems.filter(({ code }) => code !== 'range-too-long'))

@@ -1,6 +1,6 @@
-import type { Entry, FileEntry } from '../../sources/entry.ts'
+import type { FileEntry, SourceEntry } from '../../sources/entry.ts'
 import { byPath, type Manifest } from '../../sources/manifest.ts'
-import { type Disk, refusal } from './disk.ts'
+import { type ProjectDisk, refusal } from './disk.ts'
 import { pathBelow } from './mounts.ts'
 
 /** As many as Linux follows. */
@@ -14,7 +14,7 @@ export function revisionDisk(
   name: string,
   manifest: Manifest,
   read: (file: FileEntry) => Promise<Buffer>,
-): Disk {
+): ProjectDisk {
   const top = `/${name}`
   const all = manifest.pages.flatMap(({ entries }) => entries)
   /** The index of the first entry that does not come before a path. */
@@ -22,17 +22,17 @@ export function revisionDisk(
     let [low, high] = [0, all.length]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (byPath(all[middle] as Entry, { path }) < 0) low = middle + 1
+      if (byPath(all[middle] as SourceEntry, { path }) < 0) low = middle + 1
       else high = middle
     }
     return low
   }
-  const at = (path: string): Entry | null => {
+  const at = (path: string): SourceEntry | null => {
     const entry = all[from(path)]
     if (entry?.path === path) return entry
     return path === '' || entry?.path.startsWith(`${path}/`) ? { kind: 'folder', path } : null
   }
-  const find = (file: string, where: string, followsLast = true): Entry | null => {
+  const find = (file: string, where: string, followsLast = true): SourceEntry | null => {
     const ahead = pathBelow(top, file)?.split('/').reverse()
     if (ahead === undefined) return null
     const behind: string[] = []

@@ -1,6 +1,6 @@
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
-import { type LoadedProject, pathFrom, SET_IT, type Service } from './load.ts'
+import { type LoadedProject, type LoadedService, pathFrom, SET_IT } from './load.ts'
 import { quoted, type Remarks } from './remark.ts'
 import { isExternal, outerName } from './volumes.ts'
 
@@ -13,7 +13,7 @@ export interface SecretOrigins {
 }
 
 /** The entries of a service's `secrets` and `configs` that ask for an owner or a mode. */
-export function grantsWithOwner({ tree }: Service): readonly Tree[] {
+export function grantsWithOwner({ tree }: LoadedService): readonly Tree[] {
   return ['secrets', 'configs']
     .flatMap((kind) => itemsOf(fieldOf(tree, kind)))
     .filter((use) => ['uid', 'gid', 'mode'].some((key) => fieldOf(use, key) !== undefined))

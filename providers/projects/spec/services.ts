@@ -2,7 +2,7 @@ import { formMistakes } from '../../compose/form-findings.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
 import { parseName } from '../images/names.ts'
 import type { ServiceShape } from '../version.ts'
-import type { LoadedProject, Service } from './load.ts'
+import type { LoadedProject, LoadedService } from './load.ts'
 import { checkNetworks, checkPorts } from './networks.ts'
 import { quoted, quotedKey, type Remarks } from './remark.ts'
 import { isFixed, lenders } from './shape.ts'
@@ -75,7 +75,7 @@ export function checkServices(
   }
 }
 
-function checkImage({ name, image, tree, where }: Service, remarks: Remarks): void {
+function checkImage({ name, image, tree, where }: LoadedService, remarks: Remarks): void {
   const build = fieldOf(tree, 'build')
   const named = fieldOf(tree, 'image')
   if (!/^[a-zA-Z0-9._-]{1,100}$/.test(name))
@@ -102,7 +102,10 @@ function checkImage({ name, image, tree, where }: Service, remarks: Remarks): vo
   }
 }
 
-function checkWishes({ name, tree, replicas, containerName, ports, where }: Service, remarks: Remarks): void {
+function checkWishes(
+  { name, tree, replicas, containerName, ports, where }: LoadedService,
+  remarks: Remarks,
+): void {
   for (const [key, why, remedy] of REFUSED) {
     const found = fieldOf(tree, ...key.split('.'))
     if (found !== undefined && scalarText(found) !== 'false')
@@ -130,7 +133,7 @@ function checkWishes({ name, tree, replicas, containerName, ports, where }: Serv
   }
 }
 
-function checkOthers(service: Service, { project, services }: LoadedProject, remarks: Remarks): void {
+function checkOthers(service: LoadedService, { project, services }: LoadedProject, remarks: Remarks): void {
   const { name, tree } = service
   const needed = [...entriesOf(tree, 'depends_on')].filter(
     ([, wish]) => scalarText(fieldOf(wish, 'required')) !== 'false',
@@ -166,7 +169,7 @@ function checkOthers(service: Service, { project, services }: LoadedProject, rem
 }
 
 /** Notes a service that uses a name of the agent's DNS, which Docker does not ask by default. The name may be part of a secret, so it is not quoted. */
-function noteClusterNames({ name, tree }: Service, remarks: Remarks): void {
+function noteClusterNames({ name, tree }: LoadedService, remarks: Remarks): void {
   if (['dns', 'extra_hosts', 'network_mode'].some((key) => fieldOf(tree, key) !== undefined)) return
   const found = ['environment', 'command', 'entrypoint']
     .flatMap((key) => fieldOf(tree, key) ?? [])
@@ -179,7 +182,7 @@ function noteClusterNames({ name, tree }: Service, remarks: Remarks): void {
   )
 }
 
-function noteRestarts(services: readonly Service[], remarks: Remarks): void {
+function noteRestarts(services: readonly LoadedService[], remarks: Remarks): void {
   const [first] = services.flatMap(
     ({ tree }) => fieldOf(tree, 'deploy', 'restart_policy') ?? fieldOf(tree, 'restart') ?? [],
   )

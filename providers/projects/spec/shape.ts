@@ -5,7 +5,7 @@ import { isBehindTraefik } from '../../docker/labels/labels.ts'
 import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
-import type { LoadedProject, Service } from './load.ts'
+import type { LoadedProject, LoadedService } from './load.ts'
 import { pathBelow, tidy } from './mounts.ts'
 import { reliances } from './neighbours.ts'
 import { printable, quoted, type Remarks } from './remark.ts'
@@ -58,7 +58,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
   })
 }
 
-function mountsOf({ name, tree }: Service, { volumes, data }: Context): readonly MountShape[] {
+function mountsOf({ name, tree }: LoadedService, { volumes, data }: Context): readonly MountShape[] {
   const inMemory = itemsOf(fieldOf(tree, 'tmpfs')).map((item) => ({
     target: tidy(scalarText(item).replace(/:.*/, '')),
     key: null,
@@ -94,7 +94,7 @@ function jobsOf({ project, services }: LoadedProject, remarks: Remarks): Readonl
 
 /** The lasting reasons come first. */
 function* obstaclesOf(
-  service: Service,
+  service: LoadedService,
   ports: readonly string[],
   { loaded, volumes, data }: Context,
 ): Iterable<Obstacle> {
@@ -141,7 +141,7 @@ function* obstaclesOf(
 }
 
 /** The services, and as `container:NAME` the other containers, whose namespaces or volumes a service uses; each with its value. */
-export function lenders({ tree }: Service): ReadonlyMap<string, Tree> {
+export function lenders({ tree }: LoadedService): ReadonlyMap<string, Tree> {
   const namespaces = NAMESPACES.flatMap((key) => fieldOf(tree, key) ?? []).filter((each) =>
     /^(service|container):/.test(scalarText(each)),
   )
@@ -150,7 +150,7 @@ export function lenders({ tree }: Service): ReadonlyMap<string, Tree> {
 }
 
 /** Such as `8080/tcp`, or `49152-65535/udp` for a long range. */
-function fixedPorts({ ports, tree, networkMode }: Service): readonly string[] {
+function fixedPorts({ ports, tree, networkMode }: LoadedService): readonly string[] {
   // Docker ignores the ports of such a container, but they tell which ones its program takes.
   const taken =
     networkMode === 'host'

@@ -9,7 +9,7 @@ import { quoted, quotedKey, type Remarks } from './remark.ts'
 import type { Volume } from './volumes.ts'
 
 /** A source that services mount. */
-export interface MountedSource {
+export interface SourceVolume {
   /** The key of the volume that stands for it. */
   readonly volume: string
   readonly source: string
@@ -21,9 +21,9 @@ export function mountedSources(
   loaded: LoadedProject,
   volumes: readonly Volume[],
   remarks: Remarks,
-): { readonly mounted: readonly MountedSource[]; readonly others: readonly Volume[] } {
+): { readonly mounted: readonly SourceVolume[]; readonly others: readonly Volume[] } {
   const declared = declaredSources(loaded, remarks)
-  const isOf = ({ volume }: MountedSource, { type, source }: Volume) => type === 'volume' && source === volume
+  const isOf = ({ volume }: SourceVolume, { type, source }: Volume) => type === 'volume' && source === volume
   const others = volumes.filter((volume) => !declared.some((each) => isOf(each, volume)))
   for (const volume of volumes) {
     if (!others.includes(volume)) checkMount(loaded, volume, volumes, remarks)
@@ -33,7 +33,7 @@ export function mountedSources(
   return { mounted: declared.filter((each) => volumes.some((volume) => isOf(each, volume))), others }
 }
 
-function declaredSources({ project }: LoadedProject, remarks: Remarks): readonly MountedSource[] {
+function declaredSources({ project }: LoadedProject, remarks: Remarks): readonly SourceVolume[] {
   const tree = fieldOf(project.root, 'x-constellation', 'files')
   if (tree === undefined || (tree.kind === 'scalar' && tree.value === null)) return []
   if (tree.kind !== 'map') {

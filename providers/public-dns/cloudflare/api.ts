@@ -37,7 +37,7 @@ export interface CloudflareOptions {
 
 type Call = (sdk: Sdk) => { asResponse(): Promise<Response> }
 /** One request that writes. */
-export type Write = (records: Sdk['dns']['records'], zoneId: string) => ReturnType<Call>
+export type CloudflareWrite = (records: Sdk['dns']['records'], zoneId: string) => ReturnType<Call>
 
 /** The requests for one zone. Every method throws DnsWriterError. */
 export class CloudflareApi {
@@ -75,7 +75,11 @@ export class CloudflareApi {
   }
 
   /** Sends one write, once. Only one that changes nothing goes without a fencing context. */
-  async write(write: Write, fencing: FencingContext | null, signal: AbortSignal): Promise<Envelope> {
+  async write(
+    write: CloudflareWrite,
+    fencing: FencingContext | null,
+    signal: AbortSignal,
+  ): Promise<Envelope> {
     const zoneId = await this.#zoneId(signal)
     const answer = await this.#call((sdk) => write(sdk.dns.records, zoneId), fencing, signal)
     if (answer.status === 403) throw this.#lacksRight('write', answer)

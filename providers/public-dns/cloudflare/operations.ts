@@ -1,8 +1,8 @@
 import type { DnsChange, FencingContext, TextEdit } from '../writer.ts'
-import { type Obstacle, subjectOf } from '../writing/obstacles.ts'
+import { type DnsChangeObstacle, subjectOf } from '../writing/obstacles.ts'
 import type { SetLookup } from '../writing/records.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
-import type { Write } from './api.ts'
+import type { CloudflareWrite } from './api.ts'
 import { stamped } from './comment.ts'
 import { QUOTA_EXCEEDED, ZONE_FULL } from './quota.ts'
 
@@ -86,10 +86,10 @@ function differs(record: CloudflareRecord, { content, ttl, proxied, comment }: F
   )
 }
 
-type Send = (write: Write) => Promise<Envelope>
+type Send = (write: CloudflareWrite) => Promise<Envelope>
 
 /** Sends operations as one transaction. Answers null, or why none of them was applied. */
-export async function sendBatch(operations: Operations, send: Send): Promise<Obstacle | null> {
+export async function sendBatch(operations: Operations, send: Send): Promise<DnsChangeObstacle | null> {
   const count = Object.values(operations).flat().length
   if (count === 0) return null
   if (count > BATCH_OPERATIONS_MAX) return { kind: 'denied', why: 'the batch is too large' }
@@ -100,20 +100,20 @@ export async function sendBatch(operations: Operations, send: Send): Promise<Obs
 export async function sendSingly(
   { posts, patches, deletes }: Operations,
   send: Send,
-): Promise<Obstacle | null> {
+): Promise<DnsChangeObstacle | null> {
   const writes = [
     ...patches.map(
-      ({ id, ...fields }): Write =>
+      ({ id, ...fields }): CloudflareWrite =>
         (records, zoneId) =>
           records.edit(id, { zone_id: zoneId, ...fields }),
     ),
     ...posts.map(
-      (fields): Write =>
+      (fields): CloudflareWrite =>
         (records, zoneId) =>
           records.create({ zone_id: zoneId, ...fields }),
     ),
     ...deletes.map(
-      ({ id }): Write =>
+      ({ id }): CloudflareWrite =>
         (records, zoneId) =>
           records.delete(id, { zone_id: zoneId }),
     ),
@@ -125,7 +125,7 @@ export async function sendSingly(
   return null
 }
 
-function obstacleOf({ isSuccess, codes, why }: Envelope): Obstacle | null {
+function obstacleOf({ isSuccess, codes, why }: Envelope): DnsChangeObstacle | null {
   if (isSuccess) return null
   if (codes.includes(QUOTA_EXCEEDED)) return ZONE_FULL
   return {

@@ -14,11 +14,17 @@ import { applyInBatches } from '../writing/batches.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
 import { assertNotOvertaken } from '../writing/fencing.ts'
 import { withOwners } from '../writing/markers.ts'
-import { EDITED, isWritableName, type Obstacle, obstacleTo, wasEdited } from '../writing/obstacles.ts'
+import {
+  type DnsChangeObstacle,
+  EDITED,
+  isWritableName,
+  obstacleTo,
+  wasEdited,
+} from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
 import { obstacleToEdit } from '../writing/text-edits.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
-import { CloudflareApi, type CloudflareOptions, type Write } from './api.ts'
+import { CloudflareApi, type CloudflareOptions, type CloudflareWrite } from './api.ts'
 import { stampIn } from './comment.ts'
 import { NO_SUCH_RECORD, operationsFor, sendBatch, sendSingly, textOperationsFor } from './operations.ts'
 import { growthOf, ZONE_FULL } from './quota.ts'
@@ -72,7 +78,7 @@ export class CloudflareWriter implements DnsWriter {
     const records = await this.#listFor(fencing, signal)
     const standing = indexSets(records)
     const [planned, now] = [indexSets(reading.records), indexSets(this.#withOwners(records))]
-    const send = (write: Write): Promise<Envelope> => this.#api.write(write, fencing, signal)
+    const send = (write: CloudflareWrite): Promise<Envelope> => this.#api.write(write, fencing, signal)
     // A failover goes before new names, which a full zone refuses.
     const urgency = (change: DnsChange): number =>
       growthOf(change) <= 0 ? 0 : change.before === null ? 2 : 1
@@ -105,7 +111,7 @@ export class CloudflareWriter implements DnsWriter {
     _reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<Obstacle | null> {
+  ): Promise<DnsChangeObstacle | null> {
     const obstacle = obstacleToEdit(edit, this.zone)
     if (obstacle !== null) return obstacle
     const standing = indexSets(await this.#listFor(fencing, signal))
@@ -124,7 +130,8 @@ export class CloudflareWriter implements DnsWriter {
       zone: () => list().then(() => `the token sees ${this.zone}`),
       read: async () => `the zone has ${(await list()).length} records`,
       write: async () => {
-        const deleteNothing: Write = (records, zoneId) => records.delete('0'.repeat(32), { zone_id: zoneId })
+        const deleteNothing: CloudflareWrite = (records, zoneId) =>
+          records.delete('0'.repeat(32), { zone_id: zoneId })
         const { status, codes, why } = await this.#api.write(deleteNothing, null, signal)
         if (status === 404 || codes.includes(NO_SUCH_RECORD)) return 'the token may edit records'
         throw new Denial(

@@ -10,7 +10,7 @@ const DENIED_BACKOFF = { ...BACKOFF, firstMs: 15_000 }
 const OPEN_MS = 5 * 60_000
 
 /** Backoff and circuit breaker of one zone. Times are milliseconds of a monotonic clock. */
-export class Breaker {
+export class ZoneBreaker {
   #error: DnsWriterError | null = null
   #failures = 0
   #retryAt = Number.NEGATIVE_INFINITY

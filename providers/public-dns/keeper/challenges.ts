@@ -4,7 +4,7 @@ import { DnsWriterError } from '../errors.ts'
 import { namesAbove } from '../plan/challenge-names.ts'
 import { type ChallengeObstacle, hiding, obstacleToChallenge } from '../plan/challenge-obstacles.ts'
 import type { Problem, Wish } from '../plan/desired.ts'
-import { isAddress, type Ownership, planZone, type Step } from '../plan/planner.ts'
+import { isAddress, planZone, type RecordOwnership, type Step } from '../plan/planner.ts'
 import { type Shadow, shadowsIn, standInsFor } from '../plan/stand-ins.ts'
 import type {
   DnsRefusal,
@@ -30,7 +30,7 @@ interface ChallengesCollaborators {
 interface Zone {
   readonly records: readonly StandingRecord[]
   readonly wishes: readonly Wish[]
-  readonly ownership: (record: StandingRecord) => Ownership
+  readonly ownership: (record: StandingRecord) => RecordOwnership
 }
 
 /**

@@ -26,7 +26,7 @@ const keyOf = ({ name, type }: Pick<AddressSet, 'name' | 'type'>): string => `${
  *
  * One instance serves one tenure of the lease. The methods that write throw as `setUnderLease` does.
  */
-export class Journal {
+export class DeletionJournal {
   readonly #key: string
   readonly #client: ConsensusClient
   readonly #now: () => number

@@ -11,7 +11,7 @@ import {
 import { byName } from '../../../runtime/text.ts'
 import { DnsWriterError } from '../errors.ts'
 import type { Wish } from '../plan/desired.ts'
-import { isAddress, type Ownership, type Step } from '../plan/planner.ts'
+import { isAddress, type RecordOwnership, type Step } from '../plan/planner.ts'
 import type { RaisedTtls } from '../plan/raised-ttls.ts'
 import type { WildcardUse } from '../plan/wildcards.ts'
 import type { DnsWriter, StandingRecord } from '../writer.ts'
@@ -65,7 +65,7 @@ export class ZoneMemory {
   }
 
   /** Tells whose a record is: by its marker, or in a zone without markers by the values that the cluster wrote. */
-  ownership({ cluster, names }: ZoneState): (record: StandingRecord) => Ownership {
+  ownership({ cluster, names }: ZoneState): (record: StandingRecord) => RecordOwnership {
     const written = new Set(names.flatMap(({ name, values }) => values.map((value) => `${name} ${value}`)))
     return ({ name, value, owner }) => {
       if (owner === null) return written.has(`${name} ${value}`) ? 'ours' : 'foreign'

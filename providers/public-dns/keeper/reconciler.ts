@@ -18,7 +18,7 @@ import type {
   ZoneReading,
 } from '../writer.ts'
 import { Challenges } from './challenges.ts'
-import { Journal } from './journal.ts'
+import { DeletionJournal } from './journal.ts'
 import { WRITER_LEASE } from './lease.ts'
 import { type GuardedCall, nodeNames, type Observed, ZoneMemory, type ZoneState } from './memory.ts'
 import { type ChallengeRequest, type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
@@ -69,7 +69,7 @@ export class Reconciler {
   readonly #with: ReconcilerCollaborators
   readonly #memory: ZoneMemory
   #safetyLimits: SafetyLimits
-  #journal: Journal
+  #journal: DeletionJournal
   #challenges: Challenges
   /** The sets that the last round wrote. */
   #written: readonly AddressSet[] = []
@@ -82,7 +82,7 @@ export class Reconciler {
     this.#with = collaborators
     this.#memory = new ZoneMemory(options.writer, collaborators)
     this.#safetyLimits = new SafetyLimits(options)
-    this.#journal = new Journal(options.writer, collaborators)
+    this.#journal = new DeletionJournal(options.writer, collaborators)
     this.#challenges = new Challenges(options.writer, collaborators)
   }
 
@@ -139,7 +139,7 @@ export class Reconciler {
     const token = lease?.fencingToken ?? null
     if (token !== this.#token) {
       this.#safetyLimits = new SafetyLimits(this.#options)
-      this.#journal = new Journal(this.#options.writer, this.#with)
+      this.#journal = new DeletionJournal(this.#options.writer, this.#with)
       this.#challenges = new Challenges(this.#options.writer, this.#with)
       this.#written = []
     }

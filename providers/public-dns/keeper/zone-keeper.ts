@@ -3,7 +3,7 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { DnsWriterError } from '../errors.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
-import { Breaker } from './breaker.ts'
+import { ZoneBreaker } from './breaker.ts'
 import { checkChallenges, NO_TEXTS } from './challenge-check.ts'
 import { type ChallengeOutcome, carryOut, NOTHING_TO_DO, notCarriedOut } from './challenge-rounds.ts'
 import { WRITER_LEASE } from './lease.ts'
@@ -49,9 +49,9 @@ export class ZoneKeeper {
   options: ZoneOptions
   readonly #with: ZoneCollaborators
   #reconciler: Reconciler
-  readonly #breaker = new Breaker()
+  readonly #breaker = new ZoneBreaker()
   /** Counts the rounds in which reading worked and every write failed. It pauses no round: each change has its own backoff. */
-  readonly #writeBreaker = new Breaker()
+  readonly #writeBreaker = new ZoneBreaker()
   /** What the file of the secret held at the last look, or why it was of no use. */
   #secret: { readonly text: string; readonly problem: string | null } = { text: '', problem: null }
   readonly #turns = new SerialQueue()

@@ -3,7 +3,7 @@ import type { Problem, Wish } from './desired.ts'
 import { ancestry } from './names.ts'
 
 /** Whose a record is. `inherited`: ours, but its marker names the cluster from which this one was recovered. */
-export type Ownership = 'ours' | 'inherited' | 'foreign'
+export type RecordOwnership = 'ours' | 'inherited' | 'foreign'
 
 /** One change, and what people call it. */
 export type Step = DnsChange & {
@@ -26,7 +26,7 @@ interface PlanInput {
   /** With their sets as the writer has normalised them. */
   readonly wishes: readonly Wish[]
   readonly records: readonly StandingRecord[]
-  readonly ownership: (record: StandingRecord) => Ownership
+  readonly ownership: (record: StandingRecord) => RecordOwnership
   /** Names whose foreign addresses an operator gives to the cluster. */
   readonly adopt: ReadonlySet<string>
   /** Names at which a failed write may have taken the cluster's address from beside a foreign one. */

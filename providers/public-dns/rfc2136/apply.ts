@@ -3,25 +3,25 @@ import { applyInBatches } from '../writing/batches.ts'
 import { leftOverMarkers, markedBy, withOwners } from '../writing/markers.ts'
 import {
   bystanders,
+  type DnsChangeObstacle,
   EDITED,
   isWritableName,
-  type Obstacle,
   obstacleTo,
   sharedTtlObstacle,
   subjectOf,
 } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
-import type { Connection } from './connection.ts'
+import type { DnsConnection } from './connection.ts'
 import { raiseFence } from './fence.ts'
 import { isOutdated, sweepOf, updateDenial, updateFor } from './updates.ts'
-import type { Update, WireRecord } from './wire.ts'
+import type { UpdateSections, WireRecord } from './wire.ts'
 
 /** Leaves room for the header and the signature in a message of 65,535 bytes. */
 const UPDATE_BYTES_MAX = 64_000
 
 /** Raises the fence, applies the changes that were planned from `records`, and removes left-over markers. @throws DnsWriterError */
 export async function applyChanges(
-  connection: Connection,
+  connection: DnsConnection,
   changes: readonly DnsChange[],
   records: readonly WireRecord[],
   fencing: FencingContext,
@@ -31,7 +31,7 @@ export async function applyChanges(
   const standing = indexSets(records)
   const owned = indexSets(withOwners(records, zone, markedBy(records, zone)))
   const fence = await raiseFence(connection, fencing)
-  const send = async (updates: readonly Update[]): Promise<Obstacle | null> => {
+  const send = async (updates: readonly UpdateSections[]): Promise<DnsChangeObstacle | null> => {
     const prerequisites = [fence, ...updates.flatMap((update) => update.prerequisites)]
     const edits = updates.flatMap((update) => update.edits)
     const bytes = [...prerequisites, ...edits].reduce((sum, record) => sum + record.length, 0)
@@ -63,7 +63,7 @@ export async function applyChanges(
 
 /** Reads back, because BIND answers NOERROR when it drops the addresses beyond a limit of its update policy. */
 async function findDropped(
-  connection: Connection,
+  connection: DnsConnection,
   applied: readonly DnsChange[],
 ): Promise<readonly DnsRefusal[]> {
   const refusals: DnsRefusal[] = []

@@ -2,9 +2,9 @@ import type { HostPort } from '../../../discovery/host-port.ts'
 import { namesAbove } from '../plan/challenge-names.ts'
 import type { FencingContext, NameServer, TextEdit } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
-import { EDITED, type Obstacle } from '../writing/obstacles.ts'
+import { type DnsChangeObstacle, EDITED } from '../writing/obstacles.ts'
 import { isAddressType, isWithin } from '../writing/records.ts'
-import type { Connection } from './connection.ts'
+import type { DnsConnection } from './connection.ts'
 import { raiseFence } from './fence.ts'
 import { isOutdated, standsAs } from './updates.ts'
 import { encodeRecord, encodeText, type WireRecord } from './wire.ts'
@@ -15,11 +15,11 @@ const NAME_SERVERS_MAX = 16
 
 /** As `DnsWriter.editChallenge`. @param records those behind the reading */
 export async function editTexts(
-  connection: Connection,
+  connection: DnsConnection,
   { name, add, remove }: TextEdit,
   records: readonly WireRecord[],
   fencing: FencingContext,
-): Promise<Obstacle | null> {
+): Promise<DnsChangeObstacle | null> {
   const fence = await raiseFence(connection, fencing)
   // An added value gives its TTL to the whole set, so the TTL of another client's value wins.
   const other = records.find((record) => record.name === name && record.type === 'TXT')
@@ -53,7 +53,7 @@ export async function editTexts(
 }
 
 /** Deletes a value that no zone has. The server checks the right, and changes nothing. @throws DnsWriterError */
-export async function tryTexts(connection: Connection, names: readonly string[]): Promise<void> {
+export async function tryTexts(connection: DnsConnection, names: readonly string[]): Promise<void> {
   for (const name of names) {
     const edits = [encodeRecord(name, 'TXT', 'NONE', encodeText('constellation dns check'))]
     const rcode = await connection.update({ prerequisites: [], edits }, null)
@@ -63,7 +63,7 @@ export async function tryTexts(connection: Connection, names: readonly string[])
 
 /** The NS records of the zone. The one at the address of `primary` gets its port. @throws DnsWriterError */
 export async function listNameServers(
-  connection: Connection,
+  connection: DnsConnection,
   primary: HostPort,
 ): Promise<readonly NameServer[]> {
   const servers: NameServer[] = []
@@ -78,7 +78,7 @@ export async function listNameServers(
   return servers
 }
 
-function denial({ keyName }: Connection, rcode: string, name: string): string {
+function denial({ keyName }: DnsConnection, rcode: string, name: string): string {
   return (
     `the server answers ${rcode} to an update of the TXT record ${name}: in BIND, add \`grant ${keyName} zonesub TXT;\` ` +
     `to the update-policy of the zone, or for this name alone \`grant ${keyName} name ${name}. TXT;\``

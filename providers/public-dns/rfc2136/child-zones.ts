@@ -1,7 +1,7 @@
 import { DnsWriterError } from '../errors.ts'
 import { ancestry } from '../plan/names.ts'
 import { isWritableName } from '../writing/obstacles.ts'
-import type { Connection } from './connection.ts'
+import type { DnsConnection } from './connection.ts'
 import type { WireRecord } from './wire.ts'
 
 /** How many names that were asked about before, or have records, are asked about in one read. More would delay a failover. */
@@ -17,7 +17,7 @@ export class ChildZones {
 
   /** The NS records of the child zones that hold any of `names`. A name without `standing` records is asked about at once. */
   async find(
-    connection: Connection,
+    connection: DnsConnection,
     names: readonly string[],
     standing: readonly WireRecord[],
   ): Promise<readonly WireRecord[]> {

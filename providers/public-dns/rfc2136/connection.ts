@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { WireError } from '../../../discovery/dns/reader.ts'
+import { DnsWireError } from '../../../discovery/dns/reader.ts'
 import { messagesOf, withLength } from '../../../discovery/dns/transport.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { DnsWriterError } from '../errors.ts'
@@ -16,7 +16,7 @@ import {
   encodeQuery,
   encodeUpdate,
   type RecordType,
-  type Update,
+  type UpdateSections,
   type WireRecord,
 } from './wire.ts'
 
@@ -32,7 +32,7 @@ interface ConnectionOptions {
 }
 
 /** Sends one request at a time over TCP, and connects when it has to. Every request throws DnsWriterError. */
-export class Connection {
+export class DnsConnection {
   /** The domain in which the cluster keeps its names. */
   readonly zone: string
   /** The zone of the server that holds this domain. Updates and transfers name it. */
@@ -82,7 +82,7 @@ export class Connection {
   }
 
   /** Sends an update and answers its RCODE. Only an update that changes nothing goes without a fencing context. */
-  async update(update: Update, fencing: FencingContext | null): Promise<string> {
+  async update(update: UpdateSections, fencing: FencingContext | null): Promise<string> {
     return (await this.#exchange(encodeUpdate(this.apex, update), fencing, () => true).catch(asRefusal)).rcode
   }
 
@@ -137,7 +137,7 @@ export class Connection {
         const isBelieved =
           signed === null || (isRefusal && answer.signature === null) || signed.verify(answer)
         if (!isLast(answer)) continue
-        if (!isBelieved) throw new WireError('its end is not signed')
+        if (!isBelieved) throw new DnsWireError('its end is not signed')
         // Some servers hang up after a refusal.
         if (isRefusal) this.close()
         return answer

@@ -5,9 +5,9 @@
  */
 import { DnsWriterError } from '../errors.ts'
 import type { FencingContext } from '../writer.ts'
-import { assertNotOvertaken, type Stamp } from '../writing/fencing.ts'
+import { assertNotOvertaken, type FencingStamp } from '../writing/fencing.ts'
 import { bookkeepingName } from '../writing/markers.ts'
-import type { Connection } from './connection.ts'
+import type { DnsConnection } from './connection.ts'
 import { BOOKKEEPING_TTL_SECONDS, isOutdated, standsAs, updateDenial } from './updates.ts'
 import { encodeRecord, encodeText } from './wire.ts'
 
@@ -17,7 +17,7 @@ const ATTEMPTS_MAX = 3
  * Makes the fence hold the token of the fencing context, and answers the prerequisite that it still does.
  * @throws DnsWriterError, `DNS_FENCED` if the fence is higher
  */
-export async function raiseFence(connection: Connection, fencing: FencingContext): Promise<Buffer> {
+export async function raiseFence(connection: DnsConnection, fencing: FencingContext): Promise<Buffer> {
   // A recovered cluster keeps the fence of its origin, whose id stands before the plus sign.
   const name = bookkeepingName(connection.zone, 'fence', fencing.cluster.replace(/\+.*/, ''))
   const data = encodeText(`cluster=${fencing.cluster},token=${fencing.fencingToken}`)
@@ -43,7 +43,7 @@ export async function raiseFence(connection: Connection, fencing: FencingContext
   )
 }
 
-function stampOf(text: string): Stamp | null {
+function stampOf(text: string): FencingStamp | null {
   const [, cluster, token] = /^cluster=([^,]+),token=(\d+)$/.exec(text) ?? []
   return cluster === undefined ? null : { cluster, fencingToken: Number(token) }
 }

@@ -3,11 +3,11 @@ import { ancestry } from '../plan/names.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { bookkeepingName, externalDnsNames, markersIn } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
-import type { Connection } from './connection.ts'
+import type { DnsConnection } from './connection.ts'
 import { encodeRecord, type WireRecord } from './wire.ts'
 
 /** The zone of the server that holds the domain. @throws DnsWriterError unless the server is an authority for the domain */
-export async function findApex(connection: Connection): Promise<string> {
+export async function findApex(connection: DnsConnection): Promise<string> {
   const { zone } = connection
   // The SOA record in a negative answer may belong to the target of an alias, so each name is asked for its own.
   for (const name of ancestry(zone)) {
@@ -20,7 +20,7 @@ export async function findApex(connection: Connection): Promise<string> {
 
 /** Reads the addresses, aliases, delegations, markers and challenges of some names, for a key that may not transfer the zone. @throws DnsWriterError */
 export async function readByQueries(
-  connection: Connection,
+  connection: DnsConnection,
   names: readonly string[],
 ): Promise<readonly WireRecord[]> {
   const found = new Map<string, WireRecord>()
@@ -39,7 +39,7 @@ export async function readByQueries(
 }
 
 async function recordsAbout(
-  connection: Connection,
+  connection: DnsConnection,
   name: string,
   isInFull: boolean,
 ): Promise<readonly WireRecord[]> {
@@ -67,14 +67,14 @@ async function recordsAbout(
   return found
 }
 
-async function textsAt(connection: Connection, name: string): Promise<readonly WireRecord[]> {
+async function textsAt(connection: DnsConnection, name: string): Promise<readonly WireRecord[]> {
   const texts = await connection.lookUp(name, 'TXT')
   if (texts.length === 0 || markersIn(texts, connection.zone).length > 0) return texts
   return (await isInUse(connection, name)) ? texts : []
 }
 
 /** An answer does not show whether a wildcard made it. A prerequisite sees only real records, and writes nothing by itself. */
-async function isInUse(connection: Connection, name: string): Promise<boolean> {
+async function isInUse(connection: DnsConnection, name: string): Promise<boolean> {
   const rcode = await connection.update(
     { prerequisites: [encodeRecord(name, 'ANY', 'ANY')], edits: [] },
     null,

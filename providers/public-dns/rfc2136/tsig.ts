@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { type RawRecord, readName, WireError } from '../../../discovery/dns/reader.ts'
+import { DnsWireError, type RawRecord, readName } from '../../../discovery/dns/reader.ts'
 import { Denial } from '../writing/check-steps.ts'
 import type { TsigKey } from './key-file.ts'
 import { type Answer, encodeName, encodeRecord, uint } from './wire.ts'
@@ -51,11 +51,12 @@ export class SignedExchange {
 
   /**
    * Takes the next message. Answers false for an unsigned one within a transfer, which only the next signature proves (§5.3.1).
-   * @throws WireError for a wrong or missing signature, DnsWriterError `DNS_DENIED` if the server refuses the key or the time
+   * @throws DnsWireError for a wrong or missing signature, DnsWriterError `DNS_DENIED` if the server refuses the key or the time
    */
   verify({ bytes, signature }: Answer): boolean {
     if (signature === null) {
-      if (this.#isFirst || this.#unsigned.push(bytes) > UNSIGNED_MAX) throw new WireError('it is not signed')
+      if (this.#isFirst || this.#unsigned.push(bytes) > UNSIGNED_MAX)
+        throw new DnsWireError('it is not signed')
       return false
     }
     const { timers, mac, originalId, tail } = readSignature(bytes, signature)
@@ -72,7 +73,7 @@ export class SignedExchange {
     ])
     // The answer's time needs no check against replays: its signature covers that of the request.
     if (mac.length !== expected.length || !timingSafeEqual(mac, expected))
-      throw new WireError('its signature is wrong')
+      throw new DnsWireError('its signature is wrong')
     this.#previousMac = mac
     this.#unsigned = []
     this.#isFirst = false
@@ -112,7 +113,7 @@ export class SignedExchange {
 function readSignature(bytes: Buffer, { data, end }: RawRecord): Signature {
   const at = readName(bytes, data, true).end
   const macEnd = at + 10 > end ? end : at + 10 + bytes.readUInt16BE(at + 8)
-  if (macEnd + 6 > end) throw new WireError('its signature is cut off')
+  if (macEnd + 6 > end) throw new DnsWireError('its signature is cut off')
   return {
     timers: bytes.subarray(at, at + 8),
     mac: bytes.subarray(at + 10, macEnd),

@@ -8,7 +8,7 @@ import {
   encodeRecord,
   encodeText,
   type RecordType,
-  type Update,
+  type UpdateSections,
   type WireRecord,
 } from './wire.ts'
 
@@ -44,7 +44,7 @@ export function updateFor(
   standing: SetLookup<WireRecord>,
   zone: string,
   cluster: string,
-): Update {
+): UpdateSections {
   const { name, type, ttlSeconds } = subjectOf(change)
   const [before, after] = [change.before?.values ?? [], change.after?.values ?? []]
   const markerName = bookkeepingName(zone, type, name)
@@ -82,7 +82,7 @@ export function updateFor(
 export function sweepOf(
   { name, type, record }: StandingMarker<WireRecord>,
   addresses: readonly string[],
-): Update {
+): UpdateSections {
   return {
     prerequisites: standsAs(
       name,

@@ -2,11 +2,11 @@
 import { randomInt } from 'node:crypto'
 import { addressToHex, hexToAddress } from '../../../discovery/dns/address.ts'
 import {
+  DnsWireError,
   HEADER_BYTES,
   type RawRecord,
   readName,
   readRecords,
-  WireError,
 } from '../../../discovery/dns/reader.ts'
 import type { ListedRecord } from '../writing/records.ts'
 
@@ -53,7 +53,7 @@ export interface Answer {
 }
 
 /** The encoded records of an update's two sections (RFC 2136 §2.4, §2.5). */
-export interface Update {
+export interface UpdateSections {
   readonly prerequisites: readonly Buffer[]
   readonly edits: readonly Buffer[]
 }
@@ -108,7 +108,7 @@ export function encodeQuery(name: string, type: RecordType): Buffer {
 }
 
 /** An update of a zone. */
-export function encodeUpdate(zone: string, update: Update): Buffer {
+export function encodeUpdate(zone: string, update: UpdateSections): Buffer {
   return encodeMessage(OPCODE_UPDATE, zone, 'SOA', update)
 }
 
@@ -116,7 +116,7 @@ function encodeMessage(
   flags: number,
   name: string,
   type: RecordType,
-  { prerequisites, edits }: Update,
+  { prerequisites, edits }: UpdateSections,
 ): Buffer {
   const header = [randomInt(0x10000), flags, 1, prerequisites.length, edits.length, 0].map((field) =>
     uint(field),
@@ -131,17 +131,17 @@ function encodeMessage(
   ])
 }
 
-/** Decodes a message without judging its signature. @throws WireError */
+/** Decodes a message without judging its signature. @throws DnsWireError */
 export function decodeAnswer(bytes: Buffer): Answer {
-  if (bytes.length < HEADER_BYTES) throw new WireError('the header is cut off')
+  if (bytes.length < HEADER_BYTES) throw new DnsWireError('the header is cut off')
   const flags = bytes.readUInt16BE(2)
-  if ((flags & 0x8200) !== 0x8000) throw new WireError('it is no whole answer')
+  if ((flags & 0x8200) !== 0x8000) throw new DnsWireError('it is no whole answer')
   const questions = bytes.readUInt16BE(4)
-  if (questions > 1) throw new WireError('it has several questions')
+  if (questions > 1) throw new DnsWireError('it has several questions')
   const start = questions === 0 ? HEADER_BYTES : readName(bytes, HEADER_BYTES, false).end + 4
   const raw = readRecords(bytes, start)
   const last = raw.at(-1)
-  if ((last?.end ?? start) !== bytes.length) throw new WireError('its length is wrong')
+  if ((last?.end ?? start) !== bytes.length) throw new DnsWireError('its length is wrong')
   const answers = bytes.readUInt16BE(6)
   // The answer to an update may repeat the request, whose records need not have data.
   const isQuery = (flags & 0x7800) === 0
@@ -174,13 +174,13 @@ function decodeValue(bytes: Buffer, raw: RawRecord, type: string): string {
   const data = bytes.subarray(raw.data, raw.end)
   const nameAt = (at: number): string => readName(bytes, at, true).text.toLowerCase()
   const numbers = (at: number, count: number, size: number): string => {
-    if (at + count * size > raw.end) throw new WireError('a record is cut off')
+    if (at + count * size > raw.end) throw new DnsWireError('a record is cut off')
     return Array.from({ length: count }, (_, i) => bytes.readUIntBE(at + i * size, size)).join(' ')
   }
   switch (type) {
     case 'A':
     case 'AAAA':
-      if (data.length !== (type === 'A' ? 4 : 16)) throw new WireError('an address has a wrong length')
+      if (data.length !== (type === 'A' ? 4 : 16)) throw new DnsWireError('an address has a wrong length')
       return hexToAddress(data.toString('hex')) ?? ''
     case 'NS':
     case 'CNAME':
@@ -207,7 +207,7 @@ function decodeText(data: Buffer): string {
   const parts: Buffer[] = []
   for (let at = 0; at < data.length; ) {
     const end = at + 1 + data.readUInt8(at)
-    if (end > data.length) throw new WireError('a text is cut off')
+    if (end > data.length) throw new DnsWireError('a text is cut off')
     parts.push(data.subarray(at + 1, end))
     at = end
   }

@@ -12,14 +12,14 @@ import type {
 } from '../writer.ts'
 import { runCheck } from '../writing/check-steps.ts'
 import { bookkeepingName, markedBy, withOwners } from '../writing/markers.ts'
-import { isWritableName, type Obstacle } from '../writing/obstacles.ts'
+import { type DnsChangeObstacle, isWritableName } from '../writing/obstacles.ts'
 import { isWithin } from '../writing/records.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
 import { obstacleToEdit } from '../writing/text-edits.ts'
 import { applyChanges } from './apply.ts'
 import { editTexts, listNameServers, tryTexts } from './challenges.ts'
 import { ChildZones } from './child-zones.ts'
-import { Connection } from './connection.ts'
+import { DnsConnection } from './connection.ts'
 import { parseKeyFile } from './key-file.ts'
 import { findApex, readByQueries } from './queries.ts'
 import { updateDenial } from './updates.ts'
@@ -94,7 +94,7 @@ export class Rfc2136Writer implements DnsWriter {
     reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<Obstacle | null> {
+  ): Promise<DnsChangeObstacle | null> {
     const records = this.#readings.get(reading)
     if (records === undefined) throw new TypeError('the reading is no answer of this writer')
     return (
@@ -132,7 +132,7 @@ export class Rfc2136Writer implements DnsWriter {
   }
 
   /** A transfer under the domain's own name proves that it is a zone. Otherwise the server is asked where the domain is today. */
-  async #transfer(connection: Connection): Promise<readonly WireRecord[] | null> {
+  async #transfer(connection: DnsConnection): Promise<readonly WireRecord[] | null> {
     const wasZone = connection.apex === this.zone
     const whole = wasZone ? await connection.transfer() : null
     if (whole !== null) return whole
@@ -140,19 +140,19 @@ export class Rfc2136Writer implements DnsWriter {
     return wasZone && connection.apex === this.zone ? null : connection.transfer()
   }
 
-  async #locate(connection: Connection): Promise<void> {
+  async #locate(connection: DnsConnection): Promise<void> {
     this.#apex = await findApex(connection)
     connection.apex = this.#apex
   }
 
   async #connected<T>(
     signal: AbortSignal,
-    work: (connection: Connection) => Promise<T>,
+    work: (connection: DnsConnection) => Promise<T>,
     isSigned = true,
   ): Promise<T> {
     const { zone, server, keyFile, timeoutMs = TIMEOUT_MS } = this.#options
     const key = isSigned ? parseKeyFile(await readSecretFile(keyFile), keyFile) : null
-    const connection = new Connection({ zone, apex: this.#apex, server, timeoutMs, key }, signal)
+    const connection = new DnsConnection({ zone, apex: this.#apex, server, timeoutMs, key }, signal)
     try {
       return await work(connection)
     } finally {
@@ -162,7 +162,7 @@ export class Rfc2136Writer implements DnsWriter {
 }
 
 /** Deletes values that no zone has. The server checks the right, and changes nothing. */
-async function tryUpdates(connection: Connection, names: readonly string[]): Promise<string> {
+async function tryUpdates(connection: DnsConnection, names: readonly string[]): Promise<string> {
   const { zone } = connection
   const remove = (name: string, type: RecordType, data: Buffer): Promise<string> =>
     connection.update({ prerequisites: [], edits: [encodeRecord(name, type, 'NONE', data)] }, null)

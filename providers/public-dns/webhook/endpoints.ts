@@ -6,7 +6,7 @@ import { canonicalName, canonicalValue, isWithin, type ListedRecord } from '../w
 export const PLUGIN = 'the webhook plugin'
 
 /** The records of one name and type, as external-dns writes them. One that was read keeps its other fields, to be sent back with it. */
-export interface Endpoint {
+export interface WebhookEndpoint {
   readonly dnsName: string
   readonly recordType: string
   readonly targets: readonly string[]
@@ -16,11 +16,11 @@ export interface Endpoint {
 
 /** One target of an endpoint. */
 export interface PluginRecord extends ListedRecord {
-  readonly endpoint: Endpoint
+  readonly endpoint: WebhookEndpoint
 }
 
 /** @throws DnsWriterError `DNS_UNAVAILABLE` unless the text is a list of endpoints */
-export function decodeEndpoints(text: string): readonly Endpoint[] {
+export function decodeEndpoints(text: string): readonly WebhookEndpoint[] {
   const list = parseJson(text)
   // Go writes an empty list as null.
   if (list === null) return []
@@ -41,7 +41,7 @@ export function decodeEndpoints(text: string): readonly Endpoint[] {
 }
 
 /** The records of some endpoints. A TTL of 0 stands for none. */
-export function recordsOf(endpoints: readonly Endpoint[]): readonly PluginRecord[] {
+export function recordsOf(endpoints: readonly WebhookEndpoint[]): readonly PluginRecord[] {
   return endpoints.flatMap((endpoint) => {
     const { dnsName, recordType: type, recordTTL: ttlSeconds = 0, targets } = endpoint
     const name = canonicalName(dnsName)

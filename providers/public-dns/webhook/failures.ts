@@ -1,5 +1,5 @@
 import type { DnsChange, DnsRefusal } from '../writer.ts'
-import { type Obstacle, subjectOf } from '../writing/obstacles.ts'
+import { type DnsChangeObstacle, subjectOf } from '../writing/obstacles.ts'
 
 /** How many single creations, updates or deletions may fail in a round in which nothing has succeeded. */
 const FAILURES_MAX = 3
@@ -12,7 +12,7 @@ interface History {
   record: 'good' | 'bad' | 'unknown'
 }
 
-type Send = (batch: readonly DnsChange[]) => Promise<Obstacle | null>
+type Send = (batch: readonly DnsChange[]) => Promise<DnsChangeObstacle | null>
 
 const keyOf = (change: DnsChange): string => `${subjectOf(change).name} ${subjectOf(change).type}`
 const actionOf = ({ before, after }: DnsChange): string =>
@@ -36,7 +36,7 @@ export class Failures {
 
   /** Limits `send` for one round. After a failure, and until something succeeds, only a few single changes reach the plugin. */
   limited(send: Send): Send {
-    const failed = new Map<string, { readonly obstacle: Obstacle; readonly singles: number }>()
+    const failed = new Map<string, { readonly obstacle: DnsChangeObstacle; readonly singles: number }>()
     let works = false
     return async (batch) => {
       const [first] = batch

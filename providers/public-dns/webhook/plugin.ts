@@ -2,15 +2,15 @@ import type { HttpResponse } from '../../../runtime/http-request.ts'
 import type { AddressSet } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { HttpService, unusable } from '../writing/http.ts'
-import type { Obstacle } from '../writing/obstacles.ts'
+import type { DnsChangeObstacle } from '../writing/obstacles.ts'
 import { isWithin } from '../writing/records.ts'
 import {
   decodeEndpoints,
   decodeFilter,
-  type Endpoint,
   PLUGIN,
   type PluginRecord,
   recordsOf,
+  type WebhookEndpoint,
 } from './endpoints.ts'
 
 /** Plugins compare it letter by letter. */
@@ -19,7 +19,7 @@ const MEDIA_TYPE = 'application/external.dns.webhook+json;version=1'
 const LATE_MS_MAX = 10 * 60_000
 
 /** The body of a write. `updateOld[i]` becomes `updateNew[i]`. */
-export type Edits = Record<'create' | 'updateOld' | 'updateNew' | 'delete', Endpoint[]>
+export type Edits = Record<'create' | 'updateOld' | 'updateNew' | 'delete', WebhookEndpoint[]>
 
 /** The four requests of external-dns's webhook protocol. Every method throws DnsWriterError. */
 export class Plugin {
@@ -76,7 +76,7 @@ export class Plugin {
   }
 
   /** Answers null, or the plugin's objection. After an objection any part of the edits may have been applied. */
-  async write(edits: Partial<Edits>, signal: AbortSignal): Promise<Obstacle | null> {
+  async write(edits: Partial<Edits>, signal: AbortSignal): Promise<DnsChangeObstacle | null> {
     const answer = await this.#request('/records', edits, signal)
     if (answer.status < 300) {
       for (const { name, value } of recordsOf([...(edits.create ?? []), ...(edits.updateNew ?? [])]))

@@ -20,15 +20,15 @@ import {
 } from '../writing/markers.ts'
 import {
   bystanders,
+  type DnsChangeObstacle,
   EDITED,
-  type Obstacle,
   obstacleTo,
   sharedTtlObstacle,
   subjectOf,
   wasEdited,
 } from '../writing/obstacles.ts'
 import { canonicalValue, indexSets, type SetLookup } from '../writing/records.ts'
-import { type Endpoint, PLUGIN, type PluginRecord } from './endpoints.ts'
+import { PLUGIN, type PluginRecord, type WebhookEndpoint } from './endpoints.ts'
 import type { Failures } from './failures.ts'
 import type { Edits, Plugin } from './plugin.ts'
 
@@ -59,7 +59,7 @@ export class Round {
   #standing: SetLookup<PluginRecord> = () => []
   #hasWritten = false
   /** Set once the plugin has taken markers and lists none at all. Smaller batches would fare no better. */
-  #withoutTexts: Obstacle | null = null
+  #withoutTexts: DnsChangeObstacle | null = null
 
   constructor(plugin: Plugin, marks: boolean, fencing: FencingContext, signal: AbortSignal) {
     this.#plugin = plugin
@@ -119,7 +119,7 @@ export class Round {
   }
 
   /** As `DnsWriter.editChallenge`. The protocol replaces the whole set, so the other values are sent along. */
-  async editTexts({ name, add, remove }: TextEdit): Promise<Obstacle | null> {
+  async editTexts({ name, add, remove }: TextEdit): Promise<DnsChangeObstacle | null> {
     await this.#list()
     if (add.length > 0 && this.#standing(name, 'CNAME').length > 0) return EDITED
     const standing = this.#standing(name, 'TXT')
@@ -145,7 +145,7 @@ export class Round {
   }
 
   /** Each marker has a name of its own, because some plugins keep only one value for a name. */
-  async #mark(batch: readonly DnsChange[]): Promise<Obstacle | null> {
+  async #mark(batch: readonly DnsChange[]): Promise<DnsChangeObstacle | null> {
     if (!this.#marks) return null
     const { zone } = this.#plugin
     const { cluster } = this.#fencing
@@ -183,7 +183,7 @@ export class Round {
     if (missing().length === 0) return null
     if (objection?.kind === 'failed')
       return { ...objection, why: `${objection.why} (it was sent a TXT record)` }
-    const obstacle: Obstacle = {
+    const obstacle: DnsChangeObstacle = {
       kind: 'denied',
       why: `${objection?.why ?? `${PLUGIN} did not store the marker`}; if it cannot hold TXT records, set markers to false`,
     }
@@ -191,7 +191,10 @@ export class Round {
     return obstacle
   }
 
-  async #change(batch: readonly DnsChange[], first: SetLookup<PluginRecord>): Promise<Obstacle | null> {
+  async #change(
+    batch: readonly DnsChange[],
+    first: SetLookup<PluginRecord>,
+  ): Promise<DnsChangeObstacle | null> {
     const sets = batch.map((change) => {
       const subject = subjectOf(change)
       const others = bystanders(change, first)
@@ -204,7 +207,7 @@ export class Round {
         this.#signal,
       ),
     )
-    const endpoints: Endpoint[] = []
+    const endpoints: WebhookEndpoint[] = []
     for (const { name, type, values, ttlSeconds, others } of sets) {
       const known = new Set([...values, ...first(name, type).map(({ value }) => value)])
       const now = this.#standing(name, type)
@@ -246,9 +249,9 @@ export class Round {
   /** Writes one change, and puts back what the plugin should not have deleted. */
   async #putAlone(
     change: DnsChange,
-    endpoints: readonly Endpoint[],
+    endpoints: readonly WebhookEndpoint[],
     first: SetLookup<PluginRecord>,
-  ): Promise<Obstacle | null> {
+  ): Promise<DnsChangeObstacle | null> {
     const { name, type } = subjectOf(change)
     const [old] = first(name, type)
     if (old === undefined) return this.#put(endpoints)
@@ -271,7 +274,7 @@ export class Round {
   }
 
   /** Adds the targets that are missing. Answers whether they stand, beside all that stood. */
-  async #putBack(endpoint: Endpoint): Promise<boolean> {
+  async #putBack(endpoint: WebhookEndpoint): Promise<boolean> {
     const { dnsName: name, recordType: type } = endpoint
     const standing = this.#standing(name, type)
     const targets = [...new Set([...endpoint.targets, ...standing.map(({ value }) => value)])]
@@ -281,7 +284,7 @@ export class Round {
   }
 
   /** Replaces what stands by these endpoints; one without targets deletes. Answers the plugin's objection. */
-  async #put(endpoints: readonly Endpoint[]): Promise<Obstacle | null> {
+  async #put(endpoints: readonly WebhookEndpoint[]): Promise<DnsChangeObstacle | null> {
     if (endpoints.length === 0) return null
     const edits: Edits = { create: [], updateOld: [], updateNew: [], delete: [] }
     for (const endpoint of endpoints) {
@@ -307,7 +310,7 @@ export class Round {
     return standing.size === values.length && values.every((value) => standing.has(value))
   }
 
-  #write(edits: Partial<Edits>): Promise<Obstacle | null> {
+  #write(edits: Partial<Edits>): Promise<DnsChangeObstacle | null> {
     assertHolds(this.#fencing)
     return this.#plugin.write(edits, this.#signal)
   }
@@ -319,7 +322,7 @@ export class Round {
 }
 
 /** Records with a routing policy, such as weights, are several sets under one name. A write would merge them. */
-function policyObstacle(change: DnsChange, standing: SetLookup<PluginRecord>): Obstacle | null {
+function policyObstacle(change: DnsChange, standing: SetLookup<PluginRecord>): DnsChangeObstacle | null {
   const { name, type } = subjectOf(change)
   const hasPolicy = standing(name, type).some(({ endpoint }) => endpoint.setIdentifier)
   return hasPolicy ? { kind: 'conflict', why: `${name} has records with a routing policy` } : null
@@ -333,7 +336,7 @@ function areHostEntries(records: readonly PluginRecord[]): boolean {
   )
 }
 
-function hostEntryObstacle(change: DnsChange, standing: SetLookup<PluginRecord>): Obstacle | null {
+function hostEntryObstacle(change: DnsChange, standing: SetLookup<PluginRecord>): DnsChangeObstacle | null {
   const { name, type } = subjectOf(change)
   const [other] = bystanders(change, standing)
   if (other === undefined || !areHostEntries(standing(name, type))) return null

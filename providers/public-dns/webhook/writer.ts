@@ -10,7 +10,7 @@ import type {
 } from '../writer.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
 import { leftOverMarkers } from '../writing/markers.ts'
-import { isWritableName, type Obstacle } from '../writing/obstacles.ts'
+import { type DnsChangeObstacle, isWritableName } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
 import { obstacleToEdit } from '../writing/text-edits.ts'
 import { PLUGIN, type PluginRecord } from './endpoints.ts'
@@ -94,7 +94,7 @@ export class WebhookWriter implements DnsWriter {
     _reading: ZoneReading,
     fencing: FencingContext,
     signal: AbortSignal,
-  ): Promise<Obstacle | null> {
+  ): Promise<DnsChangeObstacle | null> {
     return (
       obstacleToEdit(edit, this.zone) ?? new Round(this.#plugin, this.marks, fencing, signal).editTexts(edit)
     )

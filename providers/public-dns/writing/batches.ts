@@ -1,13 +1,13 @@
 import type { DnsChange, DnsRefusal } from '../writer.ts'
-import { type Obstacle, subjectOf } from './obstacles.ts'
+import { type DnsChangeObstacle, subjectOf } from './obstacles.ts'
 
 interface Sender {
   /** What is known to stand against a change without asking the service. */
-  obstacle(change: DnsChange): Obstacle | null
+  obstacle(change: DnsChange): DnsChangeObstacle | null
   /** Only changes of one group share a batch. Groups go in the order of their first changes. */
   groupOf?(change: DnsChange): unknown
   /** Applies a batch. Answers null, or why the service did not take it. */
-  send(batch: readonly DnsChange[]): Promise<Obstacle | null>
+  send(batch: readonly DnsChange[]): Promise<DnsChangeObstacle | null>
 }
 
 /**
@@ -20,7 +20,7 @@ export async function applyInBatches(
 ): Promise<readonly DnsRefusal[]> {
   const refusals: DnsRefusal[] = []
   const unserved = new Set<string>()
-  const passes = (unit: readonly DnsChange[], obstacle: Obstacle | null): boolean => {
+  const passes = (unit: readonly DnsChange[], obstacle: DnsChangeObstacle | null): boolean => {
     if (obstacle === null) return true
     for (const change of unit) {
       refusals.push({ change, ...obstacle })
@@ -28,7 +28,7 @@ export async function applyInBatches(
     }
     return false
   }
-  const obstacleOf = (change: DnsChange): Obstacle | null =>
+  const obstacleOf = (change: DnsChange): DnsChangeObstacle | null =>
     change.after === null && unserved.has(subjectOf(change).name)
       ? { kind: 'conflict', why: 'the record stays until the other change of its name is taken' }
       : sender.obstacle(change)

@@ -3,7 +3,7 @@ import { DnsWriterError } from '../errors.ts'
 import type { FencingContext } from '../writer.ts'
 
 /** Who wrote a record. */
-export type Stamp = Pick<FencingContext, 'cluster' | 'fencingToken'>
+export type FencingStamp = Pick<FencingContext, 'cluster' | 'fencingToken'>
 
 /** @throws DnsWriterError `DNS_FENCED` if this node has lost the lease */
 export function assertHolds(fencing: FencingContext): void {
@@ -15,7 +15,7 @@ export function assertHolds(fencing: FencingContext): void {
  * Compares a fencing context with the stamp on the record `name`. A recovered cluster comes after its origin, whatever their tokens.
  * @throws DnsWriterError `DNS_FENCED` if a later holder of the lease wrote the record
  */
-export function assertNotOvertaken(fencing: FencingContext, stamp: Stamp, name: string): void {
+export function assertNotOvertaken(fencing: FencingContext, stamp: FencingStamp, name: string): void {
   if (supersedes(stamp.cluster, fencing.cluster)) {
     throw new DnsWriterError(
       'DNS_FENCED',

@@ -4,10 +4,10 @@ import { isBookkeeping } from './markers.ts'
 import { isWithin, type ListedRecord, type SetLookup } from './records.ts'
 
 /** Why a change cannot be made. */
-export type Obstacle = Omit<DnsRefusal, 'change'>
+export type DnsChangeObstacle = Omit<DnsRefusal, 'change'>
 
 /** The obstacle of a change whose plan is out of date. */
-export const EDITED: Obstacle = {
+export const EDITED: DnsChangeObstacle = {
   kind: 'conflict',
   why: 'the records of this name changed after the zone was read',
 }
@@ -36,7 +36,7 @@ export function obstacleTo(
   change: DnsChange,
   standing: SetLookup<ListedRecord>,
   zone: string,
-): Obstacle | null {
+): DnsChangeObstacle | null {
   const { name, type, values } = subjectOf(change)
   if (!isWritableName(name, zone))
     return { kind: 'denied', why: `${name} is no host name in the zone ${zone}` }
@@ -61,7 +61,7 @@ export function sharedTtlObstacle(
   change: DnsChange,
   standing: SetLookup<StandingRecord>,
   cluster: string,
-): Obstacle | null {
+): DnsChangeObstacle | null {
   const { before, after } = change
   if (before === null || after === null || before.values.join() !== after.values.join()) return null
   const [other] = bystanders(change, standing)

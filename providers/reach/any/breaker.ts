@@ -18,7 +18,7 @@ export interface BreakerAttempt {
 const BACKOFF = { firstMs: 1000, maxMs: 30_000 }
 
 /** The circuit breaker of one copy. One failure opens it, each failed trial doubles the time, and any success closes it. */
-export class Breaker {
+export class CopyBreaker {
   readonly #clock: Pick<Timers, 'now'>
   #failures = 0
   #successes = 0

@@ -1,6 +1,6 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
-import { Breaker } from './breaker.ts'
+import { CopyBreaker } from './breaker.ts'
 
 /** After this long, a connect time has 1/e of its weight. */
 const DECAY_MS = 10_000
@@ -9,7 +9,7 @@ const NOISE_MS = 5
 
 /** What this node has seen of one copy. */
 export class CopyLoad {
-  readonly breaker: Breaker
+  readonly breaker: CopyBreaker
   /** Connections that are open or being opened. */
   connections = 0
   /** The number of the pick that chose it last. */
@@ -20,7 +20,7 @@ export class CopyLoad {
 
   constructor(clock: Pick<Timers, 'now'>) {
     this.#clock = clock
-    this.breaker = new Breaker(clock)
+    this.breaker = new CopyBreaker(clock)
   }
 
   /** The peak EWMA of its connect times. It falls while nothing is measured, so a copy that was slow is tried again. */

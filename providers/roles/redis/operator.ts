@@ -3,7 +3,7 @@ import { splitHostPort } from '../../../discovery/health/probes/address.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { RoleError } from '../errors.ts'
-import type { Login } from '../login.ts'
+import type { DatabaseLogin } from '../login.ts'
 import type { CopyAccess, DatabaseOperator } from '../replication/types.ts'
 import { pairsOf, RedisConnection, type RedisFields } from './connection.ts'
 import { keysOf, masterOf } from './judge.ts'
@@ -93,7 +93,11 @@ async function follow(redis: RedisConnection, { host, port }: HostPort): Promise
 }
 
 /** It keeps what the operator has set. */
-async function announce(redis: RedisConnection, { host, port }: HostPort, login: Login): Promise<void> {
+async function announce(
+  redis: RedisConnection,
+  { host, port }: HostPort,
+  login: DatabaseLogin,
+): Promise<void> {
   const config = await configOf(redis)
   const set = (name: string, value: string | number): Promise<unknown> =>
     redis.call('config', 'set', name, value)

@@ -1,5 +1,5 @@
 import type { Content } from '../blobs.ts'
-import type { Credentials } from '../source.ts'
+import type { OriginCredentials } from '../source.ts'
 
 /** A file of an origin. */
 export interface OriginFile {
@@ -27,7 +27,7 @@ export interface TreeBuilder {
 
 /** One look at an origin. */
 export interface FetchJob<Kind> {
-  readonly origin: Kind & Credentials
+  readonly origin: Kind & OriginCredentials
   /** The value of the secret that the origin names. */
   readonly secret: Buffer | null
   /** What the last fetch has answered; null to fetch in any case. */

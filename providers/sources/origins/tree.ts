@@ -1,5 +1,5 @@
 import type { BlobWriter, Content, StoredBlob } from '../blobs.ts'
-import { checkLink, checkPath, type Entry, type FileEntry, refuse } from '../entry.ts'
+import { checkLink, checkPath, type FileEntry, refuse, type SourceEntry } from '../entry.ts'
 import { FolderCount } from '../folder-count.ts'
 import { buildManifest, checkCount, type Manifest } from '../manifest.ts'
 import type { OriginFile, TreeBuilder } from './fetcher.ts'
@@ -12,7 +12,7 @@ export class FetchedTree implements TreeBuilder {
   readonly #writer: Pick<BlobWriter, 'add'>
   readonly #known: KnownFiles
   readonly #bytesMax: number
-  readonly #entries: Entry[] = []
+  readonly #entries: SourceEntry[] = []
   readonly #files = new Map<string, FileEntry>()
   readonly #folders = new Set<string>()
   #folderCount = new FolderCount()
@@ -72,7 +72,7 @@ export class FetchedTree implements TreeBuilder {
 
   /** @throws SourceError as `buildManifest` */
   async manifest(): Promise<Manifest> {
-    const folders = Array.from(this.#folders, (path): Entry => ({ kind: 'folder', path }))
+    const folders = Array.from(this.#folders, (path): SourceEntry => ({ kind: 'folder', path }))
     const manifest = await buildManifest([...this.#entries, ...folders])
     // Files that have gone are forgotten once they are as many as the others.
     if (this.#known.size > 2 * manifest.files)
@@ -80,7 +80,7 @@ export class FetchedTree implements TreeBuilder {
     return manifest
   }
 
-  #add(entry: Entry): void {
+  #add(entry: SourceEntry): void {
     checkCount(this.#entries.push(entry))
     this.#folderCount.add(entry)
     if (entry.kind === 'file') this.#files.set(entry.path, entry)

@@ -1,6 +1,6 @@
 import { pause } from '../../../runtime/wait.ts'
 import type { Origin } from '../source.ts'
-import type { Disk } from '../store/disk.ts'
+import type { StoreDisk } from '../store/disk.ts'
 import type { Fetcher } from './fetcher.ts'
 
 const LOOK_MS = 50
@@ -9,7 +9,7 @@ const LOOK_MS = 50
  * Ends a fetch before it fills the disk that Raft writes to. The store minds that room itself, but git and a zip write to the folder
  * of their fetcher first. They may use half of the reserve.
  */
-export function withinRoom(fetcher: Fetcher<Origin>, disk: Pick<Disk, 'demandRoom'>): Fetcher<Origin> {
+export function withinRoom(fetcher: Fetcher<Origin>, disk: Pick<StoreDisk, 'demandRoom'>): Fetcher<Origin> {
   return async (job) => {
     const [full, ended] = [new AbortController(), new AbortController()]
     const watch = async (): Promise<void> => {

@@ -4,7 +4,7 @@ import { statfs } from 'node:fs/promises'
 import { Garbage } from '../../../runtime/garbage.ts'
 import { sizeText } from '../../../runtime/text.ts'
 import type { BlobReader, Content } from '../blobs.ts'
-import { type Entry, type FileEntry, quoted, refuse } from '../entry.ts'
+import { type FileEntry, quoted, refuse, type SourceEntry } from '../entry.ts'
 import { SourceError } from '../errors.ts'
 import { changesBetween, entriesOf, type Manifest } from '../manifest.ts'
 import { ABSENT, pace, type ReleaseFileSystem, removeTree, unless } from './disk.ts'
@@ -92,7 +92,7 @@ export class ReleaseDraft {
   }
 
   /** Removes an entry, and the folders that held nothing else. */
-  async #remove({ kind, path }: Entry, signal: AbortSignal): Promise<void> {
+  async #remove({ kind, path }: SourceEntry, signal: AbortSignal): Promise<void> {
     await pace(signal)
     if (kind !== 'folder') await unless(ABSENT, () => this.#disk.unlink(this.#at(path)))
     let folder = kind === 'folder' ? path : parentOf(path)
@@ -107,8 +107,8 @@ export class ReleaseDraft {
   }
 
   async #add(
-    entries: readonly Entry[],
-    mtimeOf: (entry: Entry) => number,
+    entries: readonly SourceEntry[],
+    mtimeOf: (entry: SourceEntry) => number,
     blobs: BlobReader,
     signal: AbortSignal,
   ): Promise<void> {
@@ -162,7 +162,7 @@ export class ReleaseDraft {
   }
 
   /** Makes the folders above an entry, and the entry itself unless it is a file. */
-  async #makePlace(entry: Entry): Promise<void> {
+  async #makePlace(entry: SourceEntry): Promise<void> {
     const folder = entry.kind === 'folder' ? entry.path : parentOf(entry.path)
     if (!this.#folders.has(folder)) await this.#makeFolder(folder)
     this.#unsynced.add(this.#at(folder))
@@ -182,7 +182,7 @@ export class ReleaseDraft {
 }
 
 /** Otherwise each try would fill the disk to its end, which other programs share. */
-async function checkRoom(folder: string, entries: readonly Entry[]): Promise<void> {
+async function checkRoom(folder: string, entries: readonly SourceEntry[]): Promise<void> {
   const bytes = entries.reduce((sum, entry) => sum + (entry.kind === 'file' ? entry.bytes : 0), 0)
   const { blocks, bavail, bsize } = await statfs(folder)
   if (blocks > 0 && bytes > bavail * bsize)

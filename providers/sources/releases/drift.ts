@@ -1,12 +1,12 @@
 import type { Stats } from 'node:fs'
-import type { Entry } from '../entry.ts'
+import type { SourceEntry } from '../entry.ts'
 import type { TargetReport } from '../source.ts'
 import { ABSENT, pace, type ReleaseFileSystem, unless } from './disk.ts'
 import { modeOf, type WrittenTree } from './release.ts'
 
 /** An entry that is not on the disk as it was written. */
 export interface AlteredEntry {
-  readonly entry: Entry
+  readonly entry: SourceEntry
   /** What is in its place. */
   readonly found: Stats | null
 }

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { type Entry, isSame } from '../entry.ts'
+import { isSame, type SourceEntry } from '../entry.ts'
 import type { Manifest } from '../manifest.ts'
 import type { WrittenTree } from './release.ts'
 
@@ -23,7 +23,7 @@ export async function mtimesOf(
 ): Promise<{ readonly mtimes: WrittenTree['mtimes']; readonly changed: ReadonlyMap<string, number> }> {
   const kept = new Set(manifest.pages.map(({ hash }) => hash))
   const shared = new Map<string, readonly number[]>()
-  const before = new Map<string, readonly [Entry, number]>()
+  const before = new Map<string, readonly [SourceEntry, number]>()
   let read = 0
   for (const [page, { hash, entries }] of base?.manifest.pages.entries() ?? []) {
     const times = base?.mtimes[page] ?? []
@@ -35,7 +35,7 @@ export async function mtimesOf(
     if (++read % PAGES_AT_ONCE === 0) await nextTurn()
   }
   const changed = new Map<string, number>()
-  const mtimeOf = (entry: Entry): number => {
+  const mtimeOf = (entry: SourceEntry): number => {
     const [was, mtime] = before.get(entry.path) ?? []
     if (was !== undefined && mtime !== undefined && isSame(was, entry)) return mtime
     const next = nextMtime(at, mtime)

@@ -2,7 +2,7 @@ import { open } from 'node:fs/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readIfThere } from '../../../runtime/read.ts'
-import type { Entry } from '../entry.ts'
+import type { SourceEntry } from '../entry.ts'
 import { SourceError } from '../errors.ts'
 import { hashOf, type Manifest, type ManifestPage, pageBlob, readManifest, rootBlob } from '../manifest.ts'
 
@@ -28,7 +28,7 @@ export function revisionOf(name: string): string {
   return name.slice(0, 64)
 }
 
-export function modeOf(entry: Entry): number {
+export function modeOf(entry: SourceEntry): number {
   return entry.kind === 'file' && !entry.isExecutable ? 0o644 : 0o755
 }
 

@@ -6,7 +6,7 @@ import { SourceError } from '../errors.ts'
 import type { SourceRecords } from '../records.ts'
 import { inBatches, PAGES_AT_ONCE } from './batches.ts'
 import type { BlobStore } from './blob-store.ts'
-import type { Disk } from './disk.ts'
+import type { StoreDisk } from './disk.ts'
 import { hashesOf, type Obtainer } from './obtain.ts'
 import { hasVanished, type SavedCopyState } from './saved.ts'
 
@@ -14,7 +14,7 @@ interface CollectorCollaborators {
   readonly store: BlobStore
   readonly obtainer: Pick<Obtainer, 'manifest'>
   readonly records: SourceRecords
-  readonly disk: Disk
+  readonly disk: StoreDisk
   readonly saved: () => SavedCopyState
   /** Hears that neither the cluster nor this host has anything of the source. */
   readonly emptied: () => void

@@ -17,7 +17,7 @@ export const RESERVE_BYTES = 256 * 2 ** 20
  * The file system of data_dir, as all sources of a host share it with Raft. One task reads and one writes at a time, so Raft always
  * finds one of libuv's four threads. Each task moves a few MiB at most.
  */
-export class Disk {
+export class StoreDisk {
   /** Hears that there was no room. */
   readonly shortages = new Listeners()
   readonly #dataDir: string

@@ -17,7 +17,7 @@ import { type HostReport, type Revision, SOURCE_NAME } from '../source.ts'
 import type { Peers } from '../transfer/download.ts'
 import { BulkTransfers } from '../transfer/protocol.ts'
 import { BlobSender } from '../transfer/sender.ts'
-import { Disk } from './disk.ts'
+import { StoreDisk } from './disk.ts'
 
 const readModule = onFirstUse<typeof import('./read.ts')>(import.meta, './read.ts')
 
@@ -41,7 +41,7 @@ const CATCH_UP_MS = 1000
 export class HostCopies implements Copies {
   readonly #folder: string
   readonly #with: CopiesCollaborators
-  readonly #disk: Disk
+  readonly #disk: StoreDisk
   readonly #bulk = new BulkTransfers()
   readonly #sender: BlobSender
   readonly #copies = new Map<string, SourceCopy>()
@@ -54,7 +54,7 @@ export class HostCopies implements Copies {
     const { peers, log } = collaborators
     this.#folder = join(dataDir, 'files', 'copies')
     this.#with = { ...collaborators, clock: neverBack(collaborators.clock) }
-    this.#disk = new Disk(dataDir, peers.node)
+    this.#disk = new StoreDisk(dataDir, peers.node)
     this.#listeners = new Listeners((err) => log.error({ err }, 'a change of a source was not handled'))
     this.#sender = new BlobSender({
       ...collaborators,

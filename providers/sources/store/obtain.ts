@@ -18,11 +18,11 @@ import { Download, type Peers } from '../transfer/download.ts'
 import type { BulkTransfers } from '../transfer/protocol.ts'
 import { BLOBS_AT_ONCE, inBatches, PAGES_AT_ONCE } from './batches.ts'
 import type { BlobStore } from './blob-store.ts'
-import { type Disk, DiskError } from './disk.ts'
+import { DiskError, type StoreDisk } from './disk.ts'
 
 export interface ObtainerCollaborators {
   readonly store: BlobStore
-  readonly disk: Disk
+  readonly disk: StoreDisk
   readonly peers: Peers
   /** What this host receives of all sources. */
   readonly bulk: BulkTransfers

@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { syncPath } from '../../../runtime/atomic-file.ts'
 import type { StoredBlob } from '../blobs.ts'
-import { type Disk, makeFolder } from './disk.ts'
+import { makeFolder, type StoreDisk } from './disk.ts'
 
 /*
  * A pack is a file that holds many small blobs or one large one, so that one fsync serves thousands of files. It has the contents
@@ -26,13 +26,13 @@ const FOOT_BYTES = 8
 /** A pack that is being written. Its methods throw DiskError, and must not overlap. */
 export class PackFile {
   readonly path: string
-  readonly #disk: Disk
+  readonly #disk: StoreDisk
   readonly #freesRoom: boolean
   #file: FileHandle | null = null
   #unsyncedBytes = 0
 
-  /** `freesRoom` as for `Disk.demandRoom`. */
-  constructor(path: string, disk: Disk, freesRoom = false) {
+  /** `freesRoom` as for `StoreDisk.demandRoom`. */
+  constructor(path: string, disk: StoreDisk, freesRoom = false) {
     this.path = path
     this.#disk = disk
     this.#freesRoom = freesRoom

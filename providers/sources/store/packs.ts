@@ -4,7 +4,7 @@ import type { Logger } from 'pino'
 import type { Clock } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import type { StoredBlob } from '../blobs.ts'
-import type { Disk } from './disk.ts'
+import type { StoreDisk } from './disk.ts'
 import { nullIfLost, PackFile, readList, withFile } from './pack.ts'
 
 export interface Pack {
@@ -30,7 +30,7 @@ export interface Slot {
 }
 
 export interface PacksCollaborators {
-  readonly disk: Disk
+  readonly disk: StoreDisk
   readonly clock: Pick<Clock, 'wall'>
   readonly log: Logger
 }
@@ -44,7 +44,7 @@ export class Packs {
   readonly slots = new Map<string, Slot>()
   /** Hears that a blob was found damaged, and has been dropped. */
   readonly damages = new Listeners()
-  readonly disk: Disk
+  readonly disk: StoreDisk
   readonly #folder: string
   readonly #with: PacksCollaborators
   #loading: Promise<void> | null = null

@@ -11,13 +11,13 @@ import type { Peers } from '../transfer/download.ts'
 import type { BulkTransfers } from '../transfer/protocol.ts'
 import { BlobStore } from './blob-store.ts'
 import { BlobCollector, SHORT_GRACE_MS } from './collector.ts'
-import type { Disk } from './disk.ts'
+import type { StoreDisk } from './disk.ts'
 import { Obtainer } from './obtain.ts'
 import { hasVanished, NOTHING, readSaved, type SavedCopyState, writeSaved } from './saved.ts'
 
 export interface CopyCollaborators {
   readonly records: SourceRecords
-  readonly disk: Disk
+  readonly disk: StoreDisk
   readonly peers: Peers
   readonly bulk: BulkTransfers
   /** The most that the files of a revision may hold together. */

@@ -5,8 +5,8 @@ import type { Contribution } from '../instance/contribution.ts'
 import { type DocumentPart, type PartMap, perPart } from '../parts/part.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { conditionsOf, covers } from '../rules/covers.ts'
-import { parseRule, type Rule } from '../rules/parse.ts'
-import { type Scope, scopeOf } from '../rules/scope.ts'
+import { parseRule, type RouterRule } from '../rules/parse.ts'
+import { type RuleScope, scopeOf } from '../rules/scope.ts'
 import { type JsonObject, objectAt } from '../syntax/json.ts'
 import { priorityOf } from './duplicates.ts'
 
@@ -16,8 +16,8 @@ interface Router {
   readonly key: string
   readonly isTcp: boolean
   readonly value: JsonObject
-  readonly rule: Rule
-  readonly scope: Scope
+  readonly rule: RouterRule
+  readonly scope: RuleScope
   readonly owners: readonly Contribution[]
 }
 

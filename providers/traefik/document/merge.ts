@@ -9,7 +9,7 @@ const PROJECT = 'constellation.project'
 const VERSION = 'constellation.project.version'
 
 /** One server of a load balancer, and its instance. */
-export interface Copy {
+export interface ContributedServer {
   readonly server: JsonObject
   readonly from: Contribution
 }
@@ -22,7 +22,7 @@ export interface Shared {
    * The distinct servers, sorted by address. Traefik compares lists in order, so another order would make it reload every
    * service.
    */
-  readonly copies: readonly Copy[]
+  readonly copies: readonly ContributedServer[]
 }
 
 /** An object in the document of the whole cluster. */
@@ -109,8 +109,8 @@ function areVersions({ labels: a }: Contribution, { labels: b }: Contribution): 
   return a.has(PROJECT) && a.get(PROJECT) === b.get(PROJECT) && a.get(VERSION) !== b.get(VERSION)
 }
 
-function copiesOf(key: string, members: readonly Contribution[]): readonly Copy[] {
-  const byAddress = new Map<string, Copy>()
+function copiesOf(key: string, members: readonly Contribution[]): readonly ContributedServer[] {
+  const byAddress = new Map<string, ContributedServer>()
   for (const from of members) {
     for (const server of from.servers.get(key) ?? []) {
       const address = String(server.url ?? server.address ?? '')

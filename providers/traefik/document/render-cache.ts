@@ -5,7 +5,7 @@ import { Balancers } from './balancers.ts'
 import { Linker } from './link.ts'
 import { type Merged, merge } from './merge.ts'
 import { NodeRoutes } from './node-hosts.ts'
-import { Resolvers } from './resolvers.ts'
+import { CertificateResolvers } from './resolvers.ts'
 import { Retries } from './retries.ts'
 
 interface Joined {
@@ -22,7 +22,7 @@ export class RenderCache {
   readonly objects = new KnownObjects()
   readonly balancers = new Balancers()
   readonly nodeRoutes = new NodeRoutes()
-  readonly resolvers = new Resolvers()
+  readonly resolvers = new CertificateResolvers()
   readonly retries = new Retries()
   readonly #linker = new Linker()
   #last: { readonly given: Joined; readonly linked: Joined } | null = null;

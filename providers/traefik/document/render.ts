@@ -47,7 +47,7 @@ interface RenderTrace {
 }
 
 /** The document that Traefik polls, and what an operator should know about it. */
-export interface Rendered {
+export interface RenderedDocument {
   readonly body: string
   /** Sorted by service, node, instance, label. */
   readonly problems: readonly TraefikProblem[]
@@ -66,7 +66,7 @@ export function renderTraefik(
   catalog: Pick<Catalog, 'services' | 'instances'>,
   options: RenderOptions,
   variant: RenderVariant = {},
-): Rendered {
+): RenderedDocument {
   const contributions = instancesOf(catalog).map((instance) => contributionOf(instance, options))
   return renderContributions(contributions, options, variant)
 }
@@ -81,7 +81,7 @@ export function renderContributions(
   given: readonly Contribution[],
   options: RenderOptions,
   variant: RenderVariant = {},
-): Rendered {
+): RenderedDocument {
   return atOnce(renderSteps(given, options, variant))
 }
 
@@ -90,7 +90,7 @@ export function* renderSteps(
   given: readonly Contribution[],
   options: RenderOptions,
   variant: RenderVariant,
-): Steps<Rendered> {
+): Steps<RenderedDocument> {
   const cache = variant.cache ?? new RenderCache()
   const { contributions, merged } = yield* cache.join(given)
   const release = options.release ?? NEWEST_RELEASE
@@ -177,7 +177,7 @@ function sorted(problems: readonly TraefikProblem[]): readonly TraefikProblem[] 
     .map(({ each }) => each)
 }
 
-function count(document: JsonObject): Rendered['counts'] {
+function count(document: JsonObject): RenderedDocument['counts'] {
   const counts = { routers: 0, services: 0, servers: 0 }
   for (const section of Object.keys(document)) {
     const kinds = childObject(document, section)

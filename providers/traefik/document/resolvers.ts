@@ -5,7 +5,7 @@ import { suggest } from '../../../runtime/suggest.ts'
 import { RuleError } from '../errors.ts'
 import type { Contribution } from '../instance/contribution.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
-import { parseRule, type Rule } from '../rules/parse.ts'
+import { parseRule, type RouterRule } from '../rules/parse.ts'
 import { type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
 
 /** The certificate resolver that means the cluster while it orders. */
@@ -42,7 +42,7 @@ interface Taken {
  * Takes the cluster's resolvers out of routers, and finds the names that these ask for. Traefik would log an error for a resolver
  * that it lacks, and order by itself with one that it has. Remembers its results, so that an unchanged router stays the same object.
  */
-export class Resolvers {
+export class CertificateResolvers {
   readonly #taken = new WeakMap<JsonObject, Taken>()
   /** Whether the resolver of a router looks like a misspelling of `OWN_RESOLVER`. */
   readonly #misspelt = new WeakMap<JsonObject, boolean>()
@@ -105,7 +105,7 @@ function takenFrom(original: JsonObject, isNodeHost: boolean): Taken {
 }
 
 /** @param isWanted false below an odd number of `!` */
-function hostsOf(rule: Rule, isWanted: boolean): readonly string[] {
+function hostsOf(rule: RouterRule, isWanted: boolean): readonly string[] {
   if (rule.kind === 'matcher') return isWanted && /^host(sni|header)?$/i.test(rule.name) ? rule.values : []
   return rule.parts.flatMap((part) => hostsOf(part, rule.kind === '!' ? !isWanted : isWanted))
 }

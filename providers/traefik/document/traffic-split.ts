@@ -3,7 +3,7 @@ import type { TrafficPlacement } from '../instance/placement.ts'
 import type { Protocol } from '../instance/servers.ts'
 import { isObject, type Json, type JsonObject, newObject } from '../syntax/json.ts'
 import { isOlder } from '../syntax/schema-node.ts'
-import type { Copy } from './merge.ts'
+import type { ContributedServer } from './merge.ts'
 
 /** How the copies of one load balancer become services. */
 export interface ComposeOptions {
@@ -22,9 +22,13 @@ export interface ComposeOptions {
 interface Composed {
   readonly services: ReadonlyMap<string, JsonObject>
   /** Sentences about a label of `from`. */
-  readonly remarks: readonly { readonly from: Copy['from']; readonly label: string; readonly what: string }[]
+  readonly remarks: readonly {
+    readonly from: ContributedServer['from']
+    readonly label: string
+    readonly what: string
+  }[]
   /** The instances that are left out because their node is silent. */
-  readonly avoided: readonly Copy['from'][]
+  readonly avoided: readonly ContributedServer['from'][]
 }
 
 /** Priority of a node without a priority of its own. */
@@ -41,7 +45,7 @@ const LOCAL_TIER = -1
 export function composeService(
   name: string,
   balancer: JsonObject,
-  copies: readonly Copy[],
+  copies: readonly ContributedServer[],
   options: ComposeOptions,
 ): Composed {
   const composer = new Composer(balancer, copies, options)
@@ -53,13 +57,13 @@ type Key = keyof TrafficPlacement
 
 class Composer {
   readonly services = new Map<string, JsonObject>()
-  readonly remarks: { from: Copy['from']; label: string; what: string }[] = []
-  readonly avoided: Copy['from'][] = []
+  readonly remarks: { from: ContributedServer['from']; label: string; what: string }[] = []
+  readonly avoided: ContributedServer['from'][] = []
   readonly #balancer: JsonObject
-  readonly #copies: readonly Copy[]
+  readonly #copies: readonly ContributedServer[]
   readonly #options: ComposeOptions
 
-  constructor(balancer: JsonObject, copies: readonly Copy[], options: ComposeOptions) {
+  constructor(balancer: JsonObject, copies: readonly ContributedServer[], options: ComposeOptions) {
     this.#balancer = balancer
     this.#copies = copies
     this.#options = options
@@ -89,7 +93,7 @@ class Composer {
   }
 
   /** Stable copies and canaries. */
-  #split(name: string, copies: readonly Copy[]): void {
+  #split(name: string, copies: readonly ContributedServer[]): void {
     const stable = copies.filter(({ from }) => from.placement.canary === undefined)
     const canaries = copies.filter(({ from }) => (from.placement.canary ?? 0) > 0)
     const share = this.#agreed(canaries, 'canary') ?? 0
@@ -107,7 +111,7 @@ class Composer {
     this.#weighted(name, children)
   }
 
-  #tiers(name: string, copies: readonly Copy[]): void {
+  #tiers(name: string, copies: readonly ContributedServer[]): void {
     const { local, priorities } = this.#options
     const localFirst = local !== undefined && copies.some(({ from }) => from.placement.localFirst === true)
     const tiers = groups(copies, ({ tier }, node) => {
@@ -139,7 +143,7 @@ class Composer {
   }
 
   /** One load balancer; where the protocol has no weights of servers, one for each weight. */
-  #balance(name: string, copies: readonly Copy[]): void {
+  #balance(name: string, copies: readonly ContributedServer[]): void {
     const weights = groups(copies, ({ weight }) => weight)
     const lightened = this.#answering(copies.filter(({ from }) => (from.placement.weight ?? 1) > 0))
     if (this.#options.protocol === 'http' || weights.size === 0) {
@@ -170,8 +174,8 @@ class Composer {
    * Leaves out the copies on silent nodes, unless none would remain. The copies are those of one tier, so silence never wakes a
    * standby, which could be a second writer, and never raises the share of a canary.
    */
-  #answering(copies: readonly Copy[]): readonly Copy[] {
-    const isSilent = ({ from }: Copy) => this.#options.silent.has(from.instance.node.record.name)
+  #answering(copies: readonly ContributedServer[]): readonly ContributedServer[] {
+    const isSilent = ({ from }: ContributedServer) => this.#options.silent.has(from.instance.node.record.name)
     if (copies.every(isSilent)) return copies
     for (const { from } of copies.filter(isSilent)) this.avoided.push(from)
     return copies.filter((copy) => !isSilent(copy))
@@ -193,7 +197,7 @@ class Composer {
     this.services.set(name, object({ weighted }))
   }
 
-  #failoverErrors(copies: readonly Copy[]): readonly string[] | undefined {
+  #failoverErrors(copies: readonly ContributedServer[]): readonly string[] | undefined {
     const asked = copies.find(({ from }) => from.placement.failover !== undefined)
     if (asked === undefined) return undefined
     if (!isOlder(this.#options.release, '3.7')) return asked.from.placement.failover
@@ -206,7 +210,7 @@ class Composer {
   }
 
   /** The value of the first copy, which counts for all. Copies with another value get a remark. */
-  #agreed(copies: readonly Copy[], key: 'canary'): number | undefined {
+  #agreed(copies: readonly ContributedServer[], key: 'canary'): number | undefined {
     const [first] = copies.toSorted(
       ({ from: a }, { from: b }) =>
         compareText(a.instance.node.record.name, b.instance.node.record.name) ||
@@ -224,7 +228,7 @@ class Composer {
     return agreed
   }
 
-  #remark(from: Copy['from'], key: Key, what: string): void {
+  #remark(from: ContributedServer['from'], key: Key, what: string): void {
     const label = `constellation.${key === 'localFirst' ? 'local-first' : key}`
     if (this.remarks.some((each) => each.from === from && each.label === label)) return
     this.remarks.push({ from, label, what })
@@ -233,10 +237,10 @@ class Composer {
 
 /** Groups copies by a number. Leaves out those without one. */
 function groups(
-  copies: readonly Copy[],
+  copies: readonly ContributedServer[],
   by: (placement: TrafficPlacement, node: string) => number | undefined,
-): Map<number, readonly Copy[]> {
-  const result = new Map<number, Copy[]>()
+): Map<number, readonly ContributedServer[]> {
+  const result = new Map<number, ContributedServer[]>()
   for (const copy of copies) {
     const number = by(copy.from.placement, copy.from.instance.node.record.name)
     if (number === undefined) continue

@@ -1,4 +1,4 @@
-import { mayOverlap, type Scope, scopeOf } from '../rules/scope.ts'
+import { mayOverlap, type RuleScope, scopeOf } from '../rules/scope.ts'
 import type { Declared } from '../syntax/declared.ts'
 import { objectAt, textsOf } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
@@ -14,7 +14,7 @@ export interface Loss {
 
 /** The requests that a router is meant to take. */
 interface Claim {
-  readonly scopes: readonly Scope[]
+  readonly scopes: readonly RuleScope[]
   /** Empty = any. */
   readonly entryPoints: readonly string[]
   /** The port to which it sends them; undefined if that is not sure. */

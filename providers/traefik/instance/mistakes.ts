@@ -2,7 +2,7 @@ import { LabelError } from '../errors.ts'
 import { childObject, type JsonObject, objectAt } from '../syntax/json.ts'
 import { isConfigLabel, type Labels, parseLabels } from '../syntax/labels.ts'
 import { dynamicConfiguration } from '../syntax/schema.ts'
-import type { Schema } from '../syntax/schema-node.ts'
+import type { SchemaNode } from '../syntax/schema-node.ts'
 
 /** A label that cannot be used. */
 export interface Mistake {
@@ -155,6 +155,6 @@ function kindMeant(section: string, kind: string, name: string, field: string): 
   return isOfAnyRouter ? undefined : written.name
 }
 
-function has(objects: Schema | undefined, field: string): boolean {
+function has(objects: SchemaNode | undefined, field: string): boolean {
   return objects?.kind === 'map' && objects.of.kind === 'struct' && objects.of.fields.has(field.toLowerCase())
 }

@@ -2,12 +2,12 @@ import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { canonicalJson, type JsonObject, objectAt, sameJson } from '../syntax/json.ts'
-import { type Encoded, Encoder, type Member, type Objects } from './objects.ts'
+import { type DocumentObject, type EncodedDocument, Encoder, type Objects } from './objects.ts'
 import { type DocumentPart, type PartMap, partOf, prefersLocal, renderGroup } from './part.ts'
 import { isLendable } from './ties.ts'
 
 /** The parts put together. */
-export interface Assembled extends Encoded {
+export interface Assembled extends EncodedDocument {
   readonly parts: PartMap
   readonly objects: Objects
   readonly counts: DocumentPart['counts']
@@ -21,7 +21,7 @@ const STEP_MEMBERS = 32
 export class Assembly {
   readonly #local: string | undefined
   readonly #encoder = new Encoder()
-  readonly #objects = new Map<string, SnapshotMap<Member>>()
+  readonly #objects = new Map<string, SnapshotMap<DocumentObject>>()
   /** How many parts have each lendable object, by "section.kind.name". They agree about it. */
   readonly #holders = new Map<string, number>()
   #given: PartMap = new SnapshotMap()
@@ -58,7 +58,7 @@ export class Assembly {
     }
     this.#given = given
     // What a new part still has keeps its place, and so its bytes.
-    const kept = new Set<Member>()
+    const kept = new Set<DocumentObject>()
     for (const part of begun.values()) this.#count(part, 1)
     for (const part of ended) this.#count(part, -1)
     yield* visiting(objectsOf(begun.values()), (object) => kept.add(this.#put(object)), STEP_MEMBERS)
@@ -80,10 +80,10 @@ export class Assembly {
     if (prefersLocal(part)) this.#sums.variants += by
   }
 
-  #put({ path, kind, name, value }: Placed): Member {
+  #put({ path, kind, name, value }: Placed): DocumentObject {
     if (isLendable(kind))
       this.#holders.set(`${path}.${name}`, (this.#holders.get(`${path}.${name}`) ?? 0) + 1)
-    const members = this.#objects.get(path) ?? new SnapshotMap<Member>()
+    const members = this.#objects.get(path) ?? new SnapshotMap<DocumentObject>()
     const old = members.get(name)
     if (old !== undefined && sameJson(old.value, value)) return old
     const member = { value, text: [canonicalJson(name), canonicalJson(value)].join(':') }
@@ -91,14 +91,14 @@ export class Assembly {
     return member
   }
 
-  #drop({ path, kind, name }: Placed, kept: ReadonlySet<Member>): void {
-    const members = this.#objects.get(path) as SnapshotMap<Member>
+  #drop({ path, kind, name }: Placed, kept: ReadonlySet<DocumentObject>): void {
+    const members = this.#objects.get(path) as SnapshotMap<DocumentObject>
     if (isLendable(kind)) {
       const holders = (this.#holders.get(`${path}.${name}`) ?? 0) - 1
       this.#holders.set(`${path}.${name}`, holders)
       if (holders > 0) return
       this.#holders.delete(`${path}.${name}`)
-    } else if (kept.has(members.get(name) as Member)) return
+    } else if (kept.has(members.get(name) as DocumentObject)) return
     const rest = members.with(name, undefined)
     if (rest.chunks.length > 0) this.#objects.set(path, rest)
     else this.#objects.delete(path)

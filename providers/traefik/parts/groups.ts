@@ -6,17 +6,17 @@ import { Multimap } from './multimap.ts'
 import { isLendable, type Ties, tiesOf, wordingOf } from './ties.ts'
 
 /** Instances that are rendered together, in the order of the catalog. All copies of a service are in one group. */
-export type Group = readonly Contribution[]
+export type ContributionGroup = readonly Contribution[]
 
 /** The groups that a change has ended, and those that replace them. */
 export interface Regrouping {
-  readonly ended: ReadonlySet<Group>
-  readonly begun: readonly Group[]
+  readonly ended: ReadonlySet<ContributionGroup>
+  readonly begun: readonly ContributionGroup[]
 }
 
 interface Member extends Ties {
   readonly contribution: Contribution
-  group: Group | null
+  group: ContributionGroup | null
 }
 
 const STEP_MEMBERS = 32
@@ -36,7 +36,7 @@ export class Groups {
   }
 
   *take(changes: ContributionChanges): Steps<Regrouping> {
-    const ended = new Set<Group>()
+    const ended = new Set<ContributionGroup>()
     const seeds = new Set<Member>()
     const boundBefore = new Map<string, boolean>()
     const replace = ([id, contribution]: readonly [string, Contribution | undefined]): void => {
@@ -62,7 +62,7 @@ export class Groups {
     }
     for (const [key, wasBound] of boundBefore)
       if (wasBound !== this.#binds(key)) yield* visiting(this.#having.get(key), (member) => seeds.add(member))
-    const begun: Group[] = []
+    const begun: ContributionGroup[] = []
     const placed = new Set<Member>()
     for (const seed of seeds) {
       if (placed.has(seed)) continue

@@ -4,17 +4,17 @@ import type { Steps } from '../../../runtime/steps.ts'
 import { canonicalJson, type JsonObject } from '../syntax/json.ts'
 
 /** An object of the document. */
-export interface Member {
+export interface DocumentObject {
   readonly value: JsonObject
   /** `"name":{...}` */
   readonly text: string
 }
 
 /** The objects of a document by "section.kind" and name. No kind is empty. */
-export type Objects = ReadonlyMap<string, SnapshotMap<Member>>
+export type Objects = ReadonlyMap<string, SnapshotMap<DocumentObject>>
 
 /** A document as it is sent. */
-export interface Encoded {
+export interface EncodedDocument {
   /** Together they are the `canonicalJson` of the document. */
   readonly pieces: readonly Buffer[]
   /** Strong entity tag, with quotes. Nodes that serve the same bytes have the same tag. */
@@ -26,11 +26,11 @@ const HASHED_PIECES = 32
 
 /** Encodes one version of a document after another. It encodes the chunks that are new, and hashes from the first of them on. */
 export class Encoder {
-  readonly #chunks = new WeakMap<Chunk<Member>, Buffer>()
+  readonly #chunks = new WeakMap<Chunk<DocumentObject>, Buffer>()
   #last: readonly Buffer[] = []
   readonly #hashes: Hash[] = [createHash('sha256')];
 
-  *encode(objects: Objects): Steps<Encoded> {
+  *encode(objects: Objects): Steps<EncodedDocument> {
     const pieces: Buffer[] = []
     let open: string | null = null
     for (const path of [...objects.keys()].sort()) {

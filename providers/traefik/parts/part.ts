@@ -1,7 +1,12 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { atOnce, type Steps } from '../../../runtime/steps.ts'
-import { type Rendered, type RenderOptions, type RenderVariant, renderSteps } from '../document/render.ts'
+import {
+  type RenderedDocument,
+  type RenderOptions,
+  type RenderVariant,
+  renderSteps,
+} from '../document/render.ts'
 import type { RenderCache } from '../document/render-cache.ts'
 import { type EmptyBalancer, explainEmpty } from '../explain.ts'
 import type { Contribution } from '../instance/contribution.ts'
@@ -9,11 +14,11 @@ import type { Declared } from '../syntax/declared.ts'
 import type { JsonObject } from '../syntax/json.ts'
 import { standingIn } from '../view/reader.ts'
 import { standIns } from '../view/remembered.ts'
-import type { Group } from './groups.ts'
+import type { ContributionGroup } from './groups.ts'
 
 /** All that the rendering of a group depends on. */
 export interface Recipe {
-  readonly group: Group
+  readonly group: ContributionGroup
   /** The middlewares and transports of other groups that it uses. */
   readonly borrowed: readonly Declared[]
   readonly options: RenderOptions
@@ -23,7 +28,7 @@ export interface Recipe {
 }
 
 /** The share of one group in the document. */
-export interface DocumentPart extends Pick<Rendered, 'problems' | 'counts' | 'ordered'> {
+export interface DocumentPart extends Pick<RenderedDocument, 'problems' | 'counts' | 'ordered'> {
   readonly recipe: Recipe
   /** The node of the poller for which it was rendered. */
   readonly local: string | undefined
@@ -44,7 +49,7 @@ const [LENDER] = standIns({ name: '', sets: [{ labels: {}, nodes: [''] }] }) as 
 const NONE: readonly never[] = []
 
 /** Renders a group with all intermediate results. The parts of thousands of groups would take too much memory with them. */
-export function* renderGroup(recipe: Recipe, local: string | undefined): Steps<Rendered> {
+export function* renderGroup(recipe: Recipe, local: string | undefined): Steps<RenderedDocument> {
   const { group, borrowed, options, nodes, cache } = recipe
   const given =
     borrowed.length === 0 ? group : [...group, { ...standingIn(LENDER, options), declared: borrowed }]
@@ -55,7 +60,7 @@ export function* renderGroup(recipe: Recipe, local: string | undefined): Steps<R
 }
 
 /** What is kept of a rendering. */
-export function partOf(recipe: Recipe, local: string | undefined, rendered: Rendered): DocumentPart {
+export function partOf(recipe: Recipe, local: string | undefined, rendered: RenderedDocument): DocumentPart {
   const { problems, counts, ordered, trace } = rendered
   const withoutServer = explainEmpty(rendered)
   return {

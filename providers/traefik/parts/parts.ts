@@ -7,7 +7,7 @@ import type { Declared } from '../syntax/declared.ts'
 import { sameJson } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
 import type { ContributionChanges } from '../view/changes.ts'
-import { type Group, Groups } from './groups.ts'
+import { type ContributionGroup, Groups } from './groups.ts'
 import { Multimap } from './multimap.ts'
 import { type DocumentPart, type PartMap, partOf, type Recipe, renderGroup } from './part.ts'
 import { isLendable } from './ties.ts'
@@ -19,17 +19,20 @@ const CACHED_MIN = 16
 export class DocumentParts {
   readonly #groups = new Groups()
   /** `asked`: the keys that the group has tried to borrow. */
-  readonly #rendered = new Map<Group, { readonly part: DocumentPart; readonly asked: readonly string[] }>()
+  readonly #rendered = new Map<
+    ContributionGroup,
+    { readonly part: DocumentPart; readonly asked: readonly string[] }
+  >()
   /** The lendable objects of all groups, by key. */
   readonly #lent = new Map<string, Declared>()
-  readonly #askers = new Multimap<Group>()
+  readonly #askers = new Multimap<ContributionGroup>()
   #last: Pick<Recipe, 'options' | 'nodes'> | null = null
   #map: PartMap = new SnapshotMap();
 
   /** Applies the changes. Answers the same map as before if they affect nothing. */
   *update(changes: ContributionChanges, options: RenderOptions, nodes: Recipe['nodes']): Steps<PartMap> {
     const { ended, begun } = yield* this.#groups.take(changes)
-    const due = new Set<Group>()
+    const due = new Set<ContributionGroup>()
     // Lenders go first, so that few groups have to be rendered twice.
     yield* visiting(
       begun,
@@ -68,7 +71,7 @@ export class DocumentParts {
     return this.#map
   }
 
-  *#render(given: Omit<Recipe, 'borrowed'>, due: Set<Group>): Steps<DocumentPart> {
+  *#render(given: Omit<Recipe, 'borrowed'>, due: Set<ContributionGroup>): Steps<DocumentPart> {
     const { group } = given
     const own = new Set<string>()
     const wanted = new Set<string>()
@@ -100,7 +103,7 @@ export class DocumentParts {
   }
 
   /** Sets or ends a lendable object. If that is news, those who have asked for it become due. */
-  #lend(key: string, object: Declared | undefined, due: Set<Group>): void {
+  #lend(key: string, object: Declared | undefined, due: Set<ContributionGroup>): void {
     const old = this.#lent.get(key)
     if (old === undefined || object === undefined ? old === object : sameJson(old.value, object.value)) return
     if (object === undefined) this.#lent.delete(key)
@@ -108,7 +111,7 @@ export class DocumentParts {
     for (const group of this.#askers.get(key)) due.add(group)
   }
 
-  #forget(group: Group): void {
+  #forget(group: ContributionGroup): void {
     for (const key of this.#rendered.get(group)?.asked ?? []) this.#askers.delete(key, group)
     this.#rendered.delete(group)
   }
@@ -126,7 +129,7 @@ function addWanted({ section, kind, value }: Declared, wanted: Set<string>): voi
 function affectedBy(
   before: Pick<Recipe, 'options' | 'nodes'> | null,
   { options, nodes }: Pick<Recipe, 'options' | 'nodes'>,
-): ((group: Group) => boolean) | null {
+): ((group: ContributionGroup) => boolean) | null {
   if (before?.options !== options) return () => true
   if (before.nodes === nodes) return null
   const isRanked = !isDeepStrictEqual(before.nodes.priorities, nodes.priorities)

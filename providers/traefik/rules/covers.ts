@@ -1,5 +1,5 @@
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
-import type { Matcher, Rule } from './parse.ts'
+import type { Matcher, RouterRule } from './parse.ts'
 import { templateRegexp } from './values.ts'
 
 const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
@@ -24,17 +24,17 @@ const NEGATED: Readonly<Record<Share, Share>> = { all: 'none', some: 'some', non
 const compiled = new WeakMap<Matcher, Map<string, (text: string) => boolean>>()
 
 /** True if the rule matches every one of the requests, and false in doubt. `isV2`: its router has `ruleSyntax=v2`. */
-export function covers(rule: Rule, isV2: boolean, requests: Requests): boolean {
+export function covers(rule: RouterRule, isV2: boolean, requests: Requests): boolean {
   return shareOf(rule, isV2, requests) === 'all'
 }
 
 /** The matchers that every request of a rule fulfils. */
-export function conditionsOf(rule: Rule): readonly Matcher[] {
+export function conditionsOf(rule: RouterRule): readonly Matcher[] {
   if (rule.kind === 'matcher') return [rule]
   return rule.kind === '&&' ? rule.parts.flatMap(conditionsOf) : []
 }
 
-function shareOf(rule: Rule, isV2: boolean, requests: Requests): Share {
+function shareOf(rule: RouterRule, isV2: boolean, requests: Requests): Share {
   if (rule.kind === 'matcher') {
     if (requests.conditions.some((each) => wordsOf(each) === wordsOf(rule))) return 'all'
     return joined(

@@ -10,7 +10,7 @@ export interface Matcher {
 }
 
 /** The rule of a router. `!` has one part. */
-export type Rule = Matcher | { readonly kind: '&&' | '||' | '!'; readonly parts: readonly Rule[] }
+export type RouterRule = Matcher | { readonly kind: '&&' | '||' | '!'; readonly parts: readonly RouterRule[] }
 
 interface Token {
   /** Empty at the end of the rule. */
@@ -38,7 +38,7 @@ const CONTROLS: Readonly<Record<string, string>> = {
  * Reads a rule as Traefik does: as an expression of Go that consists of calls with texts, `&&`, `||`, `!` and parentheses.
  * It does not look at the names of the calls. Returns the error if the text is no such expression or is beyond the limits.
  */
-export function parseRule(text: string): Rule | RuleError {
+export function parseRule(text: string): RouterRule | RuleError {
   if (text.length > CHARS_MAX) return new RuleError(`it has more than ${CHARS_MAX} characters: divide it`)
   try {
     return new Parser(tokensOf(text)).whole()
@@ -49,7 +49,7 @@ export function parseRule(text: string): Rule | RuleError {
 }
 
 /** The matchers of a rule from left to right. */
-export function matchersOf(rule: Rule): readonly Matcher[] {
+export function matchersOf(rule: RouterRule): readonly Matcher[] {
   return rule.kind === 'matcher' ? [rule] : rule.parts.flatMap(matchersOf)
 }
 
@@ -74,24 +74,24 @@ class Parser {
     this.#tokens = tokens
   }
 
-  whole(): Rule {
+  whole(): RouterRule {
     const rule = this.#either(0)
     if (!this.#take('')) throw this.#expected('&& or ||')
     return rule
   }
 
-  #either(depth: number): Rule {
+  #either(depth: number): RouterRule {
     return this.#joined('||', () => this.#joined('&&', () => this.#operand(depth)))
   }
 
-  #joined(kind: '&&' | '||', part: () => Rule): Rule {
+  #joined(kind: '&&' | '||', part: () => RouterRule): RouterRule {
     const first = part()
     const parts = [first]
     while (this.#take(kind)) parts.push(part())
     return parts.length === 1 ? first : { kind, parts }
   }
 
-  #operand(depth: number): Rule {
+  #operand(depth: number): RouterRule {
     if (depth > DEPTH_MAX) throw new RuleError(`it is nested more than ${DEPTH_MAX} deep`)
     if (this.#take('!')) return { kind: '!', parts: [this.#operand(depth + 1)] }
     if (!this.#take('(')) return this.#matcher()

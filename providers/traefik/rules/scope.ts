@@ -1,29 +1,29 @@
 import { RuleError } from '../errors.ts'
-import { type Matcher, parseRule, type Rule } from './parse.ts'
+import { type Matcher, parseRule, type RouterRule } from './parse.ts'
 
 /** Bounds of the requests that a rule matches. They may be too wide, but never too narrow. */
-export interface Scope {
+export interface RuleScope {
   /** Null = any host. */
   readonly hosts: ReadonlySet<string> | null
   /** Every path begins with this. */
   readonly path: string
 }
 
-const ANY: Scope = { hosts: null, path: '' }
+const ANY: RuleScope = { hosts: null, path: '' }
 
 /** The scope of a rule. A text that is no rule could be meant for any request. */
-export function scopeOf(text: string): Scope {
+export function scopeOf(text: string): RuleScope {
   const rule = parseRule(text)
   return rule instanceof RuleError ? ANY : ofRule(rule)
 }
 
 /** False if no request is in both scopes. */
-export function mayOverlap(a: Scope, b: Scope): boolean {
+export function mayOverlap(a: RuleScope, b: RuleScope): boolean {
   if (!a.path.startsWith(b.path) && !b.path.startsWith(a.path)) return false
   return a.hosts === null || b.hosts === null || [...a.hosts].some((host) => b.hosts?.has(host))
 }
 
-function ofRule(rule: Rule): Scope {
+function ofRule(rule: RouterRule): RuleScope {
   if (rule.kind === 'matcher') return ofMatcher(rule)
   if (rule.kind === '!') return ANY
   const parts = rule.parts.map(ofRule)
@@ -37,7 +37,7 @@ function ofRule(rule: Rule): Scope {
   }
 }
 
-function ofMatcher({ name, values }: Matcher): Scope {
+function ofMatcher({ name, values }: Matcher): RuleScope {
   if (values.length === 0) return ANY
   if (/^host(sni)?$/i.test(name) && values.every((value) => /^[\w.-]+$/.test(value))) {
     return { ...ANY, hosts: new Set(values.map((value) => value.toLowerCase().replace(/\.$/, ''))) }

@@ -1,5 +1,5 @@
 import { RuleError } from '../errors.ts'
-import { type Matcher, matchersOf, parseRule, type Rule } from './parse.ts'
+import { type Matcher, matchersOf, parseRule, type RouterRule } from './parse.ts'
 
 /**
  * Rewrites a rule for another host. Every matcher of hosts is replaced by one for that host, and all other conditions stay.
@@ -20,13 +20,13 @@ function isOfHosts({ name }: Matcher): boolean {
   return /^host(header|(sni)?(regexp)?)$/i.test(name)
 }
 
-function excludesHost(rule: Rule): boolean {
+function excludesHost(rule: RouterRule): boolean {
   if (rule.kind === 'matcher') return false
   return rule.kind === '!' ? matchersOf(rule).some(isOfHosts) : rule.parts.some(excludesHost)
 }
 
 /** Removes comments and line breaks at the end, because no parenthesis may follow them. */
-function withoutTail(text: string, rule: Rule): string {
+function withoutTail(text: string, rule: RouterRule): string {
   const end = matchersOf(rule).at(-1)?.end
   return text.slice(0, end) + text.slice(end).replace(/\/\/[^\n]*|\/\*.*?\*\/|\n/gs, '')
 }

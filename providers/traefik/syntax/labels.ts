@@ -9,7 +9,7 @@ import {
   isTooNew,
   type ListSchema,
   type ScalarSchema,
-  type Schema,
+  type SchemaNode,
   type StructSchema,
 } from './schema-node.ts'
 
@@ -153,7 +153,7 @@ function lookUp(node: Node, schema: StructSchema) {
   throw new LabelError(node.label, unknownFieldText(node.name, allowed))
 }
 
-function fill(node: Node, schema: Schema, target: Target): Json | undefined {
+function fill(node: Node, schema: SchemaNode, target: Target): Json | undefined {
   switch (schema.kind) {
     case 'struct':
       return structValue(node, schema, target)

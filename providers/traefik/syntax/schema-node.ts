@@ -23,14 +23,14 @@ export interface ScalarSchema extends Attributes {
 /** A list. Labels may write its first element under the name `single` ("server" for "servers[0]"). */
 export interface ListSchema extends Attributes {
   readonly kind: 'list'
-  readonly of: Schema
+  readonly of: SchemaNode
   readonly single?: string
 }
 
 /** Objects by names that the user chose. */
 interface MapSchema extends Attributes {
   readonly kind: 'map'
-  readonly of: Schema
+  readonly of: SchemaNode
   /** The names are those of headers. */
   readonly ofHeaders?: true
 }
@@ -38,7 +38,7 @@ interface MapSchema extends Attributes {
 /** A field of a struct under its canonical name. */
 interface Field {
   readonly name: string
-  readonly schema: Schema
+  readonly schema: SchemaNode
 }
 
 /** An object with known fields. Traefik ignores the case of their names, so `fields` has them in lower case. */
@@ -53,7 +53,7 @@ interface AnySchema extends Attributes {
 }
 
 /** A node of the table that describes Traefik's dynamic configuration. */
-export type Schema = ScalarSchema | ListSchema | MapSchema | StructSchema | AnySchema
+export type SchemaNode = ScalarSchema | ListSchema | MapSchema | StructSchema | AnySchema
 
 /** Text. */
 export const str: ScalarSchema = { kind: 'string' }
@@ -72,7 +72,7 @@ export const token: ScalarSchema = { kind: 'string', http: 'token' }
 export const responseHeader: ScalarSchema = { kind: 'string', http: 'response' }
 
 /** A list of `of`. */
-export function list(of: Schema, single?: string): ListSchema {
+export function list(of: SchemaNode, single?: string): ListSchema {
   return single === undefined ? { kind: 'list', of } : { kind: 'list', of, single }
 }
 
@@ -85,12 +85,12 @@ export function headersOf(http: 'request' | 'response'): MapSchema {
 }
 
 /** A map from names to `of`. */
-export function map(of: Schema): MapSchema {
+export function map(of: SchemaNode): MapSchema {
   return { kind: 'map', of }
 }
 
 /** A struct with these fields. */
-export function struct(fields: Readonly<Record<string, Schema>>): StructSchema {
+export function struct(fields: Readonly<Record<string, SchemaNode>>): StructSchema {
   return {
     kind: 'struct',
     fields: new Map(Object.entries(fields).map(([name, schema]) => [name.toLowerCase(), { name, schema }])),
@@ -98,22 +98,22 @@ export function struct(fields: Readonly<Record<string, Schema>>): StructSchema {
 }
 
 /** The same element, which may be empty. */
-export function orEmpty<S extends Schema>(schema: S): S {
+export function orEmpty<S extends SchemaNode>(schema: S): S {
   return { ...schema, allowEmpty: true }
 }
 
 /** The same element, unknown to releases before `release`. */
-export function since<S extends Schema>(release: string, schema: S): S {
+export function since<S extends SchemaNode>(release: string, schema: S): S {
   return { ...schema, since: release }
 }
 
 /** The same element, for labels only. */
-export function labelOnly<S extends Schema>(schema: S): S {
+export function labelOnly<S extends SchemaNode>(schema: S): S {
   return { ...schema, labelOnly: true }
 }
 
 /** True if Traefik `release` ("3.4") lacks an element of `schema`. */
-export function isTooNew(schema: Schema, release: string): boolean {
+export function isTooNew(schema: SchemaNode, release: string): boolean {
   return schema.since !== undefined && isOlder(release, schema.since)
 }
 

@@ -2,7 +2,7 @@ import { parseBool } from '../../../runtime/text.ts'
 import { type Json, type JsonObject, newObject } from './json.ts'
 import { ALLOWED, parseDuration, parseInteger } from './scalars.ts'
 import { dynamicConfiguration, NEWEST_RELEASE } from './schema.ts'
-import { isTooNew, type ScalarSchema, type Schema, type StructSchema } from './schema-node.ts'
+import { isTooNew, type ScalarSchema, type SchemaNode, type StructSchema } from './schema-node.ts'
 
 /** Why Traefik would reject the whole document. As a warning: why one object would have no effect. */
 type DecodeCode =
@@ -114,7 +114,7 @@ class Decoder {
   }
 
   /** The value of a field. An empty object is an error unless the schema allows it. */
-  #field(value: unknown, schema: Schema, path: Path): Json | undefined {
+  #field(value: unknown, schema: SchemaNode, path: Path): Json | undefined {
     if (schema.kind !== 'struct' && schema.kind !== 'map') return this.#value(value, schema, path)
     const scalar = typeof value !== 'object' || value === null
     if (schema.allowEmpty && scalar) {
@@ -128,7 +128,7 @@ class Decoder {
     return this.#value(value, schema, path)
   }
 
-  #value(value: unknown, schema: Schema, path: Path): Json | undefined {
+  #value(value: unknown, schema: SchemaNode, path: Path): Json | undefined {
     switch (schema.kind) {
       case 'struct':
         if (!this.#isObject(value, path)) return undefined
@@ -145,7 +145,7 @@ class Decoder {
     }
   }
 
-  #map(value: object, of: Schema, path: Path): JsonObject {
+  #map(value: object, of: SchemaNode, path: Path): JsonObject {
     const result = newObject()
     for (const [key, member] of entries(value)) {
       const at = [...path, key]
@@ -164,7 +164,7 @@ class Decoder {
     return result
   }
 
-  #list(value: unknown, of: Schema, path: Path): Json | undefined {
+  #list(value: unknown, of: SchemaNode, path: Path): Json | undefined {
     const scalars = of.kind !== 'struct' && of.kind !== 'map'
     let items: readonly unknown[]
     if (Array.isArray(value)) items = value

@@ -10,7 +10,7 @@ import { type Remembered, standIns } from './remembered.ts'
 export const STEP_INSTANCES = 4
 
 /** Reads the labels of each instance once, for one set of options. */
-export class Labels {
+export class ContributionCache {
   readonly options: RenderOptions
   readonly #read = new WeakMap<CatalogInstance, Contribution>()
 
@@ -25,7 +25,7 @@ export class Labels {
 
 /** What the document is made from. */
 export interface DocumentSources {
-  readonly labels: Labels
+  readonly labels: ContributionCache
   readonly services: ServiceMap
   /** Services whose routers outlive their instances. `version` changes whenever `remembered` does. */
   readonly memory: { readonly version: number; readonly remembered: ReadonlyMap<string, Remembered> }

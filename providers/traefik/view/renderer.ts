@@ -21,7 +21,7 @@ interface RendererCollaborators {
 }
 
 /** The document for a poller that names no node, and what its variants are made with. */
-export interface Rendering {
+export interface BaseRendering {
   readonly assembled: Assembled
   readonly options: RenderOptions
   /** Load balancers that keep their lost servers. */
@@ -42,7 +42,7 @@ export class Renderer {
   readonly #assembly = new Assembly()
   #nodes: { readonly text: string; readonly value: Recipe['nodes'] } | null = null
   #reported: PartMap = new SnapshotMap()
-  #last: Rendering | null = null
+  #last: BaseRendering | null = null
 
   constructor(guard: GuardOptions, collaborators: RendererCollaborators) {
     this.#with = collaborators
@@ -51,7 +51,7 @@ export class Renderer {
   }
 
   /** Answers the same object as before if nothing has changed. One update must end before the next begins. */
-  *update(sources: DocumentSources, { priorities, silent }: Recipe['nodes']): Steps<Rendering> {
+  *update(sources: DocumentSources, { priorities, silent }: Recipe['nodes']): Steps<BaseRendering> {
     const last = this.#last
     const nowMs = this.#with.clock.now()
     const text = JSON.stringify([[...priorities], [...silent]])

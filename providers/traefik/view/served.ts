@@ -2,7 +2,7 @@ import { Collector } from '../../../runtime/snapshot-map.ts'
 import { atOnce } from '../../../runtime/steps.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { byPrecedence } from '../document/merge.ts'
-import type { Rendered } from '../document/render.ts'
+import type { RenderedDocument } from '../document/render.ts'
 import type { Ordered } from '../document/resolvers.ts'
 import type { EmptyBalancer } from '../explain.ts'
 import type { Assembled } from '../parts/assembly.ts'
@@ -23,7 +23,7 @@ export class TraefikDocument {
   readonly etag: string
   /** Load balancers that keep their lost servers, because too many lost theirs at once. */
   readonly held: readonly string[]
-  readonly counts: Rendered['counts']
+  readonly counts: RenderedDocument['counts']
   readonly parts: PartMap
   readonly objects: Objects
   readonly #pieces: readonly Buffer[]
@@ -74,7 +74,7 @@ export class TraefikDocument {
   }
 
   /** The rendering of a service and of those that affect it, with all intermediate results; null for an unknown one. */
-  about(service: string): Rendered | null {
+  about(service: string): RenderedDocument | null {
     const part = this.parts.get(service)
     if (part === undefined) return null
     const rendered = atOnce(renderGroup(part.recipe, part.local))

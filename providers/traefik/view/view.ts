@@ -7,9 +7,9 @@ import { atOnce, begin, inTurns, ownTurn, SharedSteps, type Steps, visiting } fr
 import type { RenderOptions } from '../document/render.ts'
 import { Assembly } from '../parts/assembly.ts'
 import type { GuardOptions } from './guard.ts'
-import { type DocumentSources, Labels, STEP_INSTANCES } from './reader.ts'
+import { ContributionCache, type DocumentSources, STEP_INSTANCES } from './reader.ts'
 import { textToRemember } from './remembered.ts'
-import { Renderer, type Rendering } from './renderer.ts'
+import { type BaseRendering, Renderer } from './renderer.ts'
 import type { PortProbe } from './restarts.ts'
 import { TraefikDocument } from './served.ts'
 import { Settling, takesServerAway } from './settling.ts'
@@ -50,7 +50,7 @@ interface Variant {
   readonly updates: SharedSteps
   /** Null while the node makes no difference. */
   assembly: Assembly | null
-  next: { readonly from: Rendering; readonly document: TraefikDocument } | null
+  next: { readonly from: BaseRendering; readonly document: TraefikDocument } | null
   isUpdating: boolean
 }
 
@@ -64,11 +64,11 @@ export class TraefikView {
   readonly #renderings = new SharedSteps(() => this.#render())
   readonly #notings = new SharedSteps(() => this.#note())
   #options: TraefikViewOptions
-  #labels: Labels
+  #labels: ContributionCache
   #renderer: Renderer | null = null
-  #rendering: { readonly from: Rendering; readonly document: TraefikDocument } | null = null
+  #rendering: { readonly from: BaseRendering; readonly document: TraefikDocument } | null = null
   #noted: {
-    readonly labels: Labels
+    readonly labels: ContributionCache
     readonly services: ServiceMap
     readonly texts: ReadonlyMap<string, string>
   } | null = null
@@ -81,14 +81,15 @@ export class TraefikView {
   constructor(options: TraefikViewOptions, collaborators: TraefikViewCollaborators) {
     this.#options = options
     this.#with = collaborators
-    this.#labels = new Labels(options.render)
+    this.#labels = new ContributionCache(options.render)
   }
 
   /** Applies new settings. */
   configure(options: TraefikViewOptions): void {
     this.#renderer?.guard.configure(options.guard)
     // Every reload of the agent comes here, and most change nothing about the routes.
-    if (!isDeepStrictEqual(options.render, this.#options.render)) this.#labels = new Labels(options.render)
+    if (!isDeepStrictEqual(options.render, this.#options.render))
+      this.#labels = new ContributionCache(options.render)
     this.#options = options
     this.#missing = null
   }

@@ -2,7 +2,7 @@ import { traefikOptions } from '../../../agent/features/traefik/options.ts'
 import { routeFindings } from '../../../agent/features/traefik/rules.ts'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import { type Addresses, addressFindings } from '../../../agent/findings/rules/addresses.ts'
-import type { Disk, Resolvers } from '../../../agent/findings/rules/host.ts'
+import type { DiskFacts, ResolverFacts } from '../../../agent/findings/rules/host.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { raftFindings } from '../../../agent/findings/rules/raft.ts'
 import { type Dial, reachFindings } from '../../../agent/findings/rules/reach.ts'
@@ -23,9 +23,9 @@ import { TRAEFIK_DEFAULTS } from '../tables.ts'
 /* What the rules find in a cluster of n1 to n4, as n4 sees it. */
 
 export const SEED = '10.0.0.1:7946'
-export const DISK: Disk = { path: '/srv/n1', freeBytes: 2 ** 30, medium: 'disk', isTrial: false }
+export const DISK: DiskFacts = { path: '/srv/n1', freeBytes: 2 ** 30, medium: 'disk', isTrial: false }
 export const ROUTED = { 'traefik.enable': 'true', 'traefik.http.routers.web.rule': 'Host(`a.example.com`)' }
-export const RESOLVERS: Resolvers = {
+export const RESOLVERS: ResolverFacts = {
   domain: 'constellation',
   listen: { host: '127.0.0.1', port: 8600 },
   looping: [],

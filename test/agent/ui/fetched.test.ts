@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Update } from '../../../agent/ui/model.ts'
+import type { OverviewUpdate } from '../../../agent/ui/model.ts'
 import { listen } from '../http/harness.ts'
 import { routed, scene } from './scene.ts'
 
@@ -12,7 +12,7 @@ t.test('routes count as fetched only if a Traefik got them as they are now', asy
   /** What a page shows that is opened now. */
   const shown = async () => {
     const reader = (await fetch(overview)).body.pipeThrough(new TextDecoderStream()).getReader()
-    const { parts }: Update = JSON.parse((await reader.read()).value.slice('data: '.length))
+    const { parts }: OverviewUpdate = JSON.parse((await reader.read()).value.slice('data: '.length))
     await reader.cancel()
     return parts.poll
   }

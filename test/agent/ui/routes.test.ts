@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib'
 import t from 'tap'
-import type { Update } from '../../../agent/ui/model.ts'
+import type { OverviewUpdate } from '../../../agent/ui/model.ts'
 import { until } from '../../until.ts'
 import { harness, listen } from '../http/harness.ts'
 import { closedServer } from '../security/access/fixtures.ts'
@@ -28,7 +28,8 @@ t.test('the stream tells all, then only what changes, and ends its work with the
   run('n1', [routed('stays'), routed('goes')])
   const { body } = await fetch(`http://127.0.0.1:${await listen(app)}/api/v1/ui/overview`)
   const reader = body.pipeThrough(new TextDecoderStream()).getReader()
-  const next = async (): Promise<Update> => JSON.parse((await reader.read()).value.slice('data: '.length))
+  const next = async (): Promise<OverviewUpdate> =>
+    JSON.parse((await reader.read()).value.slice('data: '.length))
   t.match(await next(), { parts: { hosts: [{ name: 'n1', services: 2 }] }, services: { length: 2 } })
   run('n1', [routed('stays'), routed('comes')])
   const { parts, services, removed } = await next()

@@ -4,7 +4,7 @@ import {
   recordMessage,
   type SignedDelta,
 } from '../../../discovery/catalog/codec.ts'
-import { EntrySeals, type SealedRecord, sealRecord } from '../../../discovery/catalog/sealed-record.ts'
+import { EntrySeals, type SealedNodeRecord, sealRecord } from '../../../discovery/catalog/sealed-record.ts'
 import type { HealthCheck, NodeRecord, ServiceInstance } from '../../../discovery/catalog/types.ts'
 import type { Member, MemberMeta, Membership } from '../../../discovery/membership/types.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
@@ -64,7 +64,7 @@ export function record(
 const seals = new EntrySeals()
 
 /** A record signed by its owner, or by `by` in the owner's name. */
-export function sealed(record: NodeRecord, by: string = record.id): SealedRecord {
+export function sealed(record: NodeRecord, by: string = record.id): SealedNodeRecord {
   const signer = new FakeNetwork().add(by)
   return sealRecord(
     { id: record.id, sign: (context, payload) => signer.sign(context, payload) },

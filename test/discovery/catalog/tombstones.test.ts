@@ -1,6 +1,6 @@
 import t from 'tap'
 import { encodeDelta, encodeMessage } from '../../../discovery/catalog/codec.ts'
-import { TOMBSTONE_KEPT_MS, TOMBSTONES_MAX, Tombstones } from '../../../discovery/catalog/tombstones.ts'
+import { NodeTombstones, TOMBSTONE_KEPT_MS, TOMBSTONES_MAX } from '../../../discovery/catalog/tombstones.ts'
 import { until } from '../../until.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
 import { cluster, liar, type Node, rejected, sees } from './cluster.ts'
@@ -10,7 +10,7 @@ const stampOf = (id: string, incarnation: number, sequence = 1) =>
   sealed(record(id, sequence, [], [], { version: { incarnation, sequence } })).stamp
 
 t.test('a tombstone covers everything of that life and those before, for its time', async (t) => {
-  const tombstones = new Tombstones()
+  const tombstones = new NodeTombstones()
   tombstones.add(stampOf('b', 5, 7), 0)
   t.same(tombstones.covering('b', { incarnation: 5, sequence: 99 }), stampOf('b', 5, 7))
   t.ok(tombstones.covering('b', { incarnation: 4, sequence: 1 }))
@@ -29,7 +29,7 @@ t.test('a tombstone covers everything of that life and those before, for its tim
 })
 
 t.test('tombstones are bounded, the oldest goes first', async (t) => {
-  const tombstones = new Tombstones()
+  const tombstones = new NodeTombstones()
   const { signature, digest } = stampOf('b', 1)
   for (let i = 0; i < TOMBSTONES_MAX + 1; i++) {
     tombstones.add({ id: `n${i}`, incarnation: 1, sequence: 1, digest, signature }, i)

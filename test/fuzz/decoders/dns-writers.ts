@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { WireError } from '../../../discovery/dns/reader.ts'
+import { DnsWireError } from '../../../discovery/dns/reader.ts'
 import { decodeEnvelope, decodeRecords } from '../../../providers/public-dns/cloudflare/answers.ts'
 import { stamped, stampIn } from '../../../providers/public-dns/cloudflare/comment.ts'
 import { DnsWriterError } from '../../../providers/public-dns/errors.ts'
@@ -57,7 +57,7 @@ function mayRefuse(decode: () => void): void {
   try {
     decode()
   } catch (error) {
-    if (!(error instanceof DnsWriterError || error instanceof WireError)) throw error
+    if (!(error instanceof DnsWriterError || error instanceof DnsWireError)) throw error
     assert.match(error.message, /^\P{C}{1,400}$/u)
     assert.ok(!error.message.includes(KEY.secret.toString('base64')))
   }

@@ -1,6 +1,6 @@
 import { RuleError } from '../../../providers/traefik/errors.ts'
 import { checkRule } from '../../../providers/traefik/rules/check.ts'
-import { parseRule, type Rule } from '../../../providers/traefik/rules/parse.ts'
+import { parseRule, type RouterRule } from '../../../providers/traefik/rules/parse.ts'
 import { mayOverlap, scopeOf } from '../../../providers/traefik/rules/scope.ts'
 import { withHost } from '../../../providers/traefik/rules/with-host.ts'
 import { fc } from '../../fast-check.ts'
@@ -28,7 +28,7 @@ const { sample } = fc.letrec<{ sample: Sample }>((tie) => ({
   ),
 }))
 
-function matches(rule: Rule): boolean {
+function matches(rule: RouterRule): boolean {
   if (rule.kind === 'matcher') return rule.values[0] === 'a' || rule.values[0] === '/a'
   if (rule.kind === '&&') return rule.parts.every(matches)
   return rule.parts.some(matches) === (rule.kind === '||')

@@ -1,7 +1,7 @@
 import packet from 'dns-packet'
 import { DnsView } from '../../../discovery/dns/answer.ts'
 import { answerBytesMax, encodeAnswer, encodeMalformed } from '../../../discovery/dns/message.ts'
-import { readQuery, readRecords, WireError } from '../../../discovery/dns/reader.ts'
+import { DnsWireError, readQuery, readRecords } from '../../../discovery/dns/reader.ts'
 import { typeName } from '../../../discovery/dns/records.ts'
 import { isResponseTo } from '../../../discovery/dns/recursor.ts'
 import { FakeCatalog } from '../../discovery/dns/fixtures.ts'
@@ -82,7 +82,7 @@ export const DNS_PROPERTIES: readonly NamedProperty[] = [
       try {
         return readRecords(bytes, at).every(({ end }) => end <= bytes.length)
       } catch (error) {
-        return error instanceof WireError
+        return error instanceof DnsWireError
       }
     }),
   },

@@ -1,7 +1,7 @@
 import type { TranslateOptions } from '../../../providers/docker/catalog/translate.ts'
 import { type Container, readContainer } from '../../../providers/docker/engine/container.ts'
 import type { EngineEvent } from '../../../providers/docker/engine/events.ts'
-import type { Engine, EngineInfo, EventStream } from '../../../providers/docker/engine/types.ts'
+import type { ContainerEngine, EngineInfo, EventStream } from '../../../providers/docker/engine/types.ts'
 
 /** The parts of an inspection that a test may set. All have defaults. */
 export interface InspectionParts {
@@ -90,7 +90,7 @@ export const OPTIONS: TranslateOptions = {
 }
 
 /** An engine in memory under the control of a test. */
-export class FakeEngine implements Engine {
+export class FakeEngine implements ContainerEngine {
   readonly containers = new Map<string, Container>()
   readonly calls: string[] = []
   readonly restarted: string[] = []

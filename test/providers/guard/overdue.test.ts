@@ -1,5 +1,5 @@
 import t from 'tap'
-import { type Deadline, LEASE_LABEL } from '../../../providers/guard/files.ts'
+import { type GuardDeadline, LEASE_LABEL } from '../../../providers/guard/files.ts'
 import { overdue, type RunningContainer } from '../../../providers/guard/overdue.ts'
 import { PROJECT_TIMING, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
 
@@ -10,11 +10,11 @@ const RUNNING: readonly RunningContainer[] = [
   { id: '3', name: 'other', labels: {} },
   { id: '4', name: 'off', labels: { 'constellation.run-once': 'false' } },
 ]
-const DEADLINE: Deadline = { bootId: 'b', stopAtMs: 1000, killAtMs: 3000, containers: [] }
+const DEADLINE: GuardDeadline = { bootId: 'b', stopAtMs: 1000, killAtMs: 3000, containers: [] }
 const BOTH = { 'project/shop': DEADLINE, 'run-once/job': { ...DEADLINE, containers: ['2', '/job'] } }
 
 function due(
-  leases: Record<string, Deadline> | null,
+  leases: Record<string, GuardDeadline> | null,
   uptimeMs: number,
   { bootId = 'b', withRunOnce = true, running = RUNNING } = {},
 ) {

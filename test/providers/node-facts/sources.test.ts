@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import t from 'tap'
 import { NameLookup } from '../../../discovery/health/probes/name-lookup.ts'
-import type { Place } from '../../../providers/node-facts/get-text.ts'
+import type { ServerAddress } from '../../../providers/node-facts/get-text.ts'
 import { networkSource } from '../../../providers/node-facts/network.ts'
 import { tailscaleSource } from '../../../providers/node-facts/tailscale.ts'
 import { warpSource } from '../../../providers/node-facts/warp.ts'
@@ -22,8 +22,8 @@ import {
 
 const names = new NameLookup()
 const patient = () => new AbortController().signal
-const local = (port: number): Place => ({ host: '127.0.0.1', port })
-const warp = (url: string, proxy: Place | null = null, signal = patient()) =>
+const local = (port: number): ServerAddress => ({ host: '127.0.0.1', port })
+const warp = (url: string, proxy: ServerAddress | null = null, signal = patient()) =>
   warpSource({ url, proxy, intervalMs: 1000 }, names).look(signal)
 
 t.test('Tailscale is judged by its state, its key and its warnings', async (t) => {
@@ -129,7 +129,7 @@ t.test('a network needs an address, and an answer of its check', async (t) => {
     { name: 'eth0', address: 'fd00::5' },
     { name: 'wg0', address: 'fe80::1' },
   ]
-  const look = (where: string, check: Place | null = null) =>
+  const look = (where: string, check: ServerAddress | null = null) =>
     networkSource({ name: 'lan', where, check }, { interfaces, names }).look(patient())
   t.strictSame((await look('eth0'))?.addresses, ['192.168.1.5', 'fd00::5'])
   t.strictSame((await look('192.168.1.1/24'))?.addresses, ['192.168.1.5'])

@@ -4,7 +4,7 @@ import type { NotifyContext } from '../../../providers/notify/context.ts'
 import type { DeliveryError } from '../../../providers/notify/errors.ts'
 import { Alerter } from '../../../providers/notify/incidents/alerter.ts'
 import type { Cause, Situation } from '../../../providers/notify/incidents/situation.ts'
-import type { Message, Notice } from '../../../providers/notify/message.ts'
+import type { Notice, NotifyMessage } from '../../../providers/notify/message.ts'
 import { createNotifyMetrics } from '../../../providers/notify/metrics.ts'
 import type { NotifyOptions } from '../../../providers/notify/options.ts'
 import { Sender } from '../../../providers/notify/outbox/sender.ts'
@@ -29,7 +29,7 @@ export function optionsOf(section: object): NotifyOptions {
   return withOptions(loadConfig({ file: null, flags: {}, env: envOf(section), hostname: 'n1' })).notify
 }
 
-export function messageOf(id: string, more: Partial<Notice> = {}): Message<Notice> {
+export function messageOf(id: string, more: Partial<Notice> = {}): NotifyMessage<Notice> {
   const body: Notice = {
     type: 'problem',
     thread: id,

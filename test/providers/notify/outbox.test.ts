@@ -2,7 +2,7 @@ import t from 'tap'
 import { LEASE_PREFIX, NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
-import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
+import { queueOf, type RetrySelection, retryOf } from '../../../providers/notify/outbox/queue.ts'
 import { fresh, type OutboxRecords, put, remove } from '../../../providers/notify/outbox/records.ts'
 import {
   MemoryOutboxStore,
@@ -21,7 +21,7 @@ const tried = (bench: Bench) =>
     .splice(0)
     .map(({ second, id }) => `${id}@${second}`)
     .join(' ')
-const retry = async ({ context: { store, clock } }: Bench, selection: Selection = {}) =>
+const retry = async ({ context: { store, clock } }: Bench, selection: RetrySelection = {}) =>
   store.write(retryOf(await store.read(), selection, clock.wall()).changes)
 
 async function benchWith(...ids: readonly string[]): Promise<Bench> {

@@ -1,12 +1,12 @@
 import t from 'tap'
 import { remove } from '../../../providers/notify/outbox/records.ts'
-import { Relay } from '../../../providers/notify/relay.ts'
+import { EventRelay } from '../../../providers/notify/relay.ts'
 import { Bench } from './fixtures.ts'
 
 function relays(settings: object = {}) {
   const bench = new Bench({ relay: settings })
   const { context } = bench
-  const [n1, n2] = [new Relay(context), new Relay({ ...context, node: 'n2' })]
+  const [n1, n2] = [new EventRelay(context), new EventRelay({ ...context, node: 'n2' })]
   return {
     n1,
     n2,
@@ -15,7 +15,7 @@ function relays(settings: object = {}) {
       for (const relay of on) relay.add({ type, data, time: new Date(context.clock.wall()).toISOString() })
     },
     /** All batches, a second later. */
-    async flush(relay: Relay, held: Parameters<Relay['step']>[0] = context.store) {
+    async flush(relay: EventRelay, held: Parameters<EventRelay['step']>[0] = context.store) {
       bench.nowMs += 1000
       await relay.step(held)
       const { outbox } = await context.store.read()

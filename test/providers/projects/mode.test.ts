@@ -2,7 +2,7 @@ import t from 'tap'
 import { modeOf } from '../../../providers/projects/mode.ts'
 import type { HostSelector, Placement, Project } from '../../../providers/projects/project.ts'
 import { DEFAULT_PLACEMENT } from '../../../providers/projects/schedule/placement-change.ts'
-import type { DataItem, Shape } from '../../../providers/projects/version.ts'
+import type { DataItem, ProjectShape } from '../../../providers/projects/version.ts'
 import { projectOf, versionOf } from './data/records.ts'
 
 const NODE_LISTS = [[], ['n1'], ['n2', 'n1']]
@@ -16,7 +16,7 @@ const PLACEMENTS = HOSTS.flatMap((on) =>
   COPIES.flatMap((copies) => [false, true].map((isOnce) => ({ on, copies, isOnce }))),
 )
 
-function shapeWith(scope: DataItem['scope']): Shape {
+function shapeWith(scope: DataItem['scope']): ProjectShape {
   return { services: [], secrets: [], data: [{ key: 'volume:db', scope, services: [] }] }
 }
 

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import t from 'tap'
 import type { UploadQuota } from '../../../agent/features/sources/push/quota.ts'
 import { type PushCopies, PushReceiver } from '../../../agent/features/sources/push/receiver.ts'
-import type { Entry } from '../../../providers/sources/entry.ts'
+import type { SourceEntry } from '../../../providers/sources/entry.ts'
 import { FolderCount } from '../../../providers/sources/folder-count.ts'
 import {
   buildManifest,
@@ -20,14 +20,14 @@ import { encodeBlobs } from '../../../providers/sources/transfer/frames.ts'
 import { fc } from '../../fast-check.ts'
 import { safety } from '../../safety.ts'
 
-const file = (path: string, text = path): Entry => ({
+const file = (path: string, text = path): SourceEntry => ({
   kind: 'file',
   path,
   hash: hashOf(Buffer.from(text)),
   bytes: text.length,
   isExecutable: false,
 })
-const link = (path: string, target: string): Entry => ({ kind: 'link', path, target })
+const link = (path: string, target: string): SourceEntry => ({ kind: 'link', path, target })
 const many = (count: number) => Array.from({ length: count }, (_, i) => file(`f${i}`))
 
 /** Reads from these blobs, and notes what was asked for. */
@@ -41,7 +41,7 @@ function readerOf(blobs: readonly Buffer[], asked: string[] = []) {
 const blobsOf = (manifest: Manifest) => [rootBlob(manifest), ...manifest.pages.map(pageBlob)]
 
 /** Reads a manifest that somebody has put together without `buildManifest`. */
-function readPages(...pages: (readonly Entry[] | string)[]) {
+function readPages(...pages: (readonly SourceEntry[] | string)[]) {
   const blobs = pages.map((page) =>
     typeof page === 'string' ? Buffer.from(page) : pageBlob({ entries: page }),
   )
@@ -88,7 +88,7 @@ t.test('the changes lead from one tree to the other', async (t) => {
     maxLength: 30,
   })
   const treeOf = (list: readonly [number, string][]) => {
-    const tree = new Map<string, Entry>(base.map((entry) => [entry.path, entry]))
+    const tree = new Map<string, SourceEntry>(base.map((entry) => [entry.path, entry]))
     for (const [i, how] of list) {
       const path = `f${i}`
       if (how === 'drop') tree.delete(path)
@@ -115,7 +115,7 @@ t.test('the changes lead from one tree to the other', async (t) => {
 })
 
 t.test('what leaves the tree is refused by name, whoever has made the manifest', async (t) => {
-  const cases: [readonly Entry[], RegExp][] = [
+  const cases: [readonly SourceEntry[], RegExp][] = [
     [[file('../x')], /^"\.\.\/x" leads out/],
     [[file('a/../../x')], /leads out/],
     [[file('/etc/passwd')], /^"\/etc\/passwd" leads out/],

@@ -7,7 +7,7 @@ import { routingIn } from '../../../agent/ui/overview/routing.ts'
 import { serviceRow } from '../../../agent/ui/overview/rows.ts'
 import { ServiceTexts } from '../../../agent/ui/overview/service-texts.ts'
 import {
-  type Rendered,
+  type RenderedDocument,
   type RenderOptions,
   renderContributions,
 } from '../../../providers/traefik/document/render.ts'
@@ -24,7 +24,7 @@ import { viewOf } from './views.ts'
 const RUNS = Number(process.env.CONSTELLATION_TEST_RUNS ?? 40)
 
 /** All instances in one rendering that knows no earlier one. */
-function fromScratch(world: World, options: RenderOptions, local?: string): Rendered {
+function fromScratch(world: World, options: RenderOptions, local?: string): RenderedDocument {
   const services = world.catalog.byService()
   const gone = [...world.memory.remembered.keys()].filter((name) => services.get(name) === undefined).sort()
   return renderContributions(
@@ -39,7 +39,7 @@ function fromScratch(world: World, options: RenderOptions, local?: string): Rend
   )
 }
 
-function assertSame(document: TraefikDocument, whole: Rendered): void {
+function assertSame(document: TraefikDocument, whole: RenderedDocument): void {
   const texts = (list: readonly unknown[]) => list.map((each) => JSON.stringify(each)).sort()
   strictEqual(String(document.body), whole.body)
   strictEqual(document.etag, `"${hash('sha256', whole.body, 'base64url').slice(0, 22)}"`)

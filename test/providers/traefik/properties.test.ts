@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import {
-  type Rendered,
+  type RenderedDocument,
   type RenderOptions,
   type RenderVariant,
   renderContributions,
@@ -203,7 +203,7 @@ const change: fc.Arbitrary<(list: readonly CatalogInstance[]) => readonly Catalo
   })
 
 t.test('a document made out of the one before is the one made from scratch, to the byte', (t) => {
-  const everything = ({ body, problems, counts, trace }: Rendered) =>
+  const everything = ({ body, problems, counts, trace }: RenderedDocument) =>
     `${body}\n${JSON.stringify([problems, counts, trace.quarantined])}\n${canonicalJson(trace.document)}`
   const steps = fc.array(fc.tuple(change, variant), { minLength: 1, maxLength: 10 })
   fc.assert(

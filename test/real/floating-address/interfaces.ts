@@ -11,7 +11,7 @@ const TAKEN = '10.67.0.9'
 const MAC = { neighbour: '02:00:00:00:00:09', wlan: '02:00:00:00:00:02', eth: '02:00:00:00:00:01' }
 const ALTNAME = 'the-local-network-at-home'
 
-/** `HostAddress` on a host with two interfaces in one LAN, and a third one in a wider network. */
+/** `KernelAddress` on a host with two interfaces in one LAN, and a third one in a wider network. */
 export async function interfaceTests(t: Test): Promise<void> {
   const neighbour = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'], { timeout: 120_000 })
   await once(neighbour.stdout, 'data')

@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs'
 import type { Test } from 'tap'
-import { HostAddress } from '../../../providers/floating-address/host-address.ts'
+import { KernelAddress } from '../../../providers/floating-address/host-address.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { run } from './scene.ts'
 
 const ADDRESS = '10.66.0.250'
 
-export function hostAddress(address: string, device: string | null = null): HostAddress {
-  return new HostAddress({ address, interface: device }, { now: () => performance.now() })
+export function hostAddress(address: string, device: string | null = null): KernelAddress {
+  return new KernelAddress({ address, interface: device }, { now: () => performance.now() })
 }
 
 function isThere(address = ADDRESS): boolean {
   return readFileSync('/proc/self/net/fib_trie', 'utf8').includes(`-- ${address}\n`)
 }
 
-/** `HostAddress` on a link in the network namespace of this process. */
+/** `KernelAddress` on a link in the network namespace of this process. */
 export async function kernelTests(t: Test): Promise<void> {
   await run('ip link add k0 up type veth peer name k1')
   await run('ip link set k1 up')

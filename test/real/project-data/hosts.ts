@@ -10,12 +10,12 @@ import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import type { DataHost } from '../../../providers/projects/data/data-host.ts'
 import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
-import { Marks } from '../../../providers/projects/data/marks.ts'
+import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../providers/projects/data/survey.ts'
 import type { DataPlace, Project } from '../../../providers/projects/project.ts'
-import type { Shape, Version } from '../../../providers/projects/version.ts'
+import type { ProjectShape, Version } from '../../../providers/projects/version.ts'
 import { RealEngine } from '../docker/engine.ts'
 
 export const NEVER = new AbortController().signal
@@ -28,7 +28,7 @@ export class TestHost implements DataHost {
   readonly engine: RealEngine
   readonly dataDir = (): string => join(this.engine.folder, 'projects')
   readonly storage: Storage
-  readonly marks: Marks
+  readonly marks: DataMarks
   readonly data: LocalData
 
   constructor(node: string, product: RealEngine['product'] = 'docker') {
@@ -38,7 +38,7 @@ export class TestHost implements DataHost {
       new DockerEngine({ address: { kind: 'unix', path: this.engine.socket } }),
       node,
     )
-    this.marks = new Marks(this.storage, this.dataDir)
+    this.marks = new DataMarks(this.storage, this.dataDir)
     this.data = new LocalData(this)
   }
 
@@ -65,7 +65,7 @@ export class TestHost implements DataHost {
     return { ...project, homes, current: project.versions.length }
   }
 
-  survey(name: string, shape: Shape, folder: string | null = null): Promise<HostSurvey> {
+  survey(name: string, shape: ProjectShape, folder: string | null = null): Promise<HostSurvey> {
     return surveyHost(this, { name, shape, folder }, NEVER)
   }
 

@@ -6,7 +6,7 @@ import t from 'tap'
 import { loginsFor } from '../../../providers/projects/images/logins.ts'
 import type { Pinned, Pinner } from '../../../providers/projects/images/pin.ts'
 import { PURPOSE, receive } from '../../../providers/projects/images/transfer.ts'
-import type { Login, Version } from '../../../providers/projects/version.ts'
+import type { RegistryLogin, Version } from '../../../providers/projects/version.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { safety } from '../../safety.ts'
 import { openHosts } from './hosts.ts'
@@ -28,7 +28,12 @@ t.afterEach(async () => {
   for (const host of [n1, n2]) await host.docker('system', 'prune', '--all', '--force')
 })
 
-function pin(from: { pinner: Pinner }, name: string, logins: readonly Login[] = [LOGIN], previous?: Version) {
+function pin(
+  from: { pinner: Pinner },
+  name: string,
+  logins: readonly RegistryLogin[] = [LOGIN],
+  previous?: Version,
+) {
   return from.pinner.pin([name], logins, ['n1', 'n2'], { signal, previous: previous?.images })
 }
 
@@ -41,7 +46,11 @@ function commit({ images, refusals }: Pinned): Version & { readonly tag: string 
   return { ...version, tag: String(Object.values(images)[0]?.reference) }
 }
 
-async function fetch(host: Host, version: Version, logins: readonly Login[] = [LOGIN]): Promise<string> {
+async function fetch(
+  host: Host,
+  version: Version,
+  logins: readonly RegistryLogin[] = [LOGIN],
+): Promise<string> {
   const told: string[] = []
   await host.images.fetch(version, logins, (text) => told.push(text), signal)
   return told.join('\n')

@@ -6,7 +6,7 @@ import { pino } from 'pino'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import type { Fence } from '../../../providers/guard/fence.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
-import { Marks } from '../../../providers/projects/data/marks.ts'
+import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { Assignment, Project } from '../../../providers/projects/project.ts'
 import type { CopyReport } from '../../../providers/projects/report.ts'
@@ -251,7 +251,7 @@ export class Bench {
       },
       subnets: SUBNETS.getOrInsertComputed(this.#real, () => new Subnets(engine)),
       images: { fetch: ({ number }, _logins, _tell, signal) => this.pull(number, signal) },
-      data: new LocalData({ node: 'n1', log, dataDir, storage, marks: new Marks(storage, dataDir) }),
+      data: new LocalData({ node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) }),
       traffic: {
         steer: async (_project, shares) => {
           this.shares = shares

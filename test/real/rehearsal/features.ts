@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import type { SnapshotPart } from '../../../agent/cluster/snapshot/contents.ts'
+import type { RestorePart } from '../../../agent/cluster/snapshot/contents.ts'
 import { SECRET_HEADER } from '../../../agent/features/certificates/secret-file.ts'
 import type { SourceDetail } from '../../../agent/features/sources/api/answers.ts'
 import { makeCa } from '../../providers/certificates/test-ca.ts'
@@ -39,7 +39,7 @@ const CA = makeCa()
 const STOLEN = `12D3KooW${'x'.repeat(44)}`
 
 /** Each part of a snapshot needs an entry. The other entries are features that keep nothing in one. */
-export const FEATURES: Readonly<Record<SnapshotPart, Feature> & Record<string, Feature>> = {
+export const FEATURES: Readonly<Record<RestorePart, Feature> & Record<string, Feature>> = {
   keys: {
     use: (host) =>
       Promise.all(['a?flags=42', '%C3%A4%20b', 'deep/er/'].map((key) => host.put(`/v1/kv/app/${key}`, key))),

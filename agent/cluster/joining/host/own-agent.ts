@@ -8,7 +8,7 @@ import { readClusterKey } from '../../../../discovery/mesh/handshake/cluster-key
 import { isWildcard } from '../../../config/host-port.ts'
 import { JoinError, refusal } from '../errors.ts'
 import { call } from '../exchange.ts'
-import { type MemberStatus, OPERATOR, type OperatorRequest, type OperatorResults } from '../messages.ts'
+import { type JoinStatus, OPERATOR, type OperatorRequest, type OperatorResults } from '../messages.ts'
 import type { Installation } from './installation.ts'
 
 const MEMBER_WAIT_MS = 60_000
@@ -39,7 +39,7 @@ export async function askOwnAgent<Given extends OperatorRequest>(
 }
 
 /** Waits until the agent of this host is a member and knows a leader. @throws JoinError `JON_LATER` after a minute */
-export async function untilMember(installation: Installation): Promise<MemberStatus> {
+export async function untilMember(installation: Installation): Promise<JoinStatus> {
   const deadline = performance.now() + MEMBER_WAIT_MS
   while (performance.now() < deadline) {
     const status = await askOwnAgent(installation, { order: 'standing' }).catch((error: unknown) => {

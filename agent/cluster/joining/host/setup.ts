@@ -3,7 +3,7 @@ import type { Installation } from './installation.ts'
 import type { Unit } from './unit.ts'
 
 /** The steps of the features, at the points where `init` and `join` call them. All throw JoinError. */
-export interface SetupSteps {
+export interface SetupHooks {
   /** Checks the host as its files are now, and changes nothing. `isFounding`: its agent will create a cluster. */
   check(isFounding: boolean): Promise<void>
   /** Sees to the firewall, for a mesh that listens here. `prepare` does that too, which is too late for the dial-back of a member. */
@@ -19,7 +19,7 @@ export interface Setup {
   readonly installation: Installation
   /** Null where the operator starts the agent. */
   readonly unit: Unit | null
-  readonly steps?: SetupSteps
+  readonly steps?: SetupHooks
   /** Prints lines for the operator. */
   readonly say: (...lines: readonly string[]) => void
 }

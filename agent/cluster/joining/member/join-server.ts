@@ -4,7 +4,7 @@ import { ringJson } from '../../../../discovery/keyring/ring-codec.ts'
 import type { RingStore } from '../../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
 import { isBehindNat } from '../../../../discovery/membership/nat.ts'
-import { type ProbeResult, probe } from '../../../../discovery/mesh/guests/probe.ts'
+import { type MeshProbeResult, probe } from '../../../../discovery/mesh/guests/probe.ts'
 import { bytesOf, type GuestMessage, textOf, type Visit } from '../../../../discovery/mesh/guests/visit.ts'
 import { CLUSTER_KEY_BYTES, Keyring } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { integer, name as nodeName, type ScalarKind } from '../../../config/values.ts'
@@ -17,7 +17,7 @@ import { answerCall } from '../exchange.ts'
 import {
   DIAL_BACK_NAME,
   type Invitation,
-  type MemberStatus,
+  type JoinStatus,
   type OperatorResults,
   type Reply,
   type Terms,
@@ -97,7 +97,7 @@ export class JoinServer {
     return revoked
   }
 
-  #status(): MemberStatus {
+  #status(): JoinStatus {
     const { clusterId, role, leader, appliedIndex } = this.#with.client.status()
     const cluster = clusterId === null ? null : clusterTag(clusterId)
     const isMember = cluster !== null && role !== 'none' && leader !== null && appliedIndex > 0
@@ -207,7 +207,7 @@ export class JoinServer {
   }
 }
 
-async function dialBack(address: string, peer: string, application: GuestMessage): Promise<ProbeResult> {
+async function dialBack(address: string, peer: string, application: GuestMessage): Promise<MeshProbeResult> {
   const probeKey = bytesOf(application.probeKey)
   if (probeKey.length !== CLUSTER_KEY_BYTES)
     throw refusal('the member cannot read this request: run the same release on both hosts')

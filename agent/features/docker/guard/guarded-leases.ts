@@ -25,7 +25,7 @@ export interface GuardedCollaborators {
 interface GuardedLeasesOptions
   extends Pick<LeaseClaimsOptions, 'node' | 'nodeId' | 'prefix' | 'rank' | 'mayHold'> {
   readonly timing: LeaseTiming
-  /** The containers of a lease that lack its label (`Deadline.containers`); null if they are not known now. */
+  /** The containers of a lease that lack its label (`GuardDeadline.containers`); null if they are not known now. */
   readonly containersOf: (name: string) => readonly string[] | null
 }
 

@@ -134,7 +134,7 @@ export type DeployRequest = Static<typeof DeployRequest>
 
 const PathInSource = (description: string) => Type.String({ minLength: 1, maxLength: 1024, description })
 
-export const FollowRequest = Type.Object(
+export const ProjectFollowRequest = Type.Object(
   {
     source: Type.String({ pattern: SOURCE_NAME.source }),
     path: Type.Optional(PathInSource('The folder of the project within the source, or its Compose file')),
@@ -148,7 +148,7 @@ export const FollowRequest = Type.Object(
     description: 'The variables, the logins and the strategy also count for each later revision',
   },
 )
-export type FollowRequest = Static<typeof FollowRequest>
+export type ProjectFollowRequest = Static<typeof ProjectFollowRequest>
 
 export const DeployPlan = Type.Object({
   project: Type.String(),
@@ -339,8 +339,8 @@ export const DeployRefusal = Type.Object({
 })
 export type DeployRefusal = Static<typeof DeployRefusal>
 
-export const RollbackRequest = Type.Object({ to: Type.Optional(VersionNumber) }, exactly)
-export type RollbackRequest = Static<typeof RollbackRequest>
+export const ProjectRollbackRequest = Type.Object({ to: Type.Optional(VersionNumber) }, exactly)
+export type ProjectRollbackRequest = Static<typeof ProjectRollbackRequest>
 
 export const ScaleRequest = Type.Object(
   { copies: PLACEMENT.copies, cpu: Type.Optional(PLACEMENT.cpu) },

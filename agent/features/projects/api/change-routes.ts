@@ -16,7 +16,7 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { commit, refresh } from '../deploy/records.ts'
-import { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from './answers.ts'
+import { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering, refuseIf } from './requests.ts'
@@ -78,7 +78,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
   add(
     'rollback',
     'End a rollout, or deploy an earlier version with the present secrets.',
-    RollbackRequest,
+    ProjectRollbackRequest,
     ({ to }, { request }) =>
       (project, cluster) => {
         const next = requireRunnable(

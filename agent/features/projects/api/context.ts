@@ -1,7 +1,7 @@
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
-import type { Shape } from '../../../../providers/projects/version.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
@@ -14,7 +14,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   /** Asks all hosts what they have of a project. */
   survey(
     name: string,
-    shape: Shape,
+    shape: ProjectShape,
     options: { readonly signal: AbortSignal; readonly folder?: string },
   ): Promise<DataSurvey>
   /** The names of the nodes that run projects, or did so when they last ran. */

@@ -8,7 +8,7 @@ import { demand } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { refresh } from '../deploy/records.ts'
-import { FollowRequest, ProjectDetail } from './answers.ts'
+import { ProjectDetail, ProjectFollowRequest } from './answers.ts'
 import { change } from './change-routes.ts'
 import type { ProjectsContext } from './context.ts'
 import { DEPLOY_RESPONSES, deploy, projectName } from './project-routes.ts'
@@ -24,12 +24,12 @@ export function addFollowRoutes(routes: Routes, context: ProjectsContext): void 
     url: '/api/v1/projects/:name/source',
     permission: 'project:write',
     summary: 'Deploy the current revision of a source and each later one, or only plan that.',
-    body: FollowRequest,
+    body: ProjectFollowRequest,
     bodyLimit: BODY_BYTES_MAX,
     responses: { ...DEPLOY_RESPONSES, 404: 'There is no such source, or it has no revision' },
     answer: answering(async (request, reply) => {
       const name = projectName(request)
-      const body = await bodyOf(request, FollowRequest)
+      const body = await bodyOf(request, ProjectFollowRequest)
       const { source: named, path = '.', files = [], variables = {}, logins = [], ...options } = body
       demand(request, [['files:read', named]])
       const { requestFrom } = await import('../deploy/from-source.ts')

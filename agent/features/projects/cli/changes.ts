@@ -5,23 +5,23 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
-import type { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from '../api/answers.ts'
+import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
-import { type WatchOptions, watchChange } from './watch.ts'
+import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
-export interface ScaleOptions extends WatchOptions {
+export interface ScaleOptions extends ProjectWatchOptions {
   readonly cpu?: number
 }
 
-export interface MoveOptions extends WatchOptions {
+export interface MoveOptions extends ProjectWatchOptions {
   readonly from?: string
   readonly empty?: boolean
   readonly existing?: boolean
   readonly yes?: boolean
 }
 
-export interface RemoveOptions extends WatchOptions {
+export interface ProjectRemoveOptions extends ProjectWatchOptions {
   readonly volumes?: boolean
   readonly yes?: boolean
 }
@@ -31,8 +31,8 @@ export async function runChange(
   io: CliIo,
   name: string,
   verb: 'rollback' | 'promote' | 'scale' | 'move' | 'stop' | 'start',
-  options: WatchOptions,
-  json?: RollbackRequest | ScaleRequest | MoveRequest,
+  options: ProjectWatchOptions,
+  json?: ProjectRollbackRequest | ScaleRequest | MoveRequest,
 ): Promise<void> {
   const api = await connect(options, io)
   const project = await call<ProjectDetail>(api, pathOf(name, verb), { method: 'POST', json })
@@ -44,7 +44,7 @@ export function runRollback(
   io: CliIo,
   name: string,
   to: number | undefined,
-  options: WatchOptions,
+  options: ProjectWatchOptions,
 ): Promise<void> {
   return runChange(io, name, 'rollback', options, to === undefined ? {} : { to })
 }
@@ -90,7 +90,7 @@ export async function runUnfollow(io: CliIo, name: string, options: ClientOption
 }
 
 /** `projects remove`. */
-export async function runRemove(io: CliIo, name: string, options: RemoveOptions): Promise<void> {
+export async function runRemove(io: CliIo, name: string, options: ProjectRemoveOptions): Promise<void> {
   const { volumes = false } = options
   const api = await connect(options, io)
   // Afterwards no record says where they are.

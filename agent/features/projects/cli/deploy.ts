@@ -9,13 +9,13 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
 import { section } from '../../../cli/table.ts'
-import type { DeployAnswer, DeployPlan, DeployRequest, FollowRequest } from '../api/answers.ts'
+import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
-import { type WatchOptions, watchChange } from './watch.ts'
+import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
-export interface DeployOptions extends WatchOptions {
+export interface DeployOptions extends ProjectWatchOptions {
   /** The name of a source. */
   readonly from?: string
   readonly file?: readonly string[]
@@ -40,7 +40,8 @@ export async function runDeploy(io: CliIo, path: string, options: DeployOptions)
   const { from, file = [] } = options
   const request = from === undefined ? whole : following(whole, { source: from, path, files: [...file] })
   const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
-  const put = (json: DeployRequest | FollowRequest) => call<DeployAnswer>(api, url, { method: 'PUT', json })
+  const put = (json: DeployRequest | ProjectFollowRequest) =>
+    call<DeployAnswer>(api, url, { method: 'PUT', json })
   const { plan: answered } = await put({ ...request, dryRun: true })
   const plan = { ...answered, notes: [...answered.notes, ...notes] }
   const isLast = options.dryRun === true || plan.refusals.length > 0
@@ -104,8 +105,8 @@ async function requestOf(
 /** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */
 function following(
   { bundle: { variables, logins }, folder: _, filledFolders: __, ...options }: DeployRequest,
-  where: Pick<FollowRequest, 'source' | 'path' | 'files'>,
-): FollowRequest {
+  where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files'>,
+): ProjectFollowRequest {
   return { ...where, variables, logins: [...logins], ...options }
 }
 

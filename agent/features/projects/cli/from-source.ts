@@ -1,4 +1,4 @@
-import type { Disk } from '../../../../providers/projects/spec/disk.ts'
+import type { ProjectDisk } from '../../../../providers/projects/spec/disk.ts'
 import { revisionDisk } from '../../../../providers/projects/spec/revision-disk.ts'
 import { SOURCE_NAME, short } from '../../../../providers/sources/source.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
@@ -14,7 +14,7 @@ const COPY_MS = 120_000
  * variables and logins to send.
  * @throws CliError
  */
-export async function openSource(io: CliIo, api: ApiClient, source: string): Promise<Disk> {
+export async function openSource(io: CliIo, api: ApiClient, source: string): Promise<ProjectDisk> {
   const unknown = `there is no source ${JSON.stringify(source)}; \`constellation files\` lists them, and \`constellation files add\` makes one`
   if (!SOURCE_NAME.test(source)) throw new CliError('CLI_USAGE', unknown)
   const link = new AgentLink(api, source)

@@ -5,12 +5,12 @@ import { type ClientOptions, clientCommand, newCommand } from '../../../cli/clie
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { about } from './about.ts'
-import type { MoveOptions, RemoveOptions, ScaleOptions } from './changes.ts'
+import type { MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
 import { CPU_OPTION, DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy-command.ts'
 import { execCommand, restartCommand, runCommand } from './exec-commands.ts'
 import type { LogsOptions } from './logs.ts'
 import { copies, projectName, whole } from './values.ts'
-import type { WatchOptions } from './watch.ts'
+import type { ProjectWatchOptions } from './watch.ts'
 
 const YES_OPTION = ['-y, --yes', 'do not ask first'] as const
 const changes = () => import('./changes.ts')
@@ -96,7 +96,7 @@ function rollbackCommand(io: CliIo): Command {
     'shop 3',
   )
     .argument('[version]', 'one that `history` lists (default: the one before)', whole(1, 999_999_999))
-    .action(async (name: string, to: number | undefined, options: WatchOptions) =>
+    .action(async (name: string, to: number | undefined, options: ProjectWatchOptions) =>
       (await changes()).runRollback(io, name, to, options),
     )
 }
@@ -106,7 +106,7 @@ function promoteCommand(io: CliIo): Command {
     'promote',
     'Finish a deploy with --canary or --keep-old. The new version gets all requests, and the old one stops.',
     'shop',
-  ).action(async (name: string, options: WatchOptions) =>
+  ).action(async (name: string, options: ProjectWatchOptions) =>
     (await changes()).runChange(io, name, 'promote', options),
   )
 }
@@ -146,13 +146,15 @@ function moveCommand(io: CliIo): Command {
 
 function stopCommand(io: CliIo): Command {
   return changing('stop', 'Stop all copies until `start`. Versions and data stay.', 'shop').action(
-    async (name: string, options: WatchOptions) => (await changes()).runChange(io, name, 'stop', options),
+    async (name: string, options: ProjectWatchOptions) =>
+      (await changes()).runChange(io, name, 'stop', options),
   )
 }
 
 function startCommand(io: CliIo): Command {
   return changing('start', 'Start a project that was stopped.', 'shop').action(
-    async (name: string, options: WatchOptions) => (await changes()).runChange(io, name, 'start', options),
+    async (name: string, options: ProjectWatchOptions) =>
+      (await changes()).runChange(io, name, 'start', options),
   )
 }
 
@@ -175,5 +177,7 @@ function removeCommand(io: CliIo): Command {
   )
     .option('--volumes', 'also delete its volumes and folders, for good')
     .option(...YES_OPTION)
-    .action(async (name: string, options: RemoveOptions) => (await changes()).runRemove(io, name, options))
+    .action(async (name: string, options: ProjectRemoveOptions) =>
+      (await changes()).runRemove(io, name, options),
+    )
 }

@@ -12,9 +12,9 @@ import type { WatchResult } from './ending.ts'
 import { secretGoal } from './goals.ts'
 import { readSecretValue } from './secret-value.ts'
 import { show } from './show.ts'
-import { type WatchOptions, watchAndTell } from './watch.ts'
+import { type ProjectWatchOptions, watchAndTell } from './watch.ts'
 
-export interface SetOptions extends WatchOptions {
+export interface SetOptions extends ProjectWatchOptions {
   readonly file?: string
 }
 

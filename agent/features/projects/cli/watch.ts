@@ -13,7 +13,7 @@ import { ProgressPrinter } from './progress.ts'
 import { withRoutesTried } from './routes.ts'
 import { WaitingLogs } from './waiting.ts'
 
-export interface WatchOptions extends ClientOptions {
+export interface ProjectWatchOptions extends ClientOptions {
   readonly detach?: boolean
 }
 
@@ -45,7 +45,7 @@ export async function watchChange(
   api: ApiClient,
   project: ProjectDetail,
   goal: WatchGoal,
-  options: WatchOptions,
+  options: ProjectWatchOptions,
   more: object = {},
 ): Promise<void> {
   if (options.detach === true) {

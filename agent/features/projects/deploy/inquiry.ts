@@ -7,7 +7,7 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, versionOf } from '../../../../providers/projects/record.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
-import type { Shape } from '../../../../providers/projects/version.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
@@ -76,7 +76,7 @@ export function storedBundle(
   return names.values().find((name) => isDeepStrictEqual(store.bundle(name), request.bundle)) ?? null
 }
 
-function mayFindData(old: Project | undefined, shape: Shape): boolean {
+function mayFindData(old: Project | undefined, shape: ProjectShape): boolean {
   if (old === undefined || isRemoved(old) || old.current === null) return true
   return !modeOf(old).hasLocalData && shape.data.some(({ scope }) => scope === 'local')
 }
@@ -85,7 +85,7 @@ async function pin(
   context: ProjectsContext,
   old: Project | undefined,
   { bundle, confirmation, placement }: DeployRequest,
-  shape: Shape,
+  shape: ProjectShape,
   signal: AbortSignal,
 ): Promise<Pinned> {
   const names = [...new Set(shape.services.map(({ image }) => image).filter(Boolean))]

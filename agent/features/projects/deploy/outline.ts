@@ -2,7 +2,12 @@ import { hash } from 'node:crypto'
 import { ComposeError } from '../../../../providers/compose/errors.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../../providers/compose/values.ts'
 import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
-import { type LoadedProject, load, pathFrom, type Service } from '../../../../providers/projects/spec/load.ts'
+import {
+  type LoadedProject,
+  type LoadedService,
+  load,
+  pathFrom,
+} from '../../../../providers/projects/spec/load.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import { Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { secretsOf } from '../../../../providers/projects/spec/secrets.ts'
@@ -48,7 +53,7 @@ export async function outlinesOf(
 }
 
 function outlineOf(
-  service: Service,
+  service: LoadedService,
   loaded: LoadedProject,
   files: ReadonlyMap<string, string>,
 ): ServiceOutline {
@@ -99,7 +104,7 @@ function outlineOf(
 }
 
 /** By the rules of docs/reference/docker.md, "Addresses and ports". In doubt it is reachable. */
-function reachOf({ labels, ports, networkMode }: Service): ServiceOutline['reach'] {
+function reachOf({ labels, ports, networkMode }: LoadedService): ServiceOutline['reach'] {
   const label = (name: string) => labels.get(`constellation.${name}`)?.value
   const namesServer = labels.keys().some((name) => /\.server\.(url|address)$/i.test(name))
   const hasAddress = label('address') !== undefined || label('network') !== undefined || namesServer

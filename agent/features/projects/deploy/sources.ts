@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
-import type { Disk } from '../../../../providers/projects/spec/disk.ts'
+import type { ProjectDisk } from '../../../../providers/projects/spec/disk.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
 
@@ -12,7 +12,7 @@ export interface DeploySources {
   /** Resolves when `get` shows what this node has applied. */
   refresh(call: CallOptions): Promise<void>
   /** The files of a revision, from whichever host has them. It and its reads throw SourceError if none does. */
-  open(name: string, id: string, signal: AbortSignal): Promise<Disk>
+  open(name: string, id: string, signal: AbortSignal): Promise<ProjectDisk>
 }
 
 /** @param views are read at each call, since the feature of files is set up later */

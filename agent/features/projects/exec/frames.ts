@@ -14,13 +14,13 @@ export const HEARTBEAT_MS = 2_000
 export const SILENT_MS_MAX = 60_000
 export const FRAME_BYTES_MAX = 1024 * 1024
 
-export interface Frame {
+export interface ExecFrame {
   readonly kind: number
   readonly body: Buffer
 }
 
 /** Reads frames. A loop that ends early leaves the stream open. @throws Error for a frame that is cut or too long; what the stream throws */
-export async function* framesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Frame, undefined> {
+export async function* framesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<ExecFrame, undefined> {
   const reader = new ByteReader(stream)
   while (!(await reader.hasEnded())) {
     const head = await reader.read(5)
@@ -30,7 +30,7 @@ export async function* framesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<F
 }
 
 /** The fields of a frame of JSON; none if it is garbled. */
-export function fieldsIn({ body }: Frame): Readonly<Record<string, unknown>> {
+export function fieldsIn({ body }: ExecFrame): Readonly<Record<string, unknown>> {
   return fieldsOf(parseJson(body.toString()))
 }
 

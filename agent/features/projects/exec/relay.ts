@@ -14,7 +14,7 @@ import { projectAt } from '../api/project-routes.ts'
 import { isCurrent } from '../deploy/records.ts'
 import { unlessSilent } from '../logs/lines.ts'
 import { hostFor } from './choice.ts'
-import { type Frame, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from './frames.ts'
+import { type ExecFrame, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from './frames.ts'
 import { type ExecOrder, ProcessRequest, type RestartAnswer, RestartRequest } from './requests.ts'
 
 /** The way from this node to the hosts of copies. */
@@ -29,8 +29,8 @@ export interface CopyHosts {
 interface Placed {
   readonly node: string
   readonly socket: Duplex
-  readonly first: Frame
-  readonly rest: AsyncIterable<Frame>
+  readonly first: ExecFrame
+  readonly rest: AsyncIterable<ExecFrame>
 }
 
 /** Has a host restart its copy. @throws ProjectError, HttpError */
@@ -85,7 +85,7 @@ const LOST = 'the connection to its agent broke off, so the outcome is unknown; 
 
 /** Copies frames until their stream ends, and answers whether one of the `last` kinds was among them. */
 async function forward(
-  frames: AsyncIterable<Frame>,
+  frames: AsyncIterable<ExecFrame>,
   to: Writable,
   last: readonly number[],
   onLast?: () => void,

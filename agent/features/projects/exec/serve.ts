@@ -5,7 +5,16 @@ import { copyOutput } from '../../../../providers/docker/engine/process-output.t
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { type Frame, fieldsIn, framesOf, HEARTBEAT_MS, KINDS, SILENT_MS_MAX, send, write } from './frames.ts'
+import {
+  type ExecFrame,
+  fieldsIn,
+  framesOf,
+  HEARTBEAT_MS,
+  KINDS,
+  SILENT_MS_MAX,
+  send,
+  write,
+} from './frames.ts'
 import { ExecOrder, Size } from './requests.ts'
 
 /** Finds the copy of a project on this host. @throws ProjectError if it can take no order */
@@ -66,7 +75,10 @@ export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
 }
 
 /** Passes the frames of the client to the process, at the pace of the process. */
-async function feed(frames: AsyncIterable<Frame>, started: Promise<ContainerProcess | null>): Promise<void> {
+async function feed(
+  frames: AsyncIterable<ExecFrame>,
+  started: Promise<ContainerProcess | null>,
+): Promise<void> {
   for await (const frame of frames) {
     const process = await started
     if (process === null) continue

@@ -11,7 +11,7 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { LIVE, type LogItem, type LogLine, type LogQuery, unlessSilent } from './lines.ts'
 import { type LogSources, merged } from './merge.ts'
-import type { Pace } from './pace.ts'
+import type { LogPace } from './pace.ts'
 import { patternTest } from './pattern.ts'
 
 /** What the logs of this host are read with. */
@@ -19,7 +19,7 @@ export interface HostLogs {
   readonly node: string
   readonly engine: Pick<DockerEngine, 'use'>
   readonly source: Pick<DockerSource, 'fates' | 'onChange' | 'standing'>
-  readonly pace: Pace
+  readonly pace: LogPace
   /** The last lines of the container that failed an update of a project here, and was removed. */
   failedLines(project: string, isMasked: boolean): Promise<readonly LogLine[]>
 }

@@ -6,7 +6,7 @@ const SLICE_MS = 5
  * Shares the thread between all logs of this node and the rest of the agent, whose heartbeats must not wait for a flood of lines
  * or a costly pattern. After each slice of work on logs, the rest has as long for itself.
  */
-export class Pace {
+export class LogPace {
   #sliceSinceMs: number | null = null
   #resting: Promise<void> | null = null
 

@@ -8,7 +8,7 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectHosts } from './hosts.ts'
 import { LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
-import { Pace } from './pace.ts'
+import { LogPace } from './pace.ts'
 import { logsOfPeer, PURPOSE, servePeer } from './peers.ts'
 import { addLogsRoute } from './route.ts'
 
@@ -22,7 +22,7 @@ type Logs = (query: LogQuery, signal: AbortSignal) => AsyncIterable<LogItem> | I
 /** Any node merges the logs of a project for its clients, and each host gives its own to the others. Nothing runs at rest. */
 export function setUpLogs(host: LogsHost, store: ProjectStore): void {
   const { node: self, membership, mesh } = host
-  const pace = new Pace()
+  const pace = new LogPace()
   const own: Logs = (query, signal) => {
     const { containers } = host.views
     if (containers === undefined) return refusal(self, 'its agent does not use Docker')

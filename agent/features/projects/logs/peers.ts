@@ -4,7 +4,7 @@ import { LineSplitter } from '../../../../providers/docker/engine/events.ts'
 import { timeOf } from '../../../../providers/docker/engine/log-times.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import { LIVE, LOG_LIMITS, type LogItem, type LogQuery, sendItems, unlessSilent } from './lines.ts'
-import type { Pace } from './pace.ts'
+import type { LogPace } from './pace.ts'
 
 /** The asking node writes its query as one line of JSON. The other answers with `sendItems`, until either closes the socket. */
 export const PURPOSE = 'project-logs'
@@ -13,7 +13,7 @@ const CONNECT_MS = 5_000
 
 /** The logs of another host. @throws Error if it cannot be reached, falls silent, or breaks off */
 export async function* logsOfPeer(
-  { sockets, pace }: { readonly sockets: Pick<MeshSockets, 'open'>; readonly pace: Pace },
+  { sockets, pace }: { readonly sockets: Pick<MeshSockets, 'open'>; readonly pace: LogPace },
   peer: PeerId,
   query: LogQuery,
   signal: AbortSignal,

@@ -1,9 +1,9 @@
 import type { SurveyQuestion } from '../../../../providers/projects/data/host-survey.ts'
 import { type DataSurvey, type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
-import type { Data } from '../../../../providers/projects/runner/collaborators.ts'
+import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
-import type { Shape } from '../../../../providers/projects/version.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { fieldsOf, isObject } from '../../../../runtime/json.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
@@ -16,12 +16,16 @@ const ownDataModule = onFirstUse<typeof import('./own-data.ts')>(import.meta, '.
 /** The data of projects, on this host and on all. */
 export interface ProjectsData {
   /** Null on a host that runs no projects. */
-  readonly local: Data | null
+  readonly local: RunnerData | null
   /**
    * Asks all hosts that run projects what they have of one. It changes nothing, and never rejects.
    * `folder` is where the Compose file lies for a caller on this host.
    */
-  survey(name: string, shape: Shape, options?: { signal?: AbortSignal; folder?: string }): Promise<DataSurvey>
+  survey(
+    name: string,
+    shape: ProjectShape,
+    options?: { signal?: AbortSignal; folder?: string },
+  ): Promise<DataSurvey>
 }
 
 const REPORT = 'project-data'

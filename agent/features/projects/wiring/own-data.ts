@@ -2,12 +2,12 @@ import type { DockerEngine } from '../../../../providers/docker/engine/docker-en
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { type SurveyQuestion, surveyHost } from '../../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../../providers/projects/data/local-data.ts'
-import { Marks } from '../../../../providers/projects/data/marks.ts'
+import { DataMarks } from '../../../../providers/projects/data/marks.ts'
 import { Mover } from '../../../../providers/projects/data/move/mover.ts'
 import { MoveSource } from '../../../../providers/projects/data/move/source.ts'
 import { PURPOSE } from '../../../../providers/projects/data/move/wire.ts'
 import { Storage } from '../../../../providers/projects/data/storage.ts'
-import type { Data } from '../../../../providers/projects/runner/collaborators.ts'
+import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'
@@ -18,11 +18,11 @@ export function setUpOwnData(
   store: ProjectStore,
   engine: DockerEngine,
   report: string,
-): Data {
+): RunnerData {
   const { node, log } = host
   const dataDir = () => host.options().dataDir
   const storage = new Storage(engine, node)
-  const own: DataHost = { node, log, dataDir, storage, marks: new Marks(storage, dataDir) }
+  const own: DataHost = { node, log, dataDir, storage, marks: new DataMarks(storage, dataDir) }
   host.reports.offer(report, (question, _from, signal) =>
     surveyHost(own, question as SurveyQuestion, signal).catch((err) => {
       log.warn({ err }, 'this host cannot tell which data it has of a project')

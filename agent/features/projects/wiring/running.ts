@@ -8,7 +8,7 @@ import {
   type Project,
   RUNS_PROJECTS,
 } from '../../../../providers/projects/project.ts'
-import type { Data, Images } from '../../../../providers/projects/runner/collaborators.ts'
+import type { Images, RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { Roots } from '../../../../providers/projects/runner/folders.ts'
 import { Subnets } from '../../../../providers/projects/runner/networks/subnets.ts'
 import {
@@ -37,7 +37,12 @@ const LEADER_WAIT_MS = 5_000
 const COMPOSE_SEARCH_MS = 10_000
 
 /** Runs the copies that the cluster gives this host, if it has `providers.docker.projects`. */
-export function setUpRunning(host: Host, store: ProjectStore, images: Images, data: Data): Runner | null {
+export function setUpRunning(
+  host: Host,
+  store: ProjectStore,
+  images: Images,
+  data: RunnerData,
+): Runner | null {
   const { node, client, log, clock: timers, views } = host
   const settings = optionsOf(host.config(), DOCKER_SETTINGS)
   const { containers, fence } = views

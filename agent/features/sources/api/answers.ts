@@ -57,11 +57,11 @@ export const AddRequest = Type.Object(
 )
 export type AddRequest = Static<typeof AddRequest>
 
-export const RollbackRequest = Type.Object(
+export const SourceRollbackRequest = Type.Object(
   { revision: given('The beginning of an id or a commit. Default: the revision before the current one', 64) },
   exactly,
 )
-export type RollbackRequest = Static<typeof RollbackRequest>
+export type SourceRollbackRequest = Static<typeof SourceRollbackRequest>
 
 const RevisionSchema = Type.Unsafe<Revision>(
   Type.Object({

@@ -8,7 +8,7 @@ import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { HttpError } from '../../../http/base/errors.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
-import { AddAnswer, AddRequest, EVERY_MS, RollbackAnswer, RollbackRequest } from './answers.ts'
+import { AddAnswer, AddRequest, EVERY_MS, RollbackAnswer, SourceRollbackRequest } from './answers.ts'
 import type { SourceRoutesContext } from './context.ts'
 import { answering, changeSource, checkChange, noSource, sourceName } from './requests.ts'
 import { currentOf, previousOf, revisionAt } from './revisions.ts'
@@ -59,7 +59,7 @@ export function addChangeRoutes(routes: Routes, context: SourceRoutesContext): v
     url: `${url}/rollback`,
     ...ACCESS,
     summary: 'Make an earlier revision the current one, until the origin changes or somebody pushes.',
-    body: RollbackRequest,
+    body: SourceRollbackRequest,
     responses: {
       200: { description: 'It is recorded, and this host has the files', json: RollbackAnswer },
       400: 'The name or the body is wrong',
@@ -110,7 +110,7 @@ async function rollBack(
 ): Promise<RollbackAnswer> {
   const { records, copies, node } = context
   const name = sourceName(request)
-  const { revision: named } = await bodyOf(request, RollbackRequest)
+  const { revision: named } = await bodyOf(request, SourceRollbackRequest)
   const seen = await checkChange(context, request, reply, name)
   if (seen === null) throw noSource(records, request, name)
   const from = currentOf(seen)

@@ -6,7 +6,7 @@ import { nullable } from '../../../http/base/schemas.ts'
 const exactly = { additionalProperties: false }
 const Id = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'The id of a revision' })
 
-export const CopyState = Type.Object({
+export const SourceCopyState = Type.Object({
   exists: Type.Boolean({ description: 'Whether this node knows the source' }),
   revision: nullable(
     Type.Object(
@@ -19,7 +19,7 @@ export const CopyState = Type.Object({
   mayBeStale: Type.Boolean({ description: 'This node has no leader, so it may have missed changes' }),
   tag: Type.String({ description: 'Changes with the other fields' }),
 })
-export type CopyState = Static<typeof CopyState>
+export type SourceCopyState = Static<typeof SourceCopyState>
 
 export const TargetRequest = Type.Object(
   {

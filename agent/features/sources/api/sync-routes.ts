@@ -15,7 +15,7 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { Targets } from '../sync/targets.ts'
 import { answering, noSource, sourceName } from './requests.ts'
-import { CopyState, TargetRequest } from './sync-answers.ts'
+import { SourceCopyState, TargetRequest } from './sync-answers.ts'
 
 /** What the routes of `files sync` work with. None of them needs a quorum. */
 export interface SyncContext {
@@ -55,7 +55,7 @@ export function addSyncRoutes(routes: Routes, context: SyncContext): void {
       consistent: Type.Optional(Type.Boolean({ description: 'Ask the leader first' })),
     }),
     responses: {
-      200: { description: 'Also for a source that does not exist', json: CopyState },
+      200: { description: 'Also for a source that does not exist', json: SourceCopyState },
       400: 'No source can have that name',
       422: NO_COPIES,
       429: 'Too many requests wait',
@@ -120,7 +120,7 @@ async function awaitCopy(
   context: SyncContext,
   request: FastifyRequest,
   reply: FastifyReply,
-): Promise<CopyState> {
+): Promise<SourceCopyState> {
   const { records, copies } = context
   const name = servedName(context, request)
   const { tag, waitMs: waitText, consistent } = request.query as CopyQuery
@@ -131,7 +131,7 @@ async function awaitCopy(
       () => true,
       () => false,
     ))
-  const read = (): CopyState => stateOf(context, name, isUnconfirmed)
+  const read = (): SourceCopyState => stateOf(context, name, isUnconfirmed)
   if (waitMs > 0 && read().tag === tag) {
     const { streams } = request.server
     const client = clientSignal(reply)
@@ -148,7 +148,7 @@ async function awaitCopy(
   return read()
 }
 
-function stateOf(context: SyncContext, name: string, isUnconfirmed: boolean): CopyState {
+function stateOf(context: SyncContext, name: string, isUnconfirmed: boolean): SourceCopyState {
   const { records, copies, client } = context
   const own = copies.current(name)
   const wanted = records.sources.values.get(name)?.revisions.at(-1)?.id ?? null

@@ -11,10 +11,10 @@ import { finish } from './changes.ts'
 import { fetchedToAllHosts } from './goals.ts'
 import { hostKeysFor } from './host-keys.ts'
 import { kindOf } from './kind.ts'
-import type { WatchOptions } from './watch.ts'
+import type { SourceWatchOptions } from './watch.ts'
 import { originText, scheduleText } from './words.ts'
 
-export interface AddOptions extends WatchOptions {
+export interface AddOptions extends SourceWatchOptions {
   /** Milliseconds. */
   readonly every?: number | 'never'
   readonly secret?: string

@@ -8,10 +8,10 @@ import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import type { RollbackAnswer, SourceDetail } from '../api/answers.ts'
 import { call, pathOf, refusalOf } from './calls.ts'
 import { fetchedToAllHosts, onAllHosts, type SourceWatchGoal } from './goals.ts'
-import { type WatchOptions, watchSource } from './watch.ts'
+import { type SourceWatchOptions, watchSource } from './watch.ts'
 import { contentText } from './words.ts'
 
-export interface RemoveOptions extends ClientOptions {
+export interface SourceRemoveOptions extends ClientOptions {
   readonly yes?: boolean
 }
 
@@ -20,7 +20,7 @@ const ROLLBACK_TIMEOUT_MS = 3_600_000
 const QUIET_MS = 2000
 
 /** `files fetch`. */
-export async function runFetch(io: CliIo, name: string, options: WatchOptions): Promise<void> {
+export async function runFetch(io: CliIo, name: string, options: SourceWatchOptions): Promise<void> {
   const api = await connect(options, io)
   const response = await api.send(pathOf(name, 'fetch'), { method: 'POST', query: { wait: '0s' } })
   // A fetch that has failed at once is told like any other.
@@ -41,7 +41,7 @@ export async function runRollback(
   io: CliIo,
   name: string,
   revision: string | undefined,
-  options: WatchOptions,
+  options: SourceWatchOptions,
 ): Promise<void> {
   const api = await connect(options, io)
   const request = { method: 'POST', json: { revision }, timeoutMs: ROLLBACK_TIMEOUT_MS } as const
@@ -58,7 +58,7 @@ export async function runRollback(
 }
 
 /** `files remove`. */
-export async function runRemove(io: CliIo, name: string, options: RemoveOptions): Promise<void> {
+export async function runRemove(io: CliIo, name: string, options: SourceRemoveOptions): Promise<void> {
   const api = await connect(options, io)
   const source = await call<SourceDetail>(api, pathOf(name))
   const { origin, revision, hosts, usedBy } = source
@@ -81,7 +81,7 @@ export async function finish(
   io: CliIo,
   api: ApiClient,
   name: string,
-  options: WatchOptions,
+  options: SourceWatchOptions,
   told: string | null,
   more: object,
   goal: SourceWatchGoal,

@@ -3,9 +3,9 @@ import { duration, nonEmpty, repeated } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { AddOptions } from './add.ts'
-import type { RemoveOptions } from './changes.ts'
+import type { SourceRemoveOptions } from './changes.ts'
 import type { DiffOptions } from './show.ts'
-import type { WatchOptions } from './watch.ts'
+import type { SourceWatchOptions } from './watch.ts'
 
 const JSON_OPTION = ['--json', 'print JSON'] as const
 const DETACH_OPTION = ['-d, --detach', 'do not wait'] as const
@@ -77,7 +77,9 @@ export function addCommand(io: CliIo): Command {
 export function managingCommands(io: CliIo): readonly Command[] {
   const fetch = about('fetch', `Fetch a source now. ${EXIT_CODES}`, ['site'])
     .option(...DETACH_OPTION)
-    .action(async (name: string, options: WatchOptions) => (await changes()).runFetch(io, name, options))
+    .action(async (name: string, options: SourceWatchOptions) =>
+      (await changes()).runFetch(io, name, options),
+    )
   const history = about('history', 'List the revisions that are kept.', ['site']).action(
     async (name: string, options: ClientOptions) => (await show()).runHistory(io, name, options),
   )
@@ -102,7 +104,7 @@ export function managingCommands(io: CliIo): readonly Command[] {
   )
     .argument('[revision]', 'beginning of an id or a commit (default: the one before)', nonEmpty)
     .option(...DETACH_OPTION)
-    .action(async (name: string, revision: string | undefined, options: WatchOptions) =>
+    .action(async (name: string, revision: string | undefined, options: SourceWatchOptions) =>
       (await changes()).runRollback(io, name, revision, options),
     )
   const remove = about(
@@ -111,7 +113,9 @@ export function managingCommands(io: CliIo): readonly Command[] {
     ['site', 'uploads --yes'],
   )
     .option('-y, --yes', 'do not ask first')
-    .action(async (name: string, options: RemoveOptions) => (await changes()).runRemove(io, name, options))
+    .action(async (name: string, options: SourceRemoveOptions) =>
+      (await changes()).runRemove(io, name, options),
+    )
   return [fetch, history, diff, rollback, remove].map((command) => command.option(...JSON_OPTION))
 }
 

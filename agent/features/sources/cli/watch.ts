@@ -11,7 +11,7 @@ import { pathOf, refusalOf } from './calls.ts'
 import { onAllHosts, type SourceWatchGoal, type SourceWatchVerdict } from './goals.ts'
 import { ProgressFilter } from './progress-filter.ts'
 
-export interface WatchOptions extends ClientOptions {
+export interface SourceWatchOptions extends ClientOptions {
   readonly detach?: boolean
 }
 

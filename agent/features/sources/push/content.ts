@@ -1,5 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
-import { changed, type FileStamp, type FoundFile, unreadable } from './walk.ts'
+import { changed, type FileStamp, type FileToPush, unreadable } from './walk.ts'
 
 /** A link or a pipe may have taken the place of the file since the walk. */
 const FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
@@ -12,7 +12,7 @@ const CHUNK_BYTES = 256 * 1024
  */
 export function* contentOf(
   top: string,
-  file: FoundFile,
+  file: FileToPush,
   allocate: (bytes: number) => Buffer,
 ): Generator<Buffer> {
   let descriptor: number | undefined

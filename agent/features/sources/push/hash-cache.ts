@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { dirname, isAbsolute, join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { hashOf } from '../../../../providers/sources/manifest.ts'
-import type { FoundFile } from './walk.ts'
+import type { FileToPush } from './walk.ts'
 
 /*
  * One file for each pushed folder. After a checksum and the number of rows come the stamps as doubles, the hashes in hex, and the
@@ -42,7 +42,7 @@ export class HashCache {
   }
 
   /** The hash of a file whose stamp is as it was then. It is quickest in the order of `save`. */
-  get({ path, size, mtimeMs, ctimeMs, ino }: FoundFile): string | undefined {
+  get({ path, size, mtimeMs, ctimeMs, ino }: FileToPush): string | undefined {
     const row = this.#paths[this.#next] === path ? this.#next : this.#rowOf(path)
     if (row === undefined) return undefined
     this.#next = row + 1
@@ -56,7 +56,7 @@ export class HashCache {
   }
 
   /** Replaces the cache. `readFromMs`: the Unix time before the first of these files was read. */
-  save(files: readonly FoundFile[], hashes: readonly string[], readFromMs: number): void {
+  save(files: readonly FileToPush[], hashes: readonly string[], readFromMs: number): void {
     if (this.#file === null) return
     const stamps = new Float64Array(files.length * STAMP_FIELDS)
     for (const [row, { size, mtimeMs, ctimeMs, ino }] of files.entries()) {

@@ -1,6 +1,6 @@
 import type { Blob, BlobWriter, Content } from '../../../../providers/sources/blobs.ts'
 import type { Copies } from '../../../../providers/sources/copies.ts'
-import { type Entry, type FileEntry, quoted, refuse } from '../../../../providers/sources/entry.ts'
+import { type FileEntry, quoted, refuse, type SourceEntry } from '../../../../providers/sources/entry.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { FolderCount } from '../../../../providers/sources/folder-count.ts'
 import {
@@ -110,7 +110,7 @@ export class PushReceiver {
   }
 
   /** The first entry of each content that this host lacks, in their order. */
-  async #missing(name: string, entries: Iterable<Entry | null>): Promise<readonly FileEntry[]> {
+  async #missing(name: string, entries: Iterable<SourceEntry | null>): Promise<readonly FileEntry[]> {
     const files = [...entries].filter((entry) => entry?.kind === 'file')
     const missing = new Set(await this.#copies.blobs(name).missing(files.map(({ hash }) => hash)))
     return files.filter(({ hash }) => missing.delete(hash))
@@ -156,7 +156,7 @@ function lacking(hash: string): never {
   throw new SourceError('SRC_NOT_FOUND', `the part ${short(hash)} of the manifest was not sent`)
 }
 
-function nextFile(entries: Iterator<Entry>, hash: string): FileEntry {
+function nextFile(entries: Iterator<SourceEntry>, hash: string): FileEntry {
   for (let next = entries.next(); next.done !== true; next = entries.next())
     if (next.value.kind === 'file' && next.value.hash === hash) return next.value
   throw new SourceError('SRC_REFUSED', `the manifest does not list the blob ${short(hash)} at this place`)

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { Entry } from '../../../../providers/sources/entry.ts'
+import type { SourceEntry } from '../../../../providers/sources/entry.ts'
 import { contentOf, reusing } from './content.ts'
 import type { HashCache } from './hash-cache.ts'
-import type { FolderListing, FoundFile } from './walk.ts'
+import type { FileToPush, FolderListing } from './walk.ts'
 
 /** A folder with the hashes of its files. */
 export interface ScannedFolder extends FolderListing {
@@ -25,7 +25,7 @@ export function scan(
 ): ScannedFolder {
   const allocate = reusing()
   let [bytes, filesRead] = [0, 0]
-  const read = (file: FoundFile): string => {
+  const read = (file: FileToPush): string => {
     filesRead += 1
     const hash = createHash('sha256')
     for (const chunk of contentOf(top, file, allocate)) {
@@ -44,9 +44,9 @@ export function scan(
 }
 
 /** What the manifest of the folder lists. */
-export function entriesIn({ files, hashes, others }: ScannedFolder): readonly Entry[] {
+export function entriesIn({ files, hashes, others }: ScannedFolder): readonly SourceEntry[] {
   const entries = files.map(
-    ({ path, size, isExecutable }, i): Entry => ({
+    ({ path, size, isExecutable }, i): SourceEntry => ({
       kind: 'file',
       path,
       hash: hashes[i] ?? '',

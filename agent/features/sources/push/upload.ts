@@ -11,7 +11,7 @@ import type { PushAnswer, PushPlan, PushTerms } from './answers.ts'
 import { contentOf } from './content.ts'
 import { MANIFEST_BYTES_MAX } from './limits.ts'
 import type { ScannedFolder } from './scan.ts'
-import type { FoundFile } from './walk.ts'
+import type { FileToPush } from './walk.ts'
 
 /** The agent may have to sync gigabytes, or to ask other hosts, before it answers. */
 const PATIENCE_MS = 300_000
@@ -99,17 +99,17 @@ async function manifestBody(manifest: Manifest, knownPages: ReadonlySet<string>)
 function filesOf(
   { files, hashes }: ScannedFolder,
   wanted: readonly string[],
-): ReadonlyMap<string, FoundFile> {
-  const found = new Map<string, FoundFile | undefined>(wanted.map((hash) => [hash, undefined]))
+): ReadonlyMap<string, FileToPush> {
+  const found = new Map<string, FileToPush | undefined>(wanted.map((hash) => [hash, undefined]))
   if (found.size > 0) for (const [i, hash] of hashes.entries()) if (found.has(hash)) found.set(hash, files[i])
-  if (found.values().every(Boolean)) return found as Map<string, FoundFile>
+  if (found.values().every(Boolean)) return found as Map<string, FileToPush>
   throw new CliError('CLI_FAILED', 'the agent asks for a file that is not in the folder')
 }
 
 async function sendFiles(
   { api, folder, onProgress }: Upload,
   path: string,
-  files: ReadonlyMap<string, FoundFile>,
+  files: ReadonlyMap<string, FileToPush>,
   bytesInAll: number,
 ): Promise<void> {
   const stop = new AbortController()

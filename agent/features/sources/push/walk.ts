@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { lstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs'
 import { getSystemErrorMessage } from 'node:util'
-import { checkLink, type Entry, quoted, refuse } from '../../../../providers/sources/entry.ts'
+import { checkLink, quoted, refuse, type SourceEntry } from '../../../../providers/sources/entry.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { checkCount } from '../../../../providers/sources/manifest.ts'
 import type { Excludes } from './exclude.ts'
@@ -10,16 +10,16 @@ import type { Excludes } from './exclude.ts'
 export type FileStamp = Pick<Stats, 'size' | 'mtimeMs' | 'ctimeMs' | 'ino'>
 
 /** A regular file below the pushed folder. */
-export interface FoundFile extends Readonly<FileStamp> {
+export interface FileToPush extends Readonly<FileStamp> {
   readonly path: string
   readonly isExecutable: boolean
 }
 
 /** What a folder holds. */
 export interface FolderListing {
-  readonly files: readonly FoundFile[]
+  readonly files: readonly FileToPush[]
   /** Links and empty folders. */
-  readonly others: readonly Entry[]
+  readonly others: readonly SourceEntry[]
   readonly bytes: number
 }
 
@@ -43,8 +43,8 @@ export function topOf(folder: string): string {
  * @throws SourceError `SRC_REFUSED` that names what cannot be pushed, or if there are too many files
  */
 export function walk(top: string, excludes: Excludes, onProgress: (files: number) => void): FolderListing {
-  const files: FoundFile[] = []
-  const others: Entry[] = []
+  const files: FileToPush[] = []
+  const others: SourceEntry[] = []
   let bytes = 0
   let at = '.'
   const visit = (prefix: string): void => {
@@ -107,7 +107,7 @@ function namesIn(top: string, prefix: string, excludes: Excludes): readonly stri
   })
 }
 
-function linkAt(top: string, path: string): Entry {
+function linkAt(top: string, path: string): SourceEntry {
   const target = readlinkSync(`${top}/${path}`, 'buffer')
   if (!isUtf8(target)) refuse(path, `is a link to a name that is not UTF-8; change it, ${LEAVE_OUT}`)
   try {

@@ -11,7 +11,7 @@ import { fieldsOf } from '../../../../runtime/json.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { type ApiClient, readAll } from '../../../cli/api-client.ts'
 import { NotAnAgentError } from '../../../cli/errors.ts'
-import type { CopyState, TargetRequest } from '../api/sync-answers.ts'
+import type { SourceCopyState, TargetRequest } from '../api/sync-answers.ts'
 import { call, pathOf, refusalOf } from '../cli/calls.ts'
 
 const HASHES_AT_ONCE = 8192
@@ -38,10 +38,10 @@ export class AgentLink implements BlobReader {
       consistent = false,
     }: { tag?: string | undefined; waitMs?: number; consistent?: boolean },
     signal: AbortSignal,
-  ): Promise<CopyState> {
+  ): Promise<SourceCopyState> {
     const query = { tag, waitMs: String(Math.ceil(waitMs)), consistent: String(consistent) }
     const request = { query, signal, timeoutMs: Math.ceil(waitMs) + ANSWER_MS }
-    const state = await call<CopyState>(this.#api, pathOf(this.#source, 'copy'), request)
+    const state = await call<SourceCopyState>(this.#api, pathOf(this.#source, 'copy'), request)
     if (typeof fieldsOf(state).tag !== 'string') throw new NotAnAgentError(this.#api.address)
     return state
   }

@@ -5,7 +5,7 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { CliError } from '../../../cli/errors.ts'
-import type { CopyState } from '../api/sync-answers.ts'
+import type { SourceCopyState } from '../api/sync-answers.ts'
 import type { AgentLink } from './agent-link.ts'
 import { SyncFollower } from './follower.ts'
 import type { SyncTarget } from './target.ts'
@@ -35,7 +35,7 @@ export async function follow(
   { repairs, renewToken }: FollowOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  let state: CopyState | null = null
+  let state: SourceCopyState | null = null
   const send = async (hasStopped: boolean): Promise<void> => {
     if (follower.report !== null && state?.exists) await agent.report(follower.report, hasStopped)
   }
@@ -84,7 +84,10 @@ export async function follow(
   })
 }
 
-function situationOf({ source, folder }: SyncTarget, { exists, revision, mayBeStale }: CopyState): string {
+function situationOf(
+  { source, folder }: SyncTarget,
+  { exists, revision, mayBeStale }: SourceCopyState,
+): string {
   if (mayBeStale) return `warning: the cluster has no leader; ${STAY}`
   if (!exists) return `warning: there is no source "${source}"; ${STAY} until there is one`
   return revision === null

@@ -3,7 +3,7 @@ import { short, type TargetReport } from '../../../../providers/sources/source.t
 import { exists } from '../../../../runtime/atomic-file.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { CliError } from '../../../cli/errors.ts'
-import type { CopyState } from '../api/sync-answers.ts'
+import type { SourceCopyState } from '../api/sync-answers.ts'
 import type { AgentLink } from './agent-link.ts'
 import { advance, driftText, type SyncTarget, type WantedRevision } from './target.ts'
 
@@ -68,7 +68,7 @@ async function awaitRevision(
   signal: AbortSignal,
 ): Promise<{ readonly revision: WantedRevision; readonly mayBeStale: boolean }> {
   const deadline = performance.now() + waitMs
-  let state: CopyState = await agent.state({ consistent: true }, signal)
+  let state: SourceCopyState = await agent.state({ consistent: true }, signal)
   const { mayBeStale } = state
   // Under constant changes the record is always ahead of the host. So any revision will do that was current since the start.
   const wanted = new Set<string | null>()

@@ -5,7 +5,7 @@ import { short, type TargetReport } from '../../../../providers/sources/source.t
 import { CodedError } from '../../../../runtime/errors.ts'
 import { runUserCommand, type UserCommand } from '../../../../runtime/user-command.ts'
 import { counted } from '../../../../runtime/words.ts'
-import type { CopyState } from '../api/sync-answers.ts'
+import type { SourceCopyState } from '../api/sync-answers.ts'
 import type { AgentLink } from './agent-link.ts'
 import { commandFailureText } from './causes.ts'
 
@@ -22,7 +22,7 @@ export interface SyncTarget {
   note(line: string): void
 }
 
-export type WantedRevision = NonNullable<CopyState['revision']>
+export type WantedRevision = NonNullable<SourceCopyState['revision']>
 
 /** The command has failed for a revision. The message says where `current` points now. */
 export class CommandFailed extends CodedError<'SYNC_COMMAND_FAILED'> {

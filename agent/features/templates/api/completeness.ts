@@ -5,7 +5,7 @@ import type { TemplateSources } from './readings.ts'
 /** A member whose record never comes, because it is refused, must not hold every template back. */
 const RECORDS_WAIT_MS = 10_000
 
-export interface Progress extends Pick<TemplateSources, 'catalog'> {
+export interface CompletenessSources extends Pick<TemplateSources, 'catalog'> {
   readonly readiness: Pick<Host['readiness'], 'caughtUpIndex' | 'isStopping'>
   readonly membership: Pick<Host['membership'], 'members'>
   readonly clock: Pick<Host['clock'], 'now'>
@@ -17,11 +17,11 @@ export interface Progress extends Pick<TemplateSources, 'catalog'> {
  * without a leader: its catalog follows gossip, and keys cannot change without a quorum.
  */
 export class Completeness {
-  readonly #progress: Progress
+  readonly #progress: CompletenessSources
   #isComplete = false
   #caughtUpAtMs: number | null = null
 
-  constructor(progress: Progress) {
+  constructor(progress: CompletenessSources) {
     this.#progress = progress
   }
 

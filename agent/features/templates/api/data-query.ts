@@ -4,9 +4,9 @@ import { ClientGoneError, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { knownCaller } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
-import { DATA_BYTES_MAX, type Need } from '../data.ts'
-import { Completeness, type Progress } from './completeness.ts'
-import { type Encoded, encode, Readings, type TemplateSources } from './readings.ts'
+import { DATA_BYTES_MAX, type TemplateDependency } from '../data.ts'
+import { Completeness, type CompletenessSources } from './completeness.ts'
+import { type EncodedReading, encode, Readings, type TemplateSources } from './readings.ts'
 import { refusalOfNeed } from './rights.ts'
 
 const WAITING_MAX = 256
@@ -14,7 +14,7 @@ const WAITING_MAX = 256
 const LOOK_MS = 50
 
 /** What a look has found, by the place of the need. */
-type Seen = { readonly version: number | null; readonly encoded: Encoded }[]
+type Seen = { readonly version: number | null; readonly encoded: EncodedReading }[]
 
 /** Answers all that a template needs in one blocking query, so that it is of one moment and takes one connection. */
 export class DataQueries {
@@ -24,7 +24,7 @@ export class DataQueries {
   readonly #waiting = new Set<() => void>()
 
   /** `stopping`: ends the queries that wait. */
-  constructor(sources: TemplateSources & Progress, stopping: AbortSignal) {
+  constructor(sources: TemplateSources & CompletenessSources, stopping: AbortSignal) {
     this.#sources = sources
     this.#readings = new Readings(sources)
     this.#completeness = new Completeness(sources)
@@ -37,7 +37,7 @@ export class DataQueries {
    * Resolves with a `DataAnswer` as JSON when a digest differs, or after `waitMs`.
    * @throws HttpError 403 for a token that is not valid, 413, 429, 503 while this node may lack something; ClientGoneError
    */
-  async answer(needs: readonly Need[], waitMs: number, reply: FastifyReply): Promise<string> {
+  async answer(needs: readonly TemplateDependency[], waitMs: number, reply: FastifyReply): Promise<string> {
     const client = clientSignal(reply)
     this.#completeness.demand()
     if (needs.some(({ digest }) => digest === undefined)) await this.#catchUp(reply)
@@ -77,7 +77,11 @@ export class DataQueries {
     if (client.status().leader !== null) await client.read('default', leaderCall(reply)).catch(() => {})
   }
 
-  async #look(needs: readonly Need[], seen: Seen, { request }: FastifyReply): Promise<(Encoded | null)[]> {
+  async #look(
+    needs: readonly TemplateDependency[],
+    seen: Seen,
+    { request }: FastifyReply,
+  ): Promise<(EncodedReading | null)[]> {
     const { view } = await this.#sources.client.read('stale')
     this.#completeness.demand()
     const caller = knownCaller(request)
@@ -98,6 +102,6 @@ export class DataQueries {
   }
 }
 
-function answerOf(news: readonly (Encoded | null)[]): string {
+function answerOf(news: readonly (EncodedReading | null)[]): string {
   return `[${news.map((each) => (each ? `{"digest":"${each.digest}","reading":${each.json}}` : 'null')).join(',')}]`
 }

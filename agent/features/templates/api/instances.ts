@@ -5,7 +5,7 @@ import { formatHostPort, hostOf } from '../../../../discovery/host-port.ts'
 import { labelsOf, placementOf } from '../../../../providers/traefik/instance/placement.ts'
 import { hasPort, tcpPlace } from '../../../../providers/traefik/instance/servers.ts'
 import { byKey } from '../../../../runtime/text.ts'
-import type { Instance, Service, Texts } from '../data.ts'
+import type { Instance, TemplateService, Texts } from '../data.ts'
 
 type Way = Pick<Instance, 'address' | 'port' | 'endpoint' | 'problem'>
 
@@ -15,7 +15,7 @@ export function serviceOf(
   instances: readonly CatalogInstance[],
   self: string,
   agents: readonly AgentListener[],
-): Service {
+): TemplateService {
   const tags = [...new Set(instances.flatMap(({ service }) => service.tags))].sort()
   return { name, tags, all_instances: instances.map((each) => instanceOf(each, self, agents)) }
 }

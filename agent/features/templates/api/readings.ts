@@ -7,7 +7,7 @@ import type { Host } from '../../../contract/host.ts'
 import { keyText, textKey } from '../../../http/base/raw-path.ts'
 import { instancesOf } from '../../../http/reads/catalog-lookups.ts'
 import { listUserEntries } from '../../../http/reads/user-keys.ts'
-import type { Entry, Need, Node, Reading } from '../data.ts'
+import type { Reading, TemplateDependency, TemplateKeyEntry, TemplateNode } from '../data.ts'
 
 const instancesModule = onFirstUse<typeof import('./instances.ts')>(import.meta, './instances.ts')
 
@@ -26,14 +26,14 @@ export interface TemplateSources extends Pick<Host, 'node' | 'views' | 'agentLis
 }
 
 /** A `Reading` as JSON. */
-export interface Encoded {
+export interface EncodedReading {
   readonly json: string
   readonly digest: string
   /** What it has cost to make. */
   readonly bytes: number
 }
 
-export function encode(reading: Reading | string): Encoded {
+export function encode(reading: Reading | string): EncodedReading {
   const json = typeof reading === 'string' ? reading : JSON.stringify(reading)
   return { json, digest: hash('sha256', json, 'base64url').slice(0, 22), bytes: json.length }
 }
@@ -51,14 +51,14 @@ export class Readings {
   }
 
   /** A number that stays the same while `read` does; null if there is none. */
-  version({ kind, name }: Need, view: StateView): number | null {
+  version({ kind, name }: TemplateDependency, view: StateView): number | null {
     if (kind === 'services') return this.#sources.catalog.indexOf({ kind: 'all' })
     if (kind === 'service') return this.#sources.catalog.indexOf({ kind, name })
     if (kind === 'key') return view.kvGet(textKey(name))?.modifyIndex ?? 0
     return kind === 'prefix' ? view.kvPrefixIndex(textKey(name)) : null
   }
 
-  read({ kind, name }: Need, view: StateView): Encoded {
+  read({ kind, name }: TemplateDependency, view: StateView): EncodedReading {
     const { catalog, leases, views, node: self } = this.#sources
     switch (kind) {
       case 'services':
@@ -101,7 +101,7 @@ export class Readings {
   }
 
   /** Calls `wake` when `read` may answer something else. Returns the function that ends this. */
-  watch({ kind, name }: Need, wake: () => void): () => void {
+  watch({ kind, name }: TemplateDependency, wake: () => void): () => void {
     const { catalog, client, leases, views } = this.#sources
     if (kind === 'service') return catalog.onChange({ kind, name }, wake)
     if (kind === 'key') return client.watch({ kind, key: textKey(name) }, wake)
@@ -123,11 +123,14 @@ export class Readings {
   }
 }
 
-function nodeOf({ record: { name, address, meta }, alive, cordoned }: CatalogNode, self: string): Node {
+function nodeOf(
+  { record: { name, address, meta }, alive, cordoned }: CatalogNode,
+  self: string,
+): TemplateNode {
   return { name, address, alive, cordoned, local: name === self, meta: instancesModule().sorted(meta) }
 }
 
-function below(view: StateView, prefix: string): Encoded {
+function below(view: StateView, prefix: string): EncodedReading {
   const entries = listUserEntries(view, textKey(prefix))
   const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
   if (entries.length <= PREFIX_KEYS_MAX && bytes <= PREFIX_BYTES_MAX)
@@ -137,7 +140,7 @@ function below(view: StateView, prefix: string): Encoded {
   return { ...encode({ refused }), bytes: PREFIX_BYTES_MAX }
 }
 
-function entryOf(entry: KvEntry, prefix: string): Entry {
+function entryOf(entry: KvEntry, prefix: string): TemplateKeyEntry {
   const key = keyText(entry.key)
   const value = isUtf8(entry.value) ? Buffer.from(entry.value).toString() : null
   return { key, name: key.slice(prefix.length), value }

@@ -2,12 +2,12 @@ import { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import { isLoopback } from '../../../../discovery/host-port.ts'
 import { localRefusalOfRights } from '../../../http/base/local-admin.ts'
-import { denied, type Need as Right } from '../../../http/base/permissions.ts'
+import { denied, type Need } from '../../../http/base/permissions.ts'
 import { textKey } from '../../../http/base/raw-path.ts'
 import { clientAddress, UNIX } from '../../../process/client-address.ts'
 import type { Caller } from '../../../security/access/caller.ts'
 import { isLocal } from '../../traefik/poller.ts'
-import type { Need } from '../data.ts'
+import type { TemplateDependency } from '../data.ts'
 
 export const EXPOSED =
   'the value of a secret is sent only over the unix socket, loopback or HTTPS, and not through a proxy'
@@ -26,7 +26,7 @@ export function isExposed(request: FastifyRequest): boolean {
 export function refusalOfNeed(
   request: FastifyRequest,
   caller: Caller,
-  need: Need,
+  need: TemplateDependency,
   self: string,
 ): string | null {
   const { kind, name } = need
@@ -41,7 +41,7 @@ export function refusalOfNeed(
   return local?.message ?? (isExposed(request) ? EXPOSED : null)
 }
 
-function rightsOf({ kind, name }: Need, self: string): readonly Right[] {
+function rightsOf({ kind, name }: TemplateDependency, self: string): readonly Need[] {
   if (kind === 'services') return [['service:read'], ['node:read']]
   if (kind === 'service') return [['service:read', name], ['node:read']]
   if (kind === 'nodes') return [['node:read']]

@@ -6,8 +6,8 @@ import { badRequest, HttpError, notFound } from '../../../http/base/errors.ts'
 import { sendJsonText } from '../../../http/base/replies.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
-import { DATA_PATH, KINDS, NAME_CHARS_MAX, NEEDS_MAX, type Need, SECRET_PATH } from '../data.ts'
-import type { Progress } from './completeness.ts'
+import { DATA_PATH, KINDS, NAME_CHARS_MAX, NEEDS_MAX, SECRET_PATH, type TemplateDependency } from '../data.ts'
+import type { CompletenessSources } from './completeness.ts'
 import { DataQueries } from './data-query.ts'
 import type { TemplateSources } from './readings.ts'
 import { EXPOSED, isExposed } from './rights.ts'
@@ -30,7 +30,7 @@ const AnswerSchema = Type.Array(
 /** What `constellation template` asks. `stopping`: aborts when the agent stops. */
 export function addTemplateRoutes(
   routes: Routes,
-  sources: TemplateSources & Progress,
+  sources: TemplateSources & CompletenessSources,
   stopping: AbortSignal,
 ): void {
   const queries = new DataQueries(sources, stopping)
@@ -88,7 +88,7 @@ export function addTemplateRoutes(
   })
 }
 
-function needOf(given: unknown): Need {
+function needOf(given: unknown): TemplateDependency {
   const { kind: word, name = '', digest } = fieldsOf(given)
   const kind = KINDS.find((each) => each === word)
   if (kind === undefined) throw badRequest(`the kind of a need is one of ${KINDS.join(', ')}`)

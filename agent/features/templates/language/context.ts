@@ -3,7 +3,7 @@ import { isMap } from './scope.ts'
 import { Collection, Escaped, Missing, Placeholder, UNREAD } from './values.ts'
 
 /** The state of one rendering. It looks names up in collections, and shows nothing of JavaScript's own objects. */
-export class Rendering extends Context {
+export class RenderContext extends Context {
   /** `exact`: the values of the keys and secrets that have been read, and what filters have made of them. */
   found = { exact: new Set<unknown>(), hasUnread: false }
 
@@ -27,7 +27,7 @@ export class Rendering extends Context {
   }
 
   override spawn(scope = {}): Context {
-    const child = new Rendering(scope, this.opts, { sync: true }, this)
+    const child = new RenderContext(scope, this.opts, { sync: true }, this)
     child.found = this.found
     return child
   }

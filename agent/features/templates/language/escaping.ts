@@ -26,7 +26,7 @@ export function identifier(text: string): string {
 }
 
 /** How a format takes any text as one argument. */
-export interface Format {
+export interface QuotingFormat {
   /** The characters that no quotes of the format keep from having a meaning. */
   readonly unquotable: RegExp
   readonly said: string
@@ -36,7 +36,7 @@ export interface Format {
 const haproxy = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`
 
 /** By the name of the filter. */
-export const FORMATS: Readonly<Record<string, Format>> = {
+export const FORMATS: Readonly<Record<string, QuotingFormat>> = {
   nginx: {
     unquotable: /[\p{Cc}$]/u,
     said: 'a dollar sign or a control character',
@@ -60,7 +60,7 @@ export const FORMATS: Readonly<Record<string, Format>> = {
  * @param isExact it is a password or the like, which must not be altered
  * @throws Unprintable if it would have to be
  */
-export function argument({ unquotable, said, quote }: Format, text: string, isExact: boolean): string {
+export function argument({ unquotable, said, quote }: QuotingFormat, text: string, isExact: boolean): string {
   if (isExact && unquotable.test(text))
     throw new Unprintable(
       `this format has no way to quote ${said}, such as a line break at the end (\`| strip\`), and the value has one`,

@@ -1,9 +1,9 @@
 import { type FilterImplOptions, type Liquid, LiquidError, toValue } from 'liquidjs'
 import { isObject } from '../../../../runtime/json.ts'
-import type { Service } from '../data.ts'
-import type { Rendering } from './context.ts'
+import type { TemplateService } from '../data.ts'
+import type { RenderContext } from './context.ts'
 import { Unprintable } from './errors.ts'
-import { argument, FORMATS, type Format, identifier, isPlain, shell } from './escaping.ts'
+import { argument, FORMATS, identifier, isPlain, type QuotingFormat, shell } from './escaping.ts'
 import { mapOf } from './scope.ts'
 import { sitesOf } from './sites.ts'
 import { Escaped, Missing, PLACEHOLDER_PREFIX, Placeholder, UNREAD } from './values.ts'
@@ -57,7 +57,7 @@ export function addFilters(liquid: Liquid): void {
   filters.parse_json = function (value) {
     const text = textOf(value)
     this.context.memoryLimit.use(text.length)
-    return parseJsonText(text, (this.context as Rendering).found.exact)
+    return parseJsonText(text, (this.context as RenderContext).found.exact)
   }
   filters.join = function (value, separator = ' ') {
     const items: unknown[] = [toValue(value)].flat()
@@ -93,7 +93,7 @@ function guarded(name: string, handler: Handler): Handler {
         throw new Unprintable('this text is too long')
     }
     if ((value ?? null) === null && !TAKE_NIL.includes(name)) throw new Unprintable(NO_VALUE)
-    const { exact } = (this.context as Rendering).found
+    const { exact } = (this.context as RenderContext).found
     // Liquid takes any other text for 0. That stays so for a text of the catalog, which must not hold up the file for all.
     if (ARITHMETIC.test(name)) for (const each of [value, ...rest]) if (exact.has(each)) demandNumber(each)
     const result: unknown = handler.call(this, name === 'default' ? value : toValue(value), ...rest)
@@ -115,15 +115,15 @@ function* withPlace(name: string, work: unknown): Generator<unknown, unknown, un
 }
 
 /** Whether the text is that of a key or a secret, or holds one that the format cannot quote. */
-function isExact({ context }: Call, text: string, { unquotable }: Format): boolean {
-  const { exact } = (context as Rendering).found
+function isExact({ context }: Call, text: string, { unquotable }: QuotingFormat): boolean {
+  const { exact } = (context as RenderContext).found
   if (exact.has(text)) return true
   const isSpoilt = (each: unknown): boolean =>
     typeof each === 'string' && unquotable.test(each) && text.includes(each)
   return unquotable.test(text) && exact.values().some(isSpoilt)
 }
 
-function isService(value: unknown): value is Service {
+function isService(value: unknown): value is TemplateService {
   return isObject(value) && Array.isArray(value.all_instances)
 }
 

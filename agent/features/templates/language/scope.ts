@@ -1,8 +1,8 @@
-import type { Entry, Kind, Node, Service, Values } from '../data.ts'
+import type { Kind, TemplateKeyEntry, TemplateNode, TemplateService, Values } from '../data.ts'
 import { Collection, Missing, UNREAD } from './values.ts'
 
 /** Where a rendering gets its data. */
-export interface Data {
+export interface TemplateData {
   /** Undefined while it has not been read; the rendering then only shows what else is needed. @throws Error if it is refused */
   get<K extends Kind>(kind: K, name?: string): Values[K] | undefined
   /** The value of a secret that exists. @throws Error if it is no text */
@@ -15,14 +15,14 @@ export const VARIABLES = ['services', 'nodes', 'this_node', 'leases', 'keys', 'k
 const OR_DEFAULT = 'or give a value for that case with `| default: …`'
 /** Objects whose names are data, so that a name which is not there is no slip of the pen. */
 const maps = new WeakSet<object>()
-const shown = new WeakMap<Service, object>()
+const shown = new WeakMap<TemplateService, object>()
 
 export function isMap(value: object): boolean {
   return maps.has(value)
 }
 
 /** The variables over `data`. `exact` collects the values of the keys and secrets that are read, which no filter may alter. */
-export function scopeOf(data: Data, exact: Set<unknown>): object {
+export function scopeOf(data: TemplateData, exact: Set<unknown>): object {
   const noted = <T>(value: T): T => {
     exact.add(value)
     return value
@@ -88,7 +88,7 @@ function named(what: string, all: () => readonly { readonly name: string }[] | u
   return listed(one, () => all() ?? [])
 }
 
-function nodeOf(node: Node): Node {
+function nodeOf(node: TemplateNode): TemplateNode {
   return { ...node, meta: mapOf(node.meta) }
 }
 
@@ -98,7 +98,7 @@ function byName(one: (name: string) => unknown, example: string): Collection {
   })
 }
 
-function serviceOf(service: Service): object {
+function serviceOf(service: TemplateService): object {
   const known = shown.get(service)
   if (known !== undefined) return known
   const all = service.all_instances.map((each) => ({
@@ -116,7 +116,7 @@ export function mapOf<T extends object>(map: T): T {
   return map
 }
 
-function textOf({ key, value }: Entry): string {
+function textOf({ key, value }: TemplateKeyEntry): string {
   if (value === null) throw new Error(`the value of the key ${JSON.stringify(key)} is not UTF-8 text`)
   return value
 }

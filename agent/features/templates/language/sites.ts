@@ -1,5 +1,5 @@
 import { compareText } from '../../../../runtime/text.ts'
-import type { Instance, Service } from '../data.ts'
+import type { Instance, TemplateService } from '../data.ts'
 
 const HOST = /^(?=.{1,253}$)(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?(?:\.(?!$)|$))+$/
 
@@ -15,7 +15,7 @@ interface Site {
  * configuration: what is no host name, and instances without an IP address, a port or a weight. A name that two services ask
  * for goes to the first.
  */
-export function sitesOf(services: readonly Service[], tag: string): readonly Site[] {
+export function sitesOf(services: readonly TemplateService[], tag: string): readonly Site[] {
   const sites = new Map<string, { service: string; instances: Map<string, Instance> }>()
   for (const { name, all_instances } of services) {
     for (const instance of all_instances) {

@@ -12,11 +12,11 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { findGoAction, KEEP_CONSUL_TEMPLATE } from './consul-template.ts'
-import { Rendering } from './context.ts'
+import { RenderContext } from './context.ts'
 import { TemplateError, Unprintable } from './errors.ts'
 import { addFilters, OUTPUT_CHARS_MAX, printed } from './filters.ts'
 import { StrictForTag } from './for-tag.ts'
-import { type Data, scopeOf, VARIABLES } from './scope.ts'
+import { scopeOf, type TemplateData, VARIABLES } from './scope.ts'
 
 export const TEMPLATE_BYTES_MAX = 256 * 1024
 const RENDER_MS_MAX = 10_000
@@ -73,10 +73,10 @@ export class Template {
   }
 
   /** @throws TemplateError, also for what `data` throws, and after `timeoutMs` */
-  render(data: Data, timeoutMs = RENDER_MS_MAX): string {
+  render(data: TemplateData, timeoutMs = RENDER_MS_MAX): string {
     const exact = new Set<unknown>()
     const options = { sync: true, renderLimit: timeoutMs }
-    const context = new Rendering(scopeOf(data, exact), liquid.options, options, { liquid })
+    const context = new RenderContext(scopeOf(data, exact), liquid.options, options, { liquid })
     context.found.exact = exact
     try {
       const text: string = liquid.renderSync(this.#parsed, context)

@@ -6,7 +6,7 @@ import { exists, type Ownership, replaceFile, syncPath } from '../../../../runti
 import { FileLock } from '../../../../runtime/file-lock.ts'
 import { runUserCommand, type UserCommand } from '../../../../runtime/user-command.ts'
 import { CliError } from '../../../cli/errors.ts'
-import type { Rendered } from '../reader.ts'
+import type { RenderedTemplate } from '../reader.ts'
 import { withCandidate } from './including.ts'
 import { beside, explained, type TemplateTarget, targetOf } from './target.ts'
 
@@ -60,7 +60,7 @@ export class Installer {
    * Makes the file hold `rendered`. The signal stops a check; once the file is replaced, the command may finish.
    * @throws CliError that says which file is in place
    */
-  async install({ text, hasSecret }: Rendered, signal: AbortSignal): Promise<InstallOutcome> {
+  async install({ text, hasSecret }: RenderedTemplate, signal: AbortSignal): Promise<InstallOutcome> {
     const target = await this.claim()
     const { path, stats, candidate, pending } = target
     const mode = this.#options.mode ?? (hasSecret ? 0o600 : stats === null ? 0o644 : stats.mode & 0o7777)

@@ -1,5 +1,5 @@
 /** One value in a text of rules, with the names that lead to it: `key "a" { policy = "read" }` is `key, a, policy`. */
-export interface Assignment {
+export interface RuleAssignment {
   readonly path: readonly string[]
   /** Null for an empty block. JSON's `null` is the empty string, as in Consul. */
   readonly value: string | null
@@ -13,14 +13,14 @@ const DEPTH_MAX = 16
  * `JSON.parse` would lose the first rule.
  * @throws SyntaxError with the line
  */
-export function readAssignments(text: string): readonly Assignment[] {
+export function readAssignments(text: string): readonly RuleAssignment[] {
   return new Reader(text).all()
 }
 
 class Reader {
   readonly #text: string
   readonly #pattern = /(\s+|,|#.*|\/\/.*|\/\*[\s\S]*?\*\/)|"(?:[^"\\\n]|\\.)*"|[\w.-]+|[{}[\]=:]/y
-  readonly #found: Assignment[] = []
+  readonly #found: RuleAssignment[] = []
   /** The next token; '' at the end. */
   #token = ''
   #line = 1
@@ -30,7 +30,7 @@ class Reader {
     this.#advance()
   }
 
-  all(): readonly Assignment[] {
+  all(): readonly RuleAssignment[] {
     if (this.#token === '{') this.#value([], 0)
     while (this.#token !== '') this.#item([], 0)
     return this.#found

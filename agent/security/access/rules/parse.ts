@@ -1,12 +1,12 @@
 import { NAMED_KINDS, SINGLE_KINDS } from '../caller.ts'
 import { invalid } from '../errors.ts'
-import { type Assignment, readAssignments } from './assignments.ts'
+import { type RuleAssignment, readAssignments } from './assignments.ts'
 
 /** What a rule can say. Among rules about the same name, the one that stands later here wins. */
 export const LEVELS = ['read', 'list', 'write', 'deny'] as const
 
 /** One rule of a policy. A kind without names has the empty prefix. */
-export interface Rule {
+export interface PolicyRule {
   readonly kind: string
   readonly name: string
   readonly isPrefix: boolean
@@ -16,9 +16,9 @@ export interface Rule {
 }
 
 /** An assignment in a policy, and what it means. */
-export interface Statement extends Assignment {
+export interface Statement extends RuleAssignment {
   /** Null if it neither grants nor denies anything. */
-  readonly rule: Omit<Rule, 'source'> | null
+  readonly rule: Omit<PolicyRule, 'source'> | null
   /** It stands in a block that only Consul Enterprise heeds. */
   readonly isEnterprise: boolean
 }
@@ -44,7 +44,7 @@ export function readStatements(text: string): readonly Statement[] {
 }
 
 /** The rules of a policy. @throws as `readStatements` */
-export function parseRules(text: string, source: string): readonly Rule[] {
+export function parseRules(text: string, source: string): readonly PolicyRule[] {
   return readStatements(text).flatMap(({ rule }) => (rule === null ? [] : { ...rule, source }))
 }
 
@@ -70,17 +70,17 @@ export function portableText(text: string): string {
 }
 
 /** A rule as it is written in HCL. */
-export function ruleText({ kind, name, isPrefix, level }: Omit<Rule, 'source'>): string {
+export function ruleText({ kind, name, isPrefix, level }: Omit<PolicyRule, 'source'>): string {
   if (SINGLE.includes(kind)) return `${kind} = "${level}"`
   return `${kind}${isPrefix ? '_prefix' : ''} ${JSON.stringify(name)} { policy = "${level}" }`
 }
 
-function ruleJson({ kind, name, isPrefix, level }: Omit<Rule, 'source'>): string {
+function ruleJson({ kind, name, isPrefix, level }: Omit<PolicyRule, 'source'>): string {
   if (SINGLE.includes(kind)) return JSON.stringify({ [kind]: level })
   return JSON.stringify({ [isPrefix ? `${kind}_prefix` : kind]: { [name]: { policy: level } } })
 }
 
-function ruleOf({ path, value, line }: Assignment, example: typeof ruleText): Statement['rule'] {
+function ruleOf({ path, value, line }: RuleAssignment, example: typeof ruleText): Statement['rule'] {
   const [word = '', , field] = path.map((part) => part.toLowerCase())
   const name = path[1] ?? ''
   if (path.length === 3 && field === 'intentions') return null

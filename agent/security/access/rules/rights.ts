@@ -16,7 +16,7 @@ import {
 } from '../../../../consensus/client.ts'
 import { SECRETS_PREFIX } from '../../secrets/names.ts'
 import { type Caller, RIGHTS, type Right } from '../caller.ts'
-import { LEVELS, type Rule, ruleText } from './parse.ts'
+import { LEVELS, type PolicyRule, ruleText } from './parse.ts'
 
 const NONE: readonly Right[] = []
 
@@ -66,7 +66,7 @@ export class Rights implements Omit<Caller, 'name' | 'kind'> {
   readonly scope: string
   readonly #tables: Readonly<Record<Right, Table>>
 
-  constructor(rules: readonly Rule[]) {
+  constructor(rules: readonly PolicyRule[]) {
     this.scope = hash('sha256', rules.map(ruleText).join('\n'), 'base64url')
     const tables = Object.fromEntries(RIGHTS.map((right) => [right, new Table(right, rules)])) as Record<
       Right,
@@ -91,7 +91,7 @@ export class Rights implements Omit<Caller, 'name' | 'kind'> {
   readonly maySome = (right: Right): boolean => this.#tables[right].allowsSome
 
   /** The rule that decides about a name, or about all names with this prefix; undefined if none applies. */
-  deciding(right: Right, resource: string, isPrefix: boolean): Rule | undefined {
+  deciding(right: Right, resource: string, isPrefix: boolean): PolicyRule | undefined {
     const table = this.#tables[right]
     return isPrefix ? table.ruleBelow(resource) : table.ruleFor(resource)
   }
@@ -108,13 +108,13 @@ class Table {
   readonly #writes: boolean
   /** The catalog and DNS find `DB` under `db`, so a rule about one must cover the other. */
   readonly #ignoresCase: boolean
-  readonly #exact = new Map<string, Rule>()
-  readonly #prefixes = new Map<string, Rule>()
+  readonly #exact = new Map<string, PolicyRule>()
+  readonly #prefixes = new Map<string, PolicyRule>()
   /** The lengths of the prefixes, longest first. */
   readonly #lengths: readonly number[]
-  readonly #refusing: readonly (readonly [name: string, rule: Rule])[]
+  readonly #refusing: readonly (readonly [name: string, rule: PolicyRule])[]
 
-  constructor(right: Right, rules: readonly Rule[]) {
+  constructor(right: Right, rules: readonly PolicyRule[]) {
     const [kind, level] = right.split(':')
     this.#writes = level === 'write'
     this.#ignoresCase = kind !== 'key' && kind !== 'event' && kind !== 'secret'
@@ -133,22 +133,22 @@ class Table {
     this.allowsAll = this.allows(this.ruleBelow(''))
   }
 
-  allows(rule: Rule | undefined): boolean {
+  allows(rule: PolicyRule | undefined): boolean {
     return rule !== undefined && (this.#writes ? rule.level === 'write' : rule.level !== 'deny')
   }
 
-  ruleFor(resource: string): Rule | undefined {
+  ruleFor(resource: string): PolicyRule | undefined {
     const name = this.#folded(resource)
     return this.#exact.get(name) ?? this.#longestPrefix(name)
   }
 
   /** A rule below the prefix that refuses, else the rule that covers the prefix. */
-  ruleBelow(resource: string): Rule | undefined {
+  ruleBelow(resource: string): PolicyRule | undefined {
     const prefix = this.#folded(resource)
     return this.#refusing.find(([name]) => name.startsWith(prefix))?.[1] ?? this.#longestPrefix(prefix)
   }
 
-  #longestPrefix(name: string): Rule | undefined {
+  #longestPrefix(name: string): PolicyRule | undefined {
     for (const length of this.#lengths) {
       const rule = length > name.length ? undefined : this.#prefixes.get(name.slice(0, length))
       if (rule !== undefined) return rule

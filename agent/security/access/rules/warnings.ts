@@ -1,4 +1,4 @@
-import { LEVELS, type Rule, readStatements, type Statement } from './parse.ts'
+import { LEVELS, type PolicyRule, readStatements, type Statement } from './parse.ts'
 
 /**
  * What the author of a valid policy probably meant otherwise, one text for each place.
@@ -18,7 +18,7 @@ export function policyWarnings(text: string): readonly string[] {
 }
 
 /** The advice for a rule about one name that looks like a prefix. */
-export function prefixHint({ kind, name }: Pick<Rule, 'kind' | 'name'>): string {
+export function prefixHint({ kind, name }: Pick<PolicyRule, 'kind' | 'name'>): string {
   const quoted = JSON.stringify(name)
   return `${kind} ${quoted} is about this one name; for all that begin with it, write ${kind}_prefix ${quoted}`
 }
@@ -28,7 +28,7 @@ function aboutBlock({ isEnterprise, path: [word, name = ''] }: Statement): strin
   return `${word} ${JSON.stringify(name)} is for Consul Enterprise, and neither grants nor denies anything; move the rules that should count out of it`
 }
 
-function aboutName(rule: Statement['rule'], all: readonly Omit<Rule, 'source'>[]): string | null {
+function aboutName(rule: Statement['rule'], all: readonly Omit<PolicyRule, 'source'>[]): string | null {
   if (rule === null) return null
   const { kind, name, isPrefix } = rule
   if (kind === 'secret' && rule.level === 'write')

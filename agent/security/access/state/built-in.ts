@@ -1,5 +1,5 @@
 import { NAMED_KINDS, SINGLE_KINDS } from '../caller.ts'
-import { type Rule, ruleText } from '../rules/parse.ts'
+import { type PolicyRule, ruleText } from '../rules/parse.ts'
 import type { Identity, Policy, Purpose, Token } from './records.ts'
 
 /** The first two of each kind are Consul's. */
@@ -39,10 +39,10 @@ export const BUILT_IN_TOKENS: readonly Token[] = [
 ]
 
 /** The rules that an identity stands for, as in Consul. */
-export function identityRules({ kind, name }: Identity): readonly Rule[] {
+export function identityRules({ kind, name }: Identity): readonly PolicyRule[] {
   const source = `${kind} identity ${name}`
-  const writes = (name: string): Rule => ({ kind, name, isPrefix: false, level: 'write', source })
-  const reads = (kind: string): Rule => ({ kind, name: '', isPrefix: true, level: 'read', source })
+  const writes = (name: string): PolicyRule => ({ kind, name, isPrefix: false, level: 'write', source })
+  const reads = (kind: string): PolicyRule => ({ kind, name: '', isPrefix: true, level: 'read', source })
   if (kind === 'node') return [writes(name), reads('service')]
   return [writes(name), writes(`${name}-sidecar-proxy`), reads('service'), reads('node')]
 }
@@ -52,7 +52,7 @@ function policy(
   name: string,
   description: string,
   kinds: readonly string[],
-  level: Rule['level'],
+  level: PolicyRule['level'],
 ): Policy {
   const rules = kinds.map((kind) => `${ruleText({ kind, name: '', isPrefix: true, level })}\n`).join('')
   return { id: idOf(number), name, description, rules, datacenters: [] }

@@ -1,5 +1,5 @@
 import { ACCESS_PREFIX } from '../../../../consensus/client.ts'
-import { parseRules, portableText, type Rule } from '../rules/parse.ts'
+import { type PolicyRule, parseRules, portableText } from '../rules/parse.ts'
 import { Rights } from '../rules/rights.ts'
 import { BUILT_IN_POLICIES, BUILT_IN_TOKEN, BUILT_IN_TOKENS, identityRules } from './built-in.ts'
 import {
@@ -81,7 +81,7 @@ export class Directory {
     return rights
   }
 
-  #rules(ids: readonly string[], identities: Token['identities']): readonly Rule[] {
+  #rules(ids: readonly string[], identities: Token['identities']): readonly PolicyRule[] {
     const policies = ids.flatMap((id) => this.records.policy.get(id) ?? []).filter(appliesHere)
     try {
       const written = policies.flatMap((policy) => parseRules(textOf(policy), `policy ${policy.name}`))

@@ -4,7 +4,7 @@ import { conflict, invalid } from '../errors.ts'
 import { portableText } from '../rules/parse.ts'
 import { BUILT_IN_POLICIES, BUILT_IN_TOKENS, MANAGEMENT_POLICY } from './built-in.ts'
 import { type Directory, isValidAt } from './directory.ts'
-import { drop, hashSecret, type Policy, type Purpose, put, type Role, type Token } from './records.ts'
+import { type AccessRole, drop, hashSecret, type Policy, type Purpose, put, type Token } from './records.ts'
 
 /** The kinds of records that users make. */
 export type AccessRecordKind = 'token' | 'policy' | 'role'
@@ -28,7 +28,7 @@ export function putPolicy(directory: Directory, policy: Policy): readonly KvOper
 }
 
 /** Writes a role. @throws AccessError */
-export function putRole(directory: Directory, role: Role): readonly KvOperation[] {
+export function putRole(directory: Directory, role: AccessRole): readonly KvOperation[] {
   requireName(directory, 'role', role)
   requireRoom(directory, 'role', role.id)
   return [put('role', role)]
@@ -72,7 +72,7 @@ export function operatorToken(secret: string, description: string, now: number):
   }
 }
 
-function requireName(directory: Directory, kind: 'policy' | 'role', { id, name }: Policy | Role): void {
+function requireName(directory: Directory, kind: 'policy' | 'role', { id, name }: Policy | AccessRole): void {
   const title = kind === 'policy' ? 'Policy' : 'Role'
   if (name === '') throw invalid(`Invalid ${title}: no Name is set`)
   if (name.length > 128 || !/^[\w-]+(\/[\w-]+)?$/.test(name) || /^builtin\//i.test(name)) {

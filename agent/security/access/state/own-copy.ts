@@ -38,7 +38,7 @@ export async function awaitRules(dataDir: string, ownership: Ownership): Promise
  * This node's copy of the directory. It follows the replicated state and is also kept in `access.json`, because after a restart
  * that state is older than it was, and on a node outside the Raft group it is empty.
  */
-export class OwnCopy {
+export class OwnAccessCopy {
   directory = new Directory([])
   /** `leader`: it has been current once in this run. Until then: what became of the file of the last run. */
   basis: 'nothing' | 'unusable' | 'file' | 'leader' = 'nothing'

@@ -31,7 +31,7 @@ export interface Grants {
 }
 
 /** Policies that several tokens share. */
-export interface Role extends Grants {
+export interface AccessRole extends Grants {
   readonly id: string
   readonly name: string
 }
@@ -58,7 +58,7 @@ export type Purpose = (typeof PURPOSES)[number]
 /** The records of access control by kind. Each is JSON in the key `constellation/access/KIND/ID`. */
 export interface AccessRecords {
   readonly policy: Policy
-  readonly role: Role
+  readonly role: AccessRole
   readonly token: Token
   /** A node uses this token in place of the built-in one. The id is `PURPOSE/NODE`. */
   readonly assignment: { readonly id: string; readonly token: string }

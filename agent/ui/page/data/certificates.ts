@@ -22,7 +22,7 @@ interface Order {
 }
 
 /** What the web UI reads of /api/v1/certificates. */
-export interface CertificateList {
+export interface CertificateListView {
   readonly node: string
   readonly isOrdering: boolean
   readonly certificates: readonly Certificate[]
@@ -56,7 +56,7 @@ const UNITS = [
 
 /** All rows, failures first. Without `health` they lack the hosts. */
 export function certificateRows(
-  { certificates, orders, locked, node }: CertificateList,
+  { certificates, orders, locked, node }: CertificateListView,
   health: HealthAnswer | undefined,
   nowMs: number,
 ): readonly CertificateRow[] {

@@ -1,9 +1,9 @@
-import type { Host, Lease, Overview, Trouble } from '../../model.ts'
+import type { Lease, Overview, OverviewHost, Trouble } from '../../model.ts'
 import { findingStanding } from './services.ts'
 import { joined, listed, type StatusLabel, worstFirst } from './words.ts'
 
 /** A host with what the lists say about it. */
-export interface HostRow extends Host, StatusLabel {
+export interface HostRow extends OverviewHost, StatusLabel {
   /** Such as "leads, writes DNS". */
   readonly duties: string
   /** Who does not hear it; empty if all do. */
@@ -46,7 +46,7 @@ export function judgeHosts({
   return rows.sort(worstFirst)
 }
 
-function standingOf(host: Host, doubts: string, finding: Trouble | undefined): StatusLabel {
+function standingOf(host: OverviewHost, doubts: string, finding: Trouble | undefined): StatusLabel {
   const gone = STATUSES[host.status]
   if (gone !== undefined) return gone
   if (finding?.severity === 'fail') return findingStanding(finding)
@@ -56,12 +56,12 @@ function standingOf(host: Host, doubts: string, finding: Trouble | undefined): S
   return finding === undefined ? { tone: 'good', word: 'healthy' } : findingStanding(finding)
 }
 
-function doubtsAbout({ id }: Host, witnesses: readonly Host[]): string {
+function doubtsAbout({ id }: OverviewHost, witnesses: readonly OverviewHost[]): string {
   const others = witnesses.filter((each) => each.id !== id)
   const { deaf, hearing } = Object.groupBy(others, ({ misses }) =>
     misses?.includes(id) ? 'deaf' : 'hearing',
   )
-  const who = (hosts: readonly Host[]): string =>
+  const who = (hosts: readonly OverviewHost[]): string =>
     `${listed(hosts.map(({ name }) => name))} ${hosts.length === 1 ? 'does' : 'do'}`
   return deaf === undefined ? '' : joined([`${who(deaf)} not hear it`, hearing && who(hearing)], '; ')
 }

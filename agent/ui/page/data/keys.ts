@@ -6,7 +6,7 @@ const BATCH_KEYS_MAX = 128
 const BATCH_CHARS_MAX = 160_000
 
 /** A key as /v1/kv has it, but with its flags as digits: they have 64 bits. */
-export interface Entry {
+export interface KvEntryJson {
   readonly Key: string
   readonly Value: string | null
   readonly Flags: string
@@ -27,9 +27,9 @@ export async function readKeys(
   api: Api,
   key: string,
   how: 'stale' | 'consistent' | 'stale&recurse',
-): Promise<readonly Entry[]> {
+): Promise<readonly KvEntryJson[]> {
   try {
-    return parseWithFlags(await (await api.send(url`v1/kv/${key}?` + how)).text()) as Entry[]
+    return parseWithFlags(await (await api.send(url`v1/kv/${key}?` + how)).text()) as KvEntryJson[]
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return []
     throw error
@@ -60,7 +60,7 @@ export async function writeKey(
   api: Api,
   key: string,
   body: Uint8Array<ArrayBuffer>,
-  before: Entry | undefined,
+  before: KvEntryJson | undefined,
 ): Promise<boolean> {
   const ttl = before?.TTL === undefined ? '' : url`&ttl=${before.TTL}`
   const path = url`v1/kv/${key}?cas=${before?.ModifyIndex ?? 0}&flags=${before?.Flags ?? 0}` + ttl
@@ -68,7 +68,7 @@ export async function writeKey(
 }
 
 /** The text of `kv export`. It leaves out keys that expire, and those whose name JSON cannot hold. */
-export function exportOf(entries: readonly Entry[]): { readonly text: string; readonly count: number } {
+export function exportOf(entries: readonly KvEntryJson[]): { readonly text: string; readonly count: number } {
   const lines = entries
     .filter(({ TTL, Key }) => TTL === undefined && !Key.includes('\ufffd'))
     .map(

@@ -1,5 +1,5 @@
 import { batch, signal } from '@preact/signals'
-import { BEAT_MS, type Overview, type Service, type Update } from '../../model.ts'
+import { BEAT_MS, type Overview, type OverviewService, type OverviewUpdate } from '../../model.ts'
 import { type Api, ApiError, UNKNOWN_TOKEN } from './api.ts'
 
 const SILENCE_MS = 2.5 * BEAT_MS
@@ -7,7 +7,7 @@ const RETRY_MS = 1000
 const NEWS_MS = 30_000
 
 /** The parts of the overview that are drawn. */
-export type Cluster = Omit<Overview, 'storeIndex' | 'eventCount'>
+export type ClusterOverview = Omit<Overview, 'storeIndex' | 'eventCount'>
 
 /** The caller, as /api/v1/access/whoami describes it. */
 interface Identity {
@@ -21,8 +21,8 @@ interface Identity {
 
 /** The state of the cluster, kept up to date from the stream of the agent. */
 export class Live {
-  readonly cluster = signal<Cluster | null>(null)
-  readonly services = signal<ReadonlyMap<string, Service>>(new Map())
+  readonly cluster = signal<ClusterOverview | null>(null)
+  readonly services = signal<ReadonlyMap<string, OverviewService>>(new Map())
   readonly storeIndex = signal(0)
   /** Rises when the timeline may have changed. */
   readonly news = signal(0)
@@ -86,7 +86,10 @@ export class Live {
     }
   }
 
-  #apply({ parts: { storeIndex, eventCount, ...drawn }, services, removed }: Update, isFirst: boolean): void {
+  #apply(
+    { parts: { storeIndex, eventCount, ...drawn }, services, removed }: OverviewUpdate,
+    isFirst: boolean,
+  ): void {
     this.#heard()
     this.denial.value = null
     if (storeIndex !== undefined) this.storeIndex.value = storeIndex
@@ -95,7 +98,8 @@ export class Live {
       // The other nodes note an event a moment later, and some of their events never reach this one.
       this.#newsDueAt = this.#heardAt + (eventCount === undefined || isFirst ? NEWS_MS : BEAT_MS)
     }
-    if (Object.keys(drawn).length > 0) this.cluster.value = { ...this.cluster.value, ...drawn } as Cluster
+    if (Object.keys(drawn).length > 0)
+      this.cluster.value = { ...this.cluster.value, ...drawn } as ClusterOverview
     if (!isFirst && services.length + removed.length === 0) return
     const all = new Map(isFirst ? [] : this.services.value)
     for (const service of services) all.set(service.name, service)

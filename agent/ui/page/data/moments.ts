@@ -4,7 +4,7 @@ const BURST_MS = 5000
 const BURST_MIN = 3
 
 /** An entry of /api/v1/timeline. */
-export interface Moment {
+export interface TimelineMoment {
   readonly at: string
   readonly kind: string
   readonly text: string
@@ -33,7 +33,7 @@ export const HOST_KINDS: Readonly<Record<string, Pick<Outage, 'tone' | 'word'> |
 }
 
 /** The outages of a host, from its entries. Both have the newest first. */
-export function outagesOf(moments: readonly Moment[]): readonly Outage[] {
+export function outagesOf(moments: readonly TimelineMoment[]): readonly Outage[] {
   const outages: Outage[] = []
   let isReturnConfirmed = false
   let to: number | null = null
@@ -50,15 +50,15 @@ export function outagesOf(moments: readonly Moment[]): readonly Outage[] {
 }
 
 /** Makes one entry of the many services that come or go with their host, so that they do not bury the cause. */
-export function folded(moments: readonly Moment[]): readonly Moment[] {
-  const bursts: [Moment, ...Moment[]][] = []
+export function folded(moments: readonly TimelineMoment[]): readonly TimelineMoment[] {
+  const bursts: [TimelineMoment, ...TimelineMoment[]][] = []
   const open = new Map<string, (typeof bursts)[number]>()
   for (const moment of moments) {
     const key = `${moment.kind} ${moment.node} ${moment.unconfirmed}`
     const burst = open.get(key)
     if (burst !== undefined && Date.parse(burst[0].at) - Date.parse(moment.at) < BURST_MS) burst.push(moment)
     else {
-      const begun: [Moment] = [moment]
+      const begun: [TimelineMoment] = [moment]
       bursts.push(begun)
       if (/^service-(up|down)$/.test(moment.kind)) open.set(key, begun)
     }
@@ -66,7 +66,7 @@ export function folded(moments: readonly Moment[]): readonly Moment[] {
   return bursts.flatMap(summaryOf).sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
 }
 
-function summaryOf(burst: readonly [Moment, ...Moment[]]): readonly Moment[] {
+function summaryOf(burst: readonly [TimelineMoment, ...TimelineMoment[]]): readonly TimelineMoment[] {
   const [last] = burst
   const services = new Set(burst.flatMap(({ service }) => service ?? []))
   if (services.size < BURST_MIN) return burst

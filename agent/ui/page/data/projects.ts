@@ -4,7 +4,7 @@ import type { DeployPlan, SecretList } from '../../../features/projects/api/answ
 import type { Api } from './api.ts'
 import { clock, counted, joined, listed, type StatusLabel } from './words.ts'
 
-export type Secret = SecretList['secrets'][number]
+export type ListedSecret = SecretList['secrets'][number]
 type Remark = DeployPlan['notes'][number] & { readonly remedy?: string }
 
 /** By the state of a project, of a copy, or of the revision that it follows. Any other is on its way, or at rest on purpose. */

@@ -1,7 +1,7 @@
-import type { Copy, Service, Trouble } from '../../model.ts'
+import type { OverviewCopy, OverviewService, Trouble } from '../../model.ts'
 import { joined, listed, needsLook, type StatusLabel, worstFirst } from './words.ts'
 
-export const COPY_STANDINGS: Readonly<Record<Copy['state'], StatusLabel>> = {
+export const COPY_STANDINGS: Readonly<Record<OverviewCopy['state'], StatusLabel>> = {
   passing: { tone: 'good', word: 'healthy' },
   warning: { tone: 'warn', word: 'warning' },
   critical: { tone: 'bad', word: 'failing' },
@@ -10,15 +10,15 @@ export const COPY_STANDINGS: Readonly<Record<Copy['state'], StatusLabel>> = {
 }
 
 /** A service with what the lists say about it. */
-export interface ServiceRow extends Service, StatusLabel {
+export interface ServiceRow extends OverviewService, StatusLabel {
   /** The copy that explains its state best; undefined if no copy is at fault. */
-  readonly culprit: Copy | undefined
+  readonly culprit: OverviewCopy | undefined
   readonly finding: Trouble | undefined
 }
 
 /** All services, failures first. */
 export function judgeServices(
-  services: Iterable<Service>,
+  services: Iterable<OverviewService>,
   findings: readonly Trouble[],
 ): readonly ServiceRow[] {
   const about = Map.groupBy(findings, ({ service }) => service)
@@ -34,7 +34,7 @@ export function judgeServices(
   return rows.sort(worstFirst)
 }
 
-function judge({ copies }: Service): StatusLabel & Pick<ServiceRow, 'culprit'> {
+function judge({ copies }: OverviewService): StatusLabel & Pick<ServiceRow, 'culprit'> {
   const wanted = copies.filter(({ state }) => state !== 'out')
   const usable = wanted.filter(isUsable)
   const serving = usable.filter(({ route }) => !route?.broken)
@@ -51,12 +51,12 @@ export function findingStanding({ severity }: Trouble): StatusLabel {
   return severity === 'fail' ? { tone: 'bad', word: 'failure' } : { tone: 'warn', word: 'warning' }
 }
 
-export function isUsable({ state }: Copy): boolean {
+export function isUsable({ state }: OverviewCopy): boolean {
   return state === 'passing' || state === 'warning'
 }
 
 /** "blog.example.com · n1:80 and n2:80". */
-export function whereabouts({ routers, copies }: Service): string {
+export function whereabouts({ routers, copies }: OverviewService): string {
   const names = routers.flatMap(({ rule }) =>
     [...rule.matchAll(/Host(?:SNI)?\([`"]([^`"*]+)/g)].map(([, name = '']) => name),
   )
@@ -73,7 +73,7 @@ export function searchText({ name, word, copies, routers }: ServiceRow): string 
 }
 
 /** One line for each copy. */
-export function servicesCsv(services: readonly Service[]): string {
+export function servicesCsv(services: readonly OverviewService[]): string {
   const lines = services.flatMap(({ name, copies, routers }) => {
     const rules = routers.map(({ rule }) => rule).join(' || ')
     return copies.map(({ node, address, source, state }) => [name, node, address, source ?? '', state, rules])

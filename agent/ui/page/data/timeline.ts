@@ -1,12 +1,12 @@
 import { useApp } from './app.ts'
 import { type Loaded, useLoad } from './load.ts'
-import { HOST_KINDS, type Moment, type Outage, outagesOf } from './moments.ts'
+import { HOST_KINDS, type Outage, outagesOf, type TimelineMoment } from './moments.ts'
 
 /** Each read asks all nodes. */
 const REST_MS = 3000
 
 interface Timeline {
-  readonly entries: readonly Moment[]
+  readonly entries: readonly TimelineMoment[]
   /** The nodes that gave no answer. */
   readonly missing: readonly string[]
 }

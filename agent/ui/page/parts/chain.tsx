@@ -1,12 +1,12 @@
 import type { VNode } from 'preact'
-import { type Copy, LINKS } from '../../model.ts'
+import { LINKS, type OverviewCopy } from '../../model.ts'
 import { useApp } from '../data/app.ts'
 import { clock } from '../data/words.ts'
 
 const BROKEN = { label: 'label wrong', instance: 'no instance', check: 'check fails', router: 'not routed' }
 
 interface ChainProps {
-  readonly copy: Copy
+  readonly copy: OverviewCopy
   /** The output of its checks follows, so the chain does not repeat it. */
   readonly aboveOutput?: boolean
 }

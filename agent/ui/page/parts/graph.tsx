@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
-import type { Copy, Router, Service } from '../../model.ts'
+import type { OverviewCopy, OverviewService, Router } from '../../model.ts'
 import { COPY_STANDINGS } from '../data/services.ts'
 import { joined, type StatusLabel } from '../data/words.ts'
 import { Named, State } from './text.tsx'
 
 /** Who routes to whom: routers, their load balancer, its copies. These are lists, which the styles join with lines. */
-export function Graph({ service: { routers, copies } }: { readonly service: Service }): VNode {
+export function Graph({ service: { routers, copies } }: { readonly service: OverviewService }): VNode {
   return (
     <>
       {[...Map.groupBy(routers, ({ target }) => target)].map(([target, leading]) => {
@@ -53,7 +53,7 @@ function routerNode({ name, rule, entryPoints, middlewares }: Router): VNode {
   )
 }
 
-function copyNode({ id, node, address, state, route }: Copy): VNode {
+function copyNode({ id, node, address, state, route }: OverviewCopy): VNode {
   const standing: StatusLabel = route?.broken
     ? { tone: state === 'out' ? 'off' : 'bad', word: 'no traffic' }
     : COPY_STANDINGS[state]

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { url } from '../data/api.ts'
-import { folded, type Moment } from '../data/moments.ts'
+import { folded, type TimelineMoment } from '../data/moments.ts'
 import { useTimeline } from '../data/timeline.ts'
 import { listed } from '../data/words.ts'
 import { Await, Section, Table } from './layout.tsx'
@@ -12,7 +12,7 @@ export function Moments({
   moments,
   missing,
 }: {
-  readonly moments: readonly Moment[]
+  readonly moments: readonly TimelineMoment[]
   readonly missing: readonly string[]
 }): VNode {
   return (

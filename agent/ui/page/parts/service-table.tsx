@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import type { Host } from '../../model.ts'
+import type { OverviewHost } from '../../model.ts'
 import { type ServiceRow, whereabouts } from '../data/services.ts'
 import { matches, needsLook } from '../data/words.ts'
 import { Chain } from './chain.tsx'
@@ -65,7 +65,7 @@ export function IdleContainers({
   hosts,
   search = '',
 }: {
-  readonly hosts: readonly Host[]
+  readonly hosts: readonly OverviewHost[]
   readonly search?: string
 }): VNode | null {
   const rows = hosts

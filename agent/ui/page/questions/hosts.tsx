@@ -1,4 +1,4 @@
-import type { Copy, Host, Lease, Service } from '../../model.ts'
+import type { Lease, OverviewCopy, OverviewHost, OverviewService } from '../../model.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
 import { isUsable } from '../data/services.ts'
@@ -15,7 +15,7 @@ const ORDERS = {
 } as const
 
 /** Names the services that lose their last usable copy. */
-function losses(services: readonly Service[], goes: (copy: Copy) => boolean): string {
+function losses(services: readonly OverviewService[], goes: (copy: OverviewCopy) => boolean): string {
   const lost = services.filter(({ copies }) => copies.some(isUsable) && copies.filter(isUsable).every(goes))
   return lost.length === 0
     ? ''
@@ -25,8 +25,8 @@ function losses(services: readonly Service[], goes: (copy: Copy) => boolean): st
 export function hostOrder(
   api: Api,
   verb: keyof typeof ORDERS,
-  { id, name }: Host,
-  services: readonly Service[],
+  { id, name }: OverviewHost,
+  services: readonly OverviewService[],
 ): Question {
   const [effect, done] = ORDERS[verb]
   return {
@@ -42,7 +42,7 @@ export function maintenance(
   api: Api,
   enable: boolean,
   { node, id }: { readonly node: string; readonly id?: string },
-  services: readonly Service[],
+  services: readonly OverviewService[],
 ): Question {
   const what = id === undefined ? node : `${id} on ${node}`
   const verb = enable ? 'Begin maintenance' : 'End maintenance'
@@ -69,7 +69,7 @@ export function maintenance(
   }
 }
 
-export function moveLease(api: Api, { name, holder }: Lease, hosts: readonly Host[]): Question {
+export function moveLease(api: Api, { name, holder }: Lease, hosts: readonly OverviewHost[]): Question {
   const others = hosts.filter((host) => host.status === 'alive' && !host.draining && host.name !== holder)
   return {
     title: `Move ${name}?`,

@@ -1,6 +1,14 @@
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
-import { bytesOf, type Entry, importKeys, parseImport, readKeys, textOf, writeKey } from '../data/keys.ts'
+import {
+  bytesOf,
+  importKeys,
+  type KvEntryJson,
+  parseImport,
+  readKeys,
+  textOf,
+  writeKey,
+} from '../data/keys.ts'
 import { counted } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
 
@@ -35,10 +43,10 @@ export function newKey(api: Api, prefix: string): Question {
   }
 }
 
-export function editKey(api: Api, entry: Entry): Question {
+export function editKey(api: Api, entry: KvEntryJson): Question {
   const { Key, Value, Session } = entry
   const text = textOf(Value)
-  let seen: Entry | undefined = entry
+  let seen: KvEntryJson | undefined = entry
   return {
     title: `Edit ${Key}`,
     says: `It is saved only if nobody has changed it meanwhile.${Session ? ' It is locked, and its holder may not expect a change.' : ''}`,
@@ -62,7 +70,7 @@ export function editKey(api: Api, entry: Entry): Question {
   }
 }
 
-export function deleteKey(api: Api, { Key, ModifyIndex, Session }: Entry): Question {
+export function deleteKey(api: Api, { Key, ModifyIndex, Session }: KvEntryJson): Question {
   return {
     title: `Delete ${Key}?`,
     says: `Its value cannot be brought back.${Session ? ' Its holder loses the lock.' : ''}`,

@@ -1,7 +1,7 @@
 import type { ProjectDetail, ProjectSummary } from '../../../features/projects/api/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
-import { placementOf, type Secret } from '../data/projects.ts'
+import { type ListedSecret, placementOf } from '../data/projects.ts'
 import { listed } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
 import { demandPrivacy } from './deploy.tsx'
@@ -109,7 +109,7 @@ export function remove(api: Api, { summary: { name }, data }: ProjectDetail): Qu
   }
 }
 
-export function setSecret(api: Api, secret?: Secret): Question {
+export function setSecret(api: Api, secret?: ListedSecret): Question {
   const users = secret?.usedBy.length ? ` ${listed(secret.usedBy)} will be updated with it.` : ''
   return {
     title: secret === undefined ? 'New secret' : `Change ${secret.name}`,
@@ -136,7 +136,7 @@ export function setSecret(api: Api, secret?: Secret): Question {
   }
 }
 
-export function removeSecret(api: Api, { name }: Secret): Question {
+export function removeSecret(api: Api, { name }: ListedSecret): Question {
   return {
     title: `Remove ${name}?`,
     says: 'Its value cannot be brought back.',

@@ -4,7 +4,7 @@ import type { HealthAnswer } from '../../../features/certificates/health/model.t
 import { type Api, url } from '../data/api.ts'
 import { type Question, useApp } from '../data/app.ts'
 import {
-  type CertificateList,
+  type CertificateListView,
   type CertificateRow,
   certificateRows,
   unseenText,
@@ -27,7 +27,7 @@ const ASK = 'A router asks for one with the label `traefik.http.routers.NAME.tls
 export function CertificatesScreen(): VNode {
   const { live } = useApp()
   const options = { on: live.beats, restMs: REST_MS }
-  const loaded = useLoad<CertificateList>('api/v1/certificates?stale', options)
+  const loaded = useLoad<CertificateListView>('api/v1/certificates?stale', options)
   const health = useLoad<HealthAnswer>('api/v1/certificates/health', options).data
   const rows = loaded.data && certificateRows(loaded.data, health, Date.now())
   return (

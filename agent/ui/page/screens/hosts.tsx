@@ -1,8 +1,8 @@
 import type { VNode } from 'preact'
-import type { Host } from '../../model.ts'
+import type { OverviewHost } from '../../model.ts'
 import { useApp } from '../data/app.ts'
 import { judgeHosts } from '../data/hosts.ts'
-import type { Cluster } from '../data/live.ts'
+import type { ClusterOverview } from '../data/live.ts'
 import { useOutages } from '../data/timeline.ts'
 import { counted, joined, listed, tally } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
@@ -14,7 +14,7 @@ import { IdleContainers, ServiceTable } from '../parts/service-table.tsx'
 import { Outputs, State } from '../parts/text.tsx'
 import { hostOrder, maintenance } from '../questions/hosts.tsx'
 
-export function HostsScreen({ cluster }: { readonly cluster: Cluster }): VNode {
+export function HostsScreen({ cluster }: { readonly cluster: ClusterOverview }): VNode {
   const outages = useOutages()
   const rows = judgeHosts(cluster)
   const mute = rows
@@ -42,7 +42,13 @@ export function HostsScreen({ cluster }: { readonly cluster: Cluster }): VNode {
   )
 }
 
-export function HostScreen({ cluster, name }: { readonly cluster: Cluster; readonly name: string }): VNode {
+export function HostScreen({
+  cluster,
+  name,
+}: {
+  readonly cluster: ClusterOverview
+  readonly name: string
+}): VNode {
   const services = useApp().rows.value.filter(({ copies }) => copies.some(({ node }) => node === name))
   const named = judgeHosts(cluster).filter((each) => each.name === name)
   const host = named.find(({ status }) => status === 'alive') ?? named[0]
@@ -91,7 +97,10 @@ export function HostScreen({ cluster, name }: { readonly cluster: Cluster; reado
   )
 }
 
-function factsOf({ id, address, role, misses, facts }: Host, hosts: readonly Host[]): Host['facts'] {
+function factsOf(
+  { id, address, role, misses, facts }: OverviewHost,
+  hosts: readonly OverviewHost[],
+): OverviewHost['facts'] {
   const missed = listed(hosts.filter((other) => misses?.includes(other.id)).map(({ name }) => name))
   const hears = misses === null ? 'not known' : missed === '' ? 'all other hosts' : `all but ${missed}`
   return [['address', address], ['Raft role', role], ['hears', hears], ...facts, ['id', id]]

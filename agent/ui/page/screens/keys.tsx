@@ -4,7 +4,7 @@ import type { KeyLevel } from '../../model.ts'
 import { url } from '../data/api.ts'
 import { type App, useApp } from '../data/app.ts'
 import { download } from '../data/download.ts'
-import { bytesOf, type Entry, exportOf, readKeys, textOf } from '../data/keys.ts'
+import { bytesOf, exportOf, type KvEntryJson, readKeys, textOf } from '../data/keys.ts'
 import { useLoad } from '../data/load.ts'
 import { counted, joined, size } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
@@ -91,7 +91,7 @@ export function KeyScreen({ name }: { readonly name: string }): VNode {
   )
 }
 
-function Value({ entry }: { readonly entry: Entry }): VNode {
+function Value({ entry }: { readonly entry: KvEntryJson }): VNode {
   const text = textOf(entry.Value)
   const facts = {
     'changed at index': String(entry.ModifyIndex),

@@ -3,7 +3,7 @@ import type { LockHolder } from '../../model.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { describeLease } from '../data/hosts.ts'
-import type { Cluster } from '../data/live.ts'
+import type { ClusterOverview } from '../data/live.ts'
 import { useLoad } from '../data/load.ts'
 import { counted, joined } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
@@ -31,7 +31,7 @@ export function LocksScreen(): VNode {
   )
 }
 
-function Leases({ cluster: { leases, hosts } }: { readonly cluster: Cluster }): VNode {
+function Leases({ cluster: { leases, hosts } }: { readonly cluster: ClusterOverview }): VNode {
   return (
     <Section title="Leases" note="held by agents">
       <Table kind="named" columns={['Lease', 'Holder', 'Action']} rows={leases} empty="No lease is held.">

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { useApp } from '../data/app.ts'
 import { describeLease, judgeHosts } from '../data/hosts.ts'
-import type { Cluster } from '../data/live.ts'
+import type { ClusterOverview } from '../data/live.ts'
 import { useOutages } from '../data/timeline.ts'
 import { verdictOf } from '../data/verdict.ts'
 import { joined, tally } from '../data/words.ts'
@@ -14,7 +14,7 @@ import { Named, Prose } from '../parts/text.tsx'
 
 const ROWS = 8
 
-export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNode {
+export function OverviewScreen({ cluster }: { readonly cluster: ClusterOverview }): VNode {
   const { rows, live } = useApp()
   const outages = useOutages()
   const hosts = judgeHosts(cluster)

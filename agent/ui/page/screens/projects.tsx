@@ -3,7 +3,7 @@ import type { ProjectList } from '../../../features/projects/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
-import { placementText, type Secret, standingOf } from '../data/projects.ts'
+import { type ListedSecret, placementText, standingOf } from '../data/projects.ts'
 import { counted, joined, listed, worstFirst } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Head, Section, Table } from '../parts/layout.tsx'
@@ -19,7 +19,7 @@ const FIRST = 'There is none yet. Deploy a folder with `sudo constellation deplo
 export function ProjectsScreen(): VNode {
   const on = useApp().live.beats
   const loaded = useLoad<ProjectList>('api/v1/projects', { on })
-  const secrets = useLoad<{ secrets: readonly Secret[] }>('api/v1/secrets', { on }).data?.secrets
+  const secrets = useLoad<{ secrets: readonly ListedSecret[] }>('api/v1/secrets', { on }).data?.secrets
   const { hosts = [], mayBeStale } = loaded.data ?? {}
   return (
     <>
@@ -66,7 +66,7 @@ function Projects({ projects, hosts }: ProjectList): VNode {
   )
 }
 
-function Secrets({ secrets }: { readonly secrets: readonly Secret[] }): VNode {
+function Secrets({ secrets }: { readonly secrets: readonly ListedSecret[] }): VNode {
   return (
     <Section title="Secrets" note={<Action label="New secret" ask={setSecret} />}>
       <Table kind="named" columns={['Secret', 'Use', 'Action']} rows={secrets} empty="There are none.">

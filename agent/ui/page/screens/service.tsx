@@ -1,9 +1,9 @@
 import { useComputed } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { Service } from '../../model.ts'
+import type { OverviewService } from '../../model.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
-import type { Cluster } from '../data/live.ts'
+import type { ClusterOverview } from '../data/live.ts'
 import { useLoad } from '../data/load.ts'
 import { COPY_STANDINGS, whereabouts } from '../data/services.ts'
 import { listed, worstFirst } from '../data/words.ts'
@@ -28,7 +28,7 @@ export function ServiceScreen({
   cluster,
   name,
 }: {
-  readonly cluster: Cluster
+  readonly cluster: ClusterOverview
   readonly name: string
 }): VNode {
   const row = useApp().rows.value.find((each) => each.name === name)
@@ -74,7 +74,13 @@ export function ServiceScreen({
   )
 }
 
-function Copies({ service, cluster }: { readonly service: Service; readonly cluster: Cluster }): VNode {
+function Copies({
+  service,
+  cluster,
+}: {
+  readonly service: OverviewService
+  readonly cluster: ClusterOverview
+}): VNode {
   const rows = service.copies
     .map((copy) => ({ ...copy, ...COPY_STANDINGS[copy.state], name: copy.node }))
     .sort(worstFirst)

@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { useApp } from '../data/app.ts'
 import { download } from '../data/download.ts'
 import { judgeHosts } from '../data/hosts.ts'
-import type { Cluster } from '../data/live.ts'
+import type { ClusterOverview } from '../data/live.ts'
 import { searchText, servicesCsv } from '../data/services.ts'
 import { counted, matches, tally } from '../data/words.ts'
 import { HostTable } from '../parts/host-table.tsx'
@@ -14,7 +14,7 @@ export function ServicesScreen({
   cluster,
   search,
 }: {
-  readonly cluster: Cluster
+  readonly cluster: ClusterOverview
   readonly search: string
 }): VNode {
   const all = useApp().rows.value

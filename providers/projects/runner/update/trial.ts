@@ -12,7 +12,7 @@ import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
 
 /** The circumstances of a container's first run. */
-export interface Trial {
+export interface ContainerTrial {
   readonly service: ServicePlan
   /** A container of its service was running, and waits to be replaced or to come back. */
   readonly replaces: boolean
@@ -43,7 +43,7 @@ const RESTARTS_MAX = 5
 export async function prove(
   context: CopyContext,
   container: ProjectContainer,
-  trial: Trial,
+  trial: ContainerTrial,
   signal: AbortSignal,
 ): Promise<Proof> {
   const { name } = trial.service
@@ -59,7 +59,7 @@ export async function prove(
 async function awaitVerdict(
   context: CopyContext,
   { id }: ProjectContainer,
-  { service, replaces, hasCompany, tell }: Trial,
+  { service, replaces, hasCompany, tell }: ContainerTrial,
   signal: AbortSignal,
 ): Promise<Proof> {
   const { timers, traffic } = context.with

@@ -32,7 +32,7 @@ interface Milestones {
 }
 
 /** Updates the containers of a copy to match a target. Services are updated concurrently, each as soon as its dependencies allow. */
-export class Update {
+export class CopyUpdate {
   /** The longest time for which a service had no container, in milliseconds. */
   downMs: number | null = null
   /** Whether any service has switched to new, healthy containers. */

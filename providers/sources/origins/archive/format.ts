@@ -14,10 +14,10 @@ const SIGNATURES = {
   lzip: /^4c5a495001/,
 }
 
-export type Format = keyof typeof SIGNATURES | 'tar'
+export type ArchiveFormat = keyof typeof SIGNATURES | 'tar'
 
 /** What a file that begins like this is. Null if that cannot be told, as for a tar from before POSIX. */
-export function formatOf(head: Buffer): Format | null {
+export function formatOf(head: Buffer): ArchiveFormat | null {
   // A tar begins with the name of a file, which can look like anything.
   if (
     head.toString('latin1', 257, 262) === 'ustar' &&
@@ -26,8 +26,9 @@ export function formatOf(head: Buffer): Format | null {
     return 'tar'
   const hex = head.toString('hex', 0, 8)
   return (
-    (Object.entries(SIGNATURES).find(([, signature]) => signature.test(hex))?.[0] as Format | undefined) ??
-    null
+    (Object.entries(SIGNATURES).find(([, signature]) => signature.test(hex))?.[0] as
+      | ArchiveFormat
+      | undefined) ?? null
   )
 }
 

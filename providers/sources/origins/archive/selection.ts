@@ -26,7 +26,7 @@ const TOPS_SHOWN = 5
 const BESIDE_FOLDER = /^(\._.*|\.DS_Store)$/
 
 /** Counts the entries of an archive, and says where in the tree each belongs. All methods throw SourceError `SRC_REFUSED`. */
-export class Selection {
+export class ArchiveSelection {
   readonly #job: UnpackJob
   readonly #wanted: readonly string[]
   readonly #tops = new Set<string>()

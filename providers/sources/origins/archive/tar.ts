@@ -1,7 +1,7 @@
 import { type EntryData, type ParseEvent, Parser } from 'tar/core'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { quoted, refuse } from '../../entry.ts'
-import { Selection, type UnpackJob } from './selection.ts'
+import { ArchiveSelection, type UnpackJob } from './selection.ts'
 
 /** Headers, long names, attributes and padding may take so much for each entry, and so much more in all. */
 const OVERHEAD_BYTES = { each: 8192, more: 16 * 2 ** 20 }
@@ -20,7 +20,7 @@ export async function unpackTar(
   job: UnpackJob,
   ifNoTar: string,
 ): Promise<void> {
-  const selection = new Selection(job)
+  const selection = new ArchiveSelection(job)
   const reader = new TarReader(content, job.name, ifNoTar)
   const taken = new Set<string>()
   for (let entry = await reader.entry(); entry !== null; entry = await reader.entry()) {
@@ -39,7 +39,7 @@ async function take(
   entry: EntryData,
   path: string,
   reader: TarReader,
-  selection: Selection,
+  selection: ArchiveSelection,
   { tree }: UnpackJob,
 ): Promise<void> {
   const { type, linkpath = '' } = entry

@@ -7,7 +7,7 @@ import { readUpTo } from '../../../../runtime/read.ts'
 import { refuse } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import { decompress } from './decompress.ts'
-import { Selection, type UnpackJob } from './selection.ts'
+import { ArchiveSelection, type UnpackJob } from './selection.ts'
 import { ZipOnDisk } from './zip-file.ts'
 
 /** Up to here, a stream costs more than to inflate at once. */
@@ -32,7 +32,7 @@ const garbage = new Garbage()
 /** As `unpack`, for a zip. */
 export async function unpackZip(content: AsyncIterable<Buffer>, job: UnpackJob): Promise<void> {
   await using disk = await ZipOnDisk.of(content, job)
-  const selection = new Selection(job)
+  const selection = new ArchiveSelection(job)
   // The directory alone shows most of what is refused, before anything is inflated.
   let compressedBytes = 0
   for await (const listed of entriesOf(disk, job.name)) {
@@ -42,7 +42,7 @@ export async function unpackZip(content: AsyncIterable<Buffer>, job: UnpackJob):
     if (selection.place(listed.name, listed.isFolder) !== null && !listed.isFolder) checkReadable(listed)
   }
   selection.end()
-  const again = new Selection(job)
+  const again = new ArchiveSelection(job)
   for await (const listed of entriesOf(disk, job.name)) {
     const { name, mode, isFolder } = listed
     await again.count(name, 0)

@@ -1,7 +1,7 @@
 import { unescape as percentDecoded } from 'node:querystring'
 import { checkPath, quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
-import type { Credentials, GitOrigin } from '../../source.ts'
+import type { GitOrigin, OriginCredentials } from '../../source.ts'
 import { checkAddress, isLoopback } from '../http/addresses.ts'
 
 /** Where the URL of a repository leads. */
@@ -41,7 +41,7 @@ export function parseGitUrl(url: string): GitAddress {
 }
 
 /** Checks all that can be known without asking the server. @throws SourceError `SRC_REFUSED` */
-export function checkGitOrigin(origin: GitOrigin & Credentials): GitAddress {
+export function checkGitOrigin(origin: GitOrigin & OriginCredentials): GitAddress {
   const address = parseGitUrl(origin.url)
   const { protocol, host, user } = address
   if (origin.ref !== null && NO_REF.test(origin.ref))

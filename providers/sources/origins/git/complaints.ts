@@ -1,6 +1,6 @@
 import { shorten } from '../../../../runtime/text.ts'
 import { SourceError } from '../../errors.ts'
-import type { Credentials } from '../../source.ts'
+import type { OriginCredentials } from '../../source.ts'
 import type { GitAddress } from './address.ts'
 
 const REASON_CHARS_MAX = 240
@@ -19,7 +19,7 @@ export function blamesServer(said: string): boolean {
 }
 
 /** One line for the user out of what a failed git has said. */
-export function complaintOf(said: string, address: GitAddress, origin: Credentials): SourceError {
+export function complaintOf(said: string, address: GitAddress, origin: OriginCredentials): SourceError {
   const server = `"${address.host}"`
   const secret = `the secret "${origin.secret}"`
   const refused = (why: string) => new SourceError('SRC_REFUSED', why)

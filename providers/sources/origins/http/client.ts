@@ -11,7 +11,7 @@ import { checkAddress, checkedLookup, isLoopback } from './addresses.ts'
 import { HttpDownload } from './download.ts'
 
 /** How servers are found, and how long they may take. */
-export interface Network {
+export interface HttpNetworkOptions {
   readonly lookup: LookupFunction
   /** For the head of an answer, and then for each piece of its body. */
   readonly stallMs: number
@@ -19,7 +19,7 @@ export interface Network {
   readonly totalMs: number
 }
 
-export const NETWORK: Network = { lookup, stallMs: 60_000, totalMs: 2 * 3_600_000 }
+export const NETWORK: HttpNetworkOptions = { lookup, stallMs: 60_000, totalMs: 2 * 3_600_000 }
 
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/
 const MEANINGS: Readonly<Record<string, string>> = {
@@ -39,11 +39,11 @@ export class OriginHttpClient implements Disposable {
   readonly #end = new AbortController()
   readonly #agents = new Map<string, http.Agent>()
   readonly #garbage = new Garbage()
-  readonly #network: Network
+  readonly #network: HttpNetworkOptions
   readonly #ca: string | null
   readonly #release: () => void
 
-  constructor(ca: string | null, signal: AbortSignal, network: Network) {
+  constructor(ca: string | null, signal: AbortSignal, network: HttpNetworkOptions) {
     this.#ca = ca
     this.#network = network
     this.signal = this.#end.signal

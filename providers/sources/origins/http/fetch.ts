@@ -4,7 +4,7 @@ import { isWebPage, peek } from '../archive/format.ts'
 import { unpack } from '../archive/unpack.ts'
 import type { FetchJob, FetchResult } from '../fetcher.ts'
 import { bodyOf } from './body.ts'
-import { NETWORK, type Network, OriginHttpClient } from './client.ts'
+import { type HttpNetworkOptions, NETWORK, OriginHttpClient } from './client.ts'
 import { isCalledArchive, lastNameOf, typeOf } from './naming.ts'
 import { parseUrl, requestFile } from './request.ts'
 import { stampOf } from './stamp.ts'
@@ -12,7 +12,7 @@ import { stampOf } from './stamp.ts'
 /** The `Fetcher` of a file or an archive at a URL. */
 export async function fetchHttp(
   job: FetchJob<HttpOrigin>,
-  network: Network = NETWORK,
+  network: HttpNetworkOptions = NETWORK,
 ): Promise<FetchResult | null> {
   const { origin, tree, bytesMax } = job
   const given = parseUrl(origin.url, 'the address of the source')

@@ -4,7 +4,7 @@ import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import type { S3Origin } from '../../source.ts'
 import type { FetchJob, FetchResult, TreeBuilder } from '../fetcher.ts'
-import { NETWORK, type Network, OriginHttpClient } from '../http/client.ts'
+import { type HttpNetworkOptions, NETWORK, OriginHttpClient } from '../http/client.ts'
 import type { HttpDownload } from '../http/download.ts'
 import { Bucket, S3ObjectChanged } from './bucket.ts'
 import { bareEtag, list, type S3Listing, type S3Object } from './listing.ts'
@@ -17,7 +17,7 @@ const SETTLE_PAUSES_MS: readonly number[] = [250, 1000, 2000]
 /** The `Fetcher` of the objects below a prefix. */
 export async function fetchS3(
   job: FetchJob<S3Origin>,
-  network: Network = NETWORK,
+  network: HttpNetworkOptions = NETWORK,
 ): Promise<FetchResult | null> {
   const { origin, tree, bytesMax } = job
   using client = new OriginHttpClient(origin.ca, job.signal, network)

@@ -1,7 +1,7 @@
 import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
-import type { Credentials, S3Origin } from '../../source.ts'
+import type { OriginCredentials, S3Origin } from '../../source.ts'
 import type { HttpDownload } from '../http/download.ts'
 import { textOf } from './xml.ts'
 
@@ -13,7 +13,7 @@ const WORD = /^[\w.-]{1,64}$/
 export function refusalOf(
   { status, headers }: Pick<HttpDownload, 'status' | 'headers'>,
   xml: string,
-  origin: S3Origin & Credentials,
+  origin: S3Origin & OriginCredentials,
   asked: { readonly host: string; readonly bucket: string; readonly key: string },
 ): SourceError {
   const word = (text: unknown) => (typeof text === 'string' && WORD.test(text) ? text : '')

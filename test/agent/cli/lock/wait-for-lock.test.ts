@@ -4,7 +4,7 @@ import {
   LOCK_FLAGS,
   type LockEntry,
   type LockReading,
-  type ReadOptions,
+  type LockReadOptions,
 } from '../../../../agent/cli/lock/lock-api.ts'
 import { waitForLock } from '../../../../agent/cli/lock/wait-for-lock.ts'
 
@@ -34,7 +34,7 @@ function waiting(answers: readonly (LockReading | boolean | Error)[], options: {
   }
   const result = waitForLock({
     api: {
-      async read({ index, waitMs }: ReadOptions) {
+      async read({ index, waitMs }: LockReadOptions) {
         log.push(index === 0 ? 'read' : `wait on ${index}${waitMs === undefined ? '' : ` for ${waitMs}`}`)
         if (index !== 0) now += waitMs ?? 1000
         return next() as LockReading

@@ -3,7 +3,7 @@ import t from 'tap'
 import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
-import { type LogReader, planRestore } from '../../../../agent/cluster/snapshot/plan.ts'
+import { planRestore, type ReplicaNode } from '../../../../agent/cluster/snapshot/plan.ts'
 import { kindOf, nameOf, TOKEN_SECRETS } from '../../../../agent/security/secrets/names.ts'
 import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
@@ -34,7 +34,7 @@ const mebibytes = (length: number) =>
 
 interface Given extends Choices {
   readonly present?: readonly KeyRecord[]
-  readonly nodes?: readonly LogReader[]
+  readonly nodes?: readonly ReplicaNode[]
   /** The level of the oldest member. */
   readonly oldest?: number
   /** The level that the archive names. */

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { FollowRequest, ProjectDetail } from '../../../../agent/features/projects/api/answers.ts'
+import type { ProjectDetail, ProjectFollowRequest } from '../../../../agent/features/projects/api/answers.ts'
 import { projectFindings } from '../../../../agent/features/projects/findings/project-findings.ts'
 import { attempt } from '../../../../agent/features/projects/following/attempt.ts'
 import { endAbortedRollout } from '../../../../providers/projects/schedule/rollout.ts'
@@ -31,13 +31,13 @@ async function following(t: Test) {
     const [key, value] = [context.sources.keyOf('infra'), Buffer.from(JSON.stringify(source))]
     await consensus.propose({ type: 'kv.set', key, value, flags: 0n })
   }
-  const follow = (more: Partial<FollowRequest> = {}) =>
+  const follow = (more: Partial<ProjectFollowRequest> = {}) =>
     root('PUT /api/v1/projects/shop/source', { source: 'infra', ...more })
   const finish = () => change({ current: record().rollout?.to ?? null, rollout: null })
   const look = () => attempt(context, 'shop', GUARD, new AbortController().signal)
   return {
     ...{ ...server, push, follow, finish, look },
-    async begin(more: Partial<FollowRequest> = {}) {
+    async begin(more: Partial<ProjectFollowRequest> = {}) {
       await push(release(1))
       await follow(more)
       await finish()

@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { parseQuery } from '../../../../agent/features/queries/definition.ts'
-import type { Query } from '../../../../agent/features/queries/query.ts'
+import type { PreparedQuery } from '../../../../agent/features/queries/query.ts'
 import { QueryTable } from '../../../../agent/features/queries/table.ts'
 import { Fields } from '../../../../agent/http/base/fields.ts'
 import { ANYBODY } from '../../../../agent/security/access/caller.ts'
@@ -27,12 +27,12 @@ const CATALOG = new FakeCatalog([
 ])
 const access = { forPurpose: () => ANYBODY, withSecretHash: () => ANYBODY }
 
-function query(Name: string, more: object = {}): Query {
+function query(Name: string, more: object = {}): PreparedQuery {
   const { definition } = parseQuery(new Fields({ Name, Service: { Service: 'web' }, ...more }, ''))
   return { ...definition, ID: `id-of-${Name}`, CreateIndex: 1, ModifyIndex: 1 }
 }
 
-function store(client: FakeConsensus, stored: Query): Promise<unknown> {
+function store(client: FakeConsensus, stored: PreparedQuery): Promise<unknown> {
   const value = Buffer.from(JSON.stringify(stored))
   return client.propose({ type: 'kv.set', key: `${PREFIX}query/${stored.ID}`, value, flags: 0n })
 }
@@ -72,8 +72,8 @@ t.test('a lookup reads one query and one service, however many there are', async
     },
   })
   const { ask, copy } = await node(t, t.testdir(), undefined, catalog)
-  const read = new Set<Query>()
-  const watched = (each: Query): Query =>
+  const read = new Set<PreparedQuery>()
+  const watched = (each: PreparedQuery): PreparedQuery =>
     new Proxy(each, { get: (target, name) => read.add(target) && Reflect.get(target, name) })
   const Template = { Type: 'name_prefix_match', Regexp: '-(.*)' }
   copy.table = new QueryTable(

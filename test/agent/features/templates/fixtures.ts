@@ -1,13 +1,13 @@
 import { serviceOf } from '../../../../agent/features/templates/api/instances.ts'
-import type { Kind, Service, Values } from '../../../../agent/features/templates/data.ts'
-import type { Data } from '../../../../agent/features/templates/language/scope.ts'
+import type { Kind, TemplateService, Values } from '../../../../agent/features/templates/data.ts'
+import type { TemplateData } from '../../../../agent/features/templates/language/scope.ts'
 import { Template } from '../../../../agent/features/templates/language/template.ts'
 import type { CatalogInstance, CheckStatus, ServiceInstance } from '../../../../discovery/catalog/types.ts'
 
 export type Given = Partial<ServiceInstance> & { readonly status?: CheckStatus; readonly cordoned?: boolean }
 
 /** A service of the node n1, at 10.0.0.1, as the agent of n1 sends it. */
-export function service(name: string, ...instances: readonly Given[]): Service {
+export function service(name: string, ...instances: readonly Given[]): TemplateService {
   const indexed = { createIndex: 1, modifyIndex: 1 }
   const record = {
     id: 'p1',
@@ -36,7 +36,7 @@ export function service(name: string, ...instances: readonly Given[]): Service {
 }
 
 export interface World {
-  readonly services?: readonly Service[]
+  readonly services?: readonly TemplateService[]
   readonly keys?: Readonly<Record<string, string | null>>
   readonly secrets?: Readonly<Record<string, string>>
 }
@@ -80,7 +80,7 @@ export function parse(source: string | Uint8Array): Template {
 }
 
 export function render(source: string | Uint8Array, world: World = {}, timeoutMs?: number): string {
-  const data: Data = {
+  const data: TemplateData = {
     get: <K extends Kind>(kind: K, name = '') => valueIn(world, kind, name) as Values[K],
     secret: (name) => world.secrets?.[name] ?? '',
   }

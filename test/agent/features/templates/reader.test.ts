@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ApiClient, type ApiRequest } from '../../../../agent/cli/api-client.ts'
 import { Completeness } from '../../../../agent/features/templates/api/completeness.ts'
-import { DATA_PATH, type Need } from '../../../../agent/features/templates/data.ts'
+import { DATA_PATH, type TemplateDependency } from '../../../../agent/features/templates/data.ts'
 import { TemplateReader } from '../../../../agent/features/templates/reader.ts'
 import { safety } from '../../../safety.ts'
 import { parse, service, valueIn, type World } from './fixtures.ts'
@@ -13,7 +13,7 @@ function reading(world: World, showsSecrets = true) {
   const asked: string[][] = []
   const api = new ApiClient('127.0.0.1:1', 'test')
   api.send = async (path: string, { json }: ApiRequest = {}) => {
-    const { needs = [] } = (json ?? {}) as { needs?: Need[] }
+    const { needs = [] } = (json ?? {}) as { needs?: TemplateDependency[] }
     asked.push(path === DATA_PATH ? needs.map(({ kind, name }) => `${kind} ${name}`) : [path])
     const answer = needs.map(({ kind, name, digest }) => {
       const reading =

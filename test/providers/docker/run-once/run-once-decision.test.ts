@@ -1,15 +1,15 @@
 import t from 'tap'
 import {
-  type Candidate,
   DOWN_MS,
   decideRunOnce,
+  type RunOnceCandidate,
   type RunOnceSituation,
 } from '../../../../providers/docker/run-once/run-once-decision.ts'
 import { fc } from '../../../fast-check.ts'
 
-const up = (id = 'a', sick: string | null = null): Candidate => ({ id, name: id, state: 'up', sick })
-const down = (id = 'a'): Candidate => ({ id, name: id, state: 'down', sick: null })
-const gone = (id = 'a'): Candidate => ({ id, name: id, state: 'gone', sick: null })
+const up = (id = 'a', sick: string | null = null): RunOnceCandidate => ({ id, name: id, state: 'up', sick })
+const down = (id = 'a'): RunOnceCandidate => ({ id, name: id, state: 'down', sick: null })
+const gone = (id = 'a'): RunOnceCandidate => ({ id, name: id, state: 'gone', sick: null })
 
 /** A host without the lease that has a healthy container ready to run. */
 const BASE: RunOnceSituation = {

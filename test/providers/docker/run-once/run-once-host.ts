@@ -1,12 +1,12 @@
 import { translate } from '../../../../providers/docker/catalog/translate.ts'
-import type { Engine } from '../../../../providers/docker/engine/types.ts'
+import type { ContainerEngine } from '../../../../providers/docker/engine/types.ts'
 import type { ContainerFate } from '../../../../providers/docker/source.ts'
 import { container, type InspectionParts, OPTIONS } from '../fixtures.ts'
 
 const LABELS = { 'constellation.enable': 'true', 'constellation.run-once': 'true' }
 
 /** A host with containers, and an engine that starts and stops them. */
-export class RunOnceHost implements Pick<Engine, 'start' | 'stop'> {
+export class RunOnceHost implements Pick<ContainerEngine, 'start' | 'stop'> {
   readonly containers = new Map<string, InspectionParts>()
   readonly calls: string[] = []
   connected = true

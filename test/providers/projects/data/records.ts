@@ -1,6 +1,6 @@
 import type { Project } from '../../../../providers/projects/project.ts'
 import { analyse } from '../../../../providers/projects/spec/analyse.ts'
-import type { Shape, Version } from '../../../../providers/projects/version.ts'
+import type { ProjectShape, Version } from '../../../../providers/projects/version.ts'
 import { bundleOf } from '../spec/sources.ts'
 
 /** What a service mounts, or that and its image. */
@@ -10,7 +10,7 @@ type Service = readonly string[] | { readonly image: string; readonly volumes?: 
 export async function shapeOf(
   services: Readonly<Record<string, Service>>,
   rest: { volumes?: object; 'x-constellation'?: object } = {},
-): Promise<Shape> {
+): Promise<ProjectShape> {
   const full = Object.entries(services).map(
     ([name, service]) =>
       [name, 'image' in service ? service : { image: 'localhost/bb:1', volumes: service }] as const,
@@ -25,7 +25,7 @@ export async function shapeOf(
   return shape
 }
 
-export function versionOf(shape: Shape, number = 1): Version {
+export function versionOf(shape: ProjectShape, number = 1): Version {
   return {
     number,
     bundle: 'b',
@@ -39,7 +39,7 @@ export function versionOf(shape: Shape, number = 1): Version {
 }
 
 /** A project at its first deploy. */
-export function projectOf(name: string, shape: Shape, fields: Partial<Project> = {}): Project {
+export function projectOf(name: string, shape: ProjectShape, fields: Partial<Project> = {}): Project {
   return {
     name,
     wanted: 'running',

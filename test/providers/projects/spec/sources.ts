@@ -2,10 +2,10 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
 import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
-import type { Disk } from '../../../../providers/projects/spec/disk.ts'
+import type { ProjectDisk } from '../../../../providers/projects/spec/disk.ts'
 import { remarkLine } from '../../../../providers/projects/spec/remark.ts'
 import { revisionDisk } from '../../../../providers/projects/spec/revision-disk.ts'
-import type { Entry } from '../../../../providers/sources/entry.ts'
+import type { SourceEntry } from '../../../../providers/sources/entry.ts'
 import { buildManifest, hashOf } from '../../../../providers/sources/manifest.ts'
 
 /** The content of files, by their paths. A path that ends with a slash is an empty folder. */
@@ -53,9 +53,9 @@ export function write(folder: string, files: Files): string {
 export type Tree = Readonly<Record<string, Files[string] | { readonly link: string }>>
 
 /** A revision of a source with these files. Scripts are executable. */
-export async function diskOf(name: string, tree: Tree): Promise<Disk> {
+export async function diskOf(name: string, tree: Tree): Promise<ProjectDisk> {
   const blobs = new Map<string, Buffer>()
-  const entries = Object.entries(tree).map(([path, content]): Entry => {
+  const entries = Object.entries(tree).map(([path, content]): SourceEntry => {
     if (path.endsWith('/')) return { kind: 'folder', path: path.slice(0, -1) }
     if (typeof content === 'object' && 'link' in content) return { kind: 'link', path, target: content.link }
     const bytes = Buffer.from(content)

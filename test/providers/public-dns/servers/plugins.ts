@@ -1,27 +1,27 @@
 /* How particular plugins of external-dns list and write, and what their DNS services make of it. None of them adjusts an address. */
-import type { Endpoint } from '../../../../providers/public-dns/webhook/endpoints.ts'
+import type { WebhookEndpoint } from '../../../../providers/public-dns/webhook/endpoints.ts'
 import type { Edits } from '../../../../providers/public-dns/webhook/plugin.ts'
 import type { ZoneRecord } from './test-zone.ts'
 
 /** The service behind a plugin. Each call may throw, which ends the write with a 500. */
 export interface Backend {
-  targetsOf(endpoint: Endpoint): readonly string[]
+  targetsOf(endpoint: WebhookEndpoint): readonly string[]
   /** Adds the targets one by one. */
-  add(endpoint: Endpoint, ttlSeconds?: number): void
-  remove(endpoint: Endpoint, targets: readonly string[]): void
+  add(endpoint: WebhookEndpoint, ttlSeconds?: number): void
+  remove(endpoint: WebhookEndpoint, targets: readonly string[]): void
   /** Has no effect if `work` throws. */
   atomically(work: () => void): void
 }
 
 interface Model {
-  list?(stored: Endpoint): readonly Endpoint[]
+  list?(stored: WebhookEndpoint): readonly WebhookEndpoint[]
   apply(edits: Edits, backend: Backend): void
 }
 
-const withoutTtl = ({ recordTTL: _, ...endpoint }: Endpoint): Endpoint => endpoint
-const isAddress = ({ recordType }: Endpoint): boolean => recordType === 'A' || recordType === 'AAAA'
+const withoutTtl = ({ recordTTL: _, ...endpoint }: WebhookEndpoint): WebhookEndpoint => endpoint
+const isAddress = ({ recordType }: WebhookEndpoint): boolean => recordType === 'A' || recordType === 'AAAA'
 
-function withoutWildcard(endpoint: Endpoint): Endpoint {
+function withoutWildcard(endpoint: WebhookEndpoint): WebhookEndpoint {
   if (endpoint.dnsName.includes('*')) throw new Error('no wildcards')
   return endpoint
 }
@@ -72,7 +72,7 @@ export const PLUGINS = {
   'AdGuard without the flag important': adGuard((target) => target.replace(/,[^,]*$/, '')),
   GoDaddy: {
     apply(edits, backend) {
-      const add = (endpoint: Endpoint) => backend.add(endpoint, Math.max(600, endpoint.recordTTL ?? 0))
+      const add = (endpoint: WebhookEndpoint) => backend.add(endpoint, Math.max(600, endpoint.recordTTL ?? 0))
       for (const old of edits.delete) backend.remove(old, backend.targetsOf(old))
       for (const each of edits.updateNew)
         backend.atomically(() => {
@@ -87,7 +87,7 @@ export const PLUGINS = {
 export type PluginName = keyof typeof PLUGINS
 
 /** What a plugin lists for the stored endpoints. */
-export function listedBy(name: PluginName, stored: readonly Endpoint[]): readonly Endpoint[] {
+export function listedBy(name: PluginName, stored: readonly WebhookEndpoint[]): readonly WebhookEndpoint[] {
   const model: Model = PLUGINS[name]
   return stored.flatMap((endpoint) => model.list?.(endpoint) ?? endpoint)
 }

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../../../../providers/public-dns/webhook/endpoints.ts'
+import type { WebhookEndpoint } from '../../../../providers/public-dns/webhook/endpoints.ts'
 import type { Edits } from '../../../../providers/public-dns/webhook/plugin.ts'
 import { type WebhookOptions, WebhookWriter } from '../../../../providers/public-dns/webhook/writer.ts'
 import { Faults } from './faults.ts'
@@ -26,12 +26,12 @@ interface Quirks {
 export interface FakeWebhook extends TestZone<WebhookOptions> {
   readonly quirks: Quirks
   /** By `TYPE name`. */
-  readonly endpoints: Map<string, Endpoint>
+  readonly endpoints: Map<string, WebhookEndpoint>
   /** Names that lost their last address, even for a moment. */
   readonly emptiedNames: string[]
 }
 
-const keyOf = ({ recordType, dnsName }: Pick<Endpoint, 'recordType' | 'dnsName'>): string =>
+const keyOf = ({ recordType, dnsName }: Pick<WebhookEndpoint, 'recordType' | 'dnsName'>): string =>
   `${recordType} ${dnsName.toLowerCase()}`
 
 /** Starts the fake with an empty zone. Without `markers` it holds no TXT records of writers. With `plugin` it acts as that one does. */
@@ -49,7 +49,7 @@ export async function startWebhook({
     kindOf: ({ method, url }) => (method === 'POST' && url.pathname === '/records' ? 'write' : 'read'),
     answer: (asked) => route(asked, fake, plugin),
   })
-  const endpoints = new Map<string, Endpoint>()
+  const endpoints = new Map<string, WebhookEndpoint>()
   const options = { zone, url: server.url, markers }
   const records = (): readonly ZoneRecord[] =>
     [...endpoints.values()].flatMap(({ dnsName, recordType: type, targets, recordTTL: ttlSeconds = 0 }) =>
@@ -108,7 +108,7 @@ function route({ method, url, headers, body }: Asked, fake: FakeWebhook, plugin?
       return ok(plugin ? listedBy(plugin, [...endpoints.values()]) : [...endpoints.values()])
     case 'POST /adjustendpoints':
       return ok(
-        JSON.parse(body).map((endpoint: Endpoint) => (plugin ? endpoint : adjusted(endpoint, quirks))),
+        JSON.parse(body).map((endpoint: WebhookEndpoint) => (plugin ? endpoint : adjusted(endpoint, quirks))),
       )
     case 'POST /records':
       if (plugin) return { status: applyAs(plugin, JSON.parse(body), fake) ? 204 : 500 }
@@ -118,7 +118,7 @@ function route({ method, url, headers, body }: Asked, fake: FakeWebhook, plugin?
   }
 }
 
-function adjusted(endpoint: Endpoint, { targetsMax }: Quirks): Endpoint {
+function adjusted(endpoint: WebhookEndpoint, { targetsMax }: Quirks): WebhookEndpoint {
   return {
     ...endpoint,
     targets: endpoint.targets.slice(0, targetsMax),
@@ -128,7 +128,8 @@ function adjusted(endpoint: Endpoint, { targetsMax }: Quirks): Endpoint {
 
 function applyEdits(edits: Partial<Edits>, { endpoints, quirks, emptiedNames }: FakeWebhook): boolean {
   const { create = [], updateOld = [], updateNew = [], delete: deletes = [] } = edits
-  const stands = (old: Endpoint): boolean => JSON.stringify(endpoints.get(keyOf(old))) === JSON.stringify(old)
+  const stands = (old: WebhookEndpoint): boolean =>
+    JSON.stringify(endpoints.get(keyOf(old))) === JSON.stringify(old)
   if (updateOld.map(keyOf).join() !== updateNew.map(keyOf).join()) return false
   if (![...deletes, ...updateOld].every(stands) || create.some((each) => endpoints.has(keyOf(each))))
     return false

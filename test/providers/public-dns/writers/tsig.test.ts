@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import t, { type Test } from 'tap'
-import { Connection } from '../../../../providers/public-dns/rfc2136/connection.ts'
+import { DnsConnection } from '../../../../providers/public-dns/rfc2136/connection.ts'
 import { parseKeyFile } from '../../../../providers/public-dns/rfc2136/key-file.ts'
 import { uint } from '../../../../providers/public-dns/rfc2136/wire.ts'
 import { KEY_FILE, type Part, signedAnswers, soa } from '../servers/signed-answers.ts'
@@ -17,7 +17,7 @@ async function answering(
   t: Test,
   parts: readonly Part[],
   onTheWay = (messages: Buffer[]) => messages,
-): Promise<Connection> {
+): Promise<DnsConnection> {
   const server = createServer((socket) => {
     socket.on('error', () => {})
     socket.once('data', (request: Buffer) => {
@@ -27,7 +27,7 @@ async function answering(
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
-  const connection = new Connection(
+  const connection = new DnsConnection(
     { zone: ZONE, apex: ZONE, server: { host: '127.0.0.1', port }, timeoutMs: 30_000, key },
     signal,
   )

@@ -1,10 +1,10 @@
 import t from 'tap'
-import { Breaker } from '../../../../providers/reach/any/breaker.ts'
+import { CopyBreaker } from '../../../../providers/reach/any/breaker.ts'
 import { type CopyCandidate, CopyLoad, pick } from '../../../../providers/reach/any/picker.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { fc } from '../../../fast-check.ts'
 
-const begin = (breaker: Breaker) => breaker.begin(() => {})
+const begin = (breaker: CopyBreaker) => breaker.begin(() => {})
 
 function candidate(clock: FakeTimers, distanceMs = 0, connectMs = 1): CopyCandidate {
   const load = new CopyLoad(clock)
@@ -14,7 +14,7 @@ function candidate(clock: FakeTimers, distanceMs = 0, connectMs = 1): CopyCandid
 
 t.test('each failed trial doubles the time up to 30 s, and a success begins anew', async (t) => {
   const clock = new FakeTimers()
-  const breaker = new Breaker(clock)
+  const breaker = new CopyBreaker(clock)
   const openMs = (): number => {
     begin(breaker).failed('refused')
     const startMs = clock.now()
@@ -28,7 +28,7 @@ t.test('each failed trial doubles the time up to 30 s, and a success begins anew
 
 t.test('connections that fail together count once, and there is one trial at a time', async (t) => {
   const clock = new FakeTimers()
-  const breaker = new Breaker(clock)
+  const breaker = new CopyBreaker(clock)
   for (const attempt of [begin(breaker), begin(breaker), begin(breaker)]) attempt.failed('refused')
   clock.advance(1000)
   t.equal(breaker.admits, true)
@@ -41,7 +41,7 @@ t.test('connections that fail together count once, and there is one trial at a t
 })
 
 t.test('one slow answer among quick ones trips nothing', async (t) => {
-  const breaker = new Breaker(new FakeTimers())
+  const breaker = new CopyBreaker(new FakeTimers())
   const slow = begin(breaker)
   begin(breaker).succeeded()
   slow.failed('slow')
@@ -53,7 +53,7 @@ t.test('whatever happens, a breaker admits again 30 s after its last connection 
   fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
       const clock = new FakeTimers()
-      const breaker = new Breaker(clock)
+      const breaker = new CopyBreaker(clock)
       const attempts = [begin(breaker)]
       for (const [what, number] of steps) {
         if (what === 'begin') attempts.push(begin(breaker))

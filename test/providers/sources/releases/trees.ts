@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { Blob, BlobReader } from '../../../../providers/sources/blobs.ts'
-import type { Entry } from '../../../../providers/sources/entry.ts'
+import type { SourceEntry } from '../../../../providers/sources/entry.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import {
   buildManifest,
@@ -24,7 +24,7 @@ export class Trees implements BlobReader {
 
   /** Keeps the blobs of these files, and those of their manifest. */
   async add(files: Files): Promise<Manifest> {
-    const entries = Object.entries(files).map(([path, text]): Entry => {
+    const entries = Object.entries(files).map(([path, text]): SourceEntry => {
       if (text === '/') return { kind: 'folder', path }
       if (text.startsWith('-> ')) return { kind: 'link', path, target: text.slice(3) }
       const blob = Buffer.from(text)

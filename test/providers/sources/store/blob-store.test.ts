@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { hashOf } from '../../../../providers/sources/manifest.ts'
 import { BlobStore } from '../../../../providers/sources/store/blob-store.ts'
-import { Disk } from '../../../../providers/sources/store/disk.ts'
+import { StoreDisk } from '../../../../providers/sources/store/disk.ts'
 import { silent } from '../../../consensus/cluster.ts'
 import { safety } from '../../../safety.ts'
 import { mountSmallDisk } from '../../../small-disk.ts'
@@ -16,7 +16,12 @@ function scene(t: Test, dataDir = folderOf(t)) {
   const folder = join(dataDir, 'site')
   const clock = new FakeClock()
   const open = () =>
-    new BlobStore(folder, { disk: new Disk(dataDir, 'n1'), clock, log: silent, bytesMax: () => 64 * MIB })
+    new BlobStore(folder, {
+      disk: new StoreDisk(dataDir, 'n1'),
+      clock,
+      log: silent,
+      bytesMax: () => 64 * MIB,
+    })
   const sweep = (store: BlobStore, hashes: readonly string[]) => {
     clock.advance(1)
     return store.sweep(

@@ -16,7 +16,7 @@ import type { Test } from 'tap'
 import { noLeader } from '../../../../consensus/errors.ts'
 import type { Member, MemberStatus } from '../../../../discovery/membership/types.ts'
 import type { BlobReader } from '../../../../providers/sources/blobs.ts'
-import type { Entry } from '../../../../providers/sources/entry.ts'
+import type { SourceEntry } from '../../../../providers/sources/entry.ts'
 import {
   buildManifest,
   entriesOf,
@@ -267,9 +267,9 @@ export class TestHost {
   }
 
   /** Stores files and their manifest, and records nothing. */
-  async store(files: Files, source = 'site', change = (entry: Entry) => entry): Promise<Manifest> {
+  async store(files: Files, source = 'site', change = (entry: SourceEntry) => entry): Promise<Manifest> {
     const writer = await this.copies.blobs(source).writer()
-    const entries: Entry[] = []
+    const entries: SourceEntry[] = []
     for (const [path, content] of Object.entries(files))
       entries.push(
         change({ kind: 'file', path, isExecutable: false, ...(await writer.add([Buffer.from(content)])) }),

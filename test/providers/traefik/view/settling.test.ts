@@ -1,15 +1,18 @@
 import t from 'tap'
-import type { Member, Objects } from '../../../../providers/traefik/parts/objects.ts'
+import type { DocumentObject, Objects } from '../../../../providers/traefik/parts/objects.ts'
 import { declaredIn } from '../../../../providers/traefik/syntax/declared.ts'
 import type { JsonObject } from '../../../../providers/traefik/syntax/json.ts'
 import { Settling, takesServerAway } from '../../../../providers/traefik/view/settling.ts'
 import { SnapshotMap } from '../../../../runtime/snapshot-map.ts'
 
 function objectsOf(config: JsonObject): Objects {
-  const objects = new Map<string, SnapshotMap<Member>>()
+  const objects = new Map<string, SnapshotMap<DocumentObject>>()
   for (const { section, kind, name, value } of declaredIn(config)) {
     const path = `${section}.${kind}`
-    objects.set(path, (objects.get(path) ?? new SnapshotMap<Member>()).with(name, { value, text: '' }))
+    objects.set(
+      path,
+      (objects.get(path) ?? new SnapshotMap<DocumentObject>()).with(name, { value, text: '' }),
+    )
   }
   return objects
 }

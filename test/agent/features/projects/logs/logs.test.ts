@@ -4,7 +4,7 @@ import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
-import { Pace } from '../../../../../agent/features/projects/logs/pace.ts'
+import { LogPace } from '../../../../../agent/features/projects/logs/pace.ts'
 import { LineSplitter } from '../../../../../providers/docker/engine/events.ts'
 import { until } from '../../../../until.ts'
 import { type LoggingCluster, loggingCluster } from './hosts.ts'
@@ -197,7 +197,7 @@ t.test('bad questions are refused, and so are too many', async (t) => {
 t.test(
   'timers get their turn between two pieces of costly work, however many streams there are',
   async (t) => {
-    const pace = new Pace()
+    const pace = new LogPace()
     const order: string[] = []
     const costly = (): void => {
       order.push('work')

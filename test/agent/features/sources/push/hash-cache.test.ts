@@ -2,20 +2,20 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import t from 'tap'
 import { cacheFileOf, HashCache } from '../../../../../agent/features/sources/push/hash-cache.ts'
 import { scan } from '../../../../../agent/features/sources/push/scan.ts'
-import { type FoundFile, walk } from '../../../../../agent/features/sources/push/walk.ts'
+import { type FileToPush, walk } from '../../../../../agent/features/sources/push/walk.ts'
 import { hashOf } from '../../../../../providers/sources/manifest.ts'
 import { safety } from '../../../../safety.ts'
 import { folderWith } from './folder.ts'
 
 const NOW_MS = 1_700_000_000_000
-const fileAt = (path: string, more: Partial<FoundFile> = {}): FoundFile => {
+const fileAt = (path: string, more: Partial<FileToPush> = {}): FileToPush => {
   return { path, size: 3, mtimeMs: 1000.25, ctimeMs: 2000.5, ino: 7, isExecutable: false, ...more }
 }
 const hashFor = (text: string): string => hashOf(Buffer.from(text))
 const FILES = ['a', 'b/ü', 'c'].map((path) => fileAt(path))
 const HASHES = FILES.map(({ path }) => hashFor(path))
 
-function saved(file: string, files: readonly FoundFile[] = FILES): HashCache {
+function saved(file: string, files: readonly FileToPush[] = FILES): HashCache {
   new HashCache(file).save(files, HASHES, NOW_MS)
   return new HashCache(file)
 }

@@ -13,12 +13,12 @@ import { createServer } from 'node:net'
 import t from 'tap'
 import { contentOf } from '../../../../../agent/features/sources/push/content.ts'
 import { excluding } from '../../../../../agent/features/sources/push/exclude.ts'
-import { type FoundFile, topOf, walk } from '../../../../../agent/features/sources/push/walk.ts'
+import { type FileToPush, topOf, walk } from '../../../../../agent/features/sources/push/walk.ts'
 import { safety } from '../../../../safety.ts'
 import { folderWith } from './folder.ts'
 
 const found = (top: string, ...patterns: string[]) => walk(top, excluding(patterns), () => {})
-const read = (top: string, file: FoundFile) => contentOf(top, file, Buffer.alloc)
+const read = (top: string, file: FileToPush) => contentOf(top, file, Buffer.alloc)
 
 void t.test('it finds files, links and empty folders, and leaves out .git', async (t) => {
   const top = folderWith(t, {
@@ -97,7 +97,7 @@ void t.test('a file that changes while it is read never gives its last chunk', a
   for (const [what, change] of Object.entries(changes)) {
     const top = folderWith(t, { big: content })
     utimesSync(`${top}/big`, 1, 1)
-    const file = found(top).files[0] as FoundFile
+    const file = found(top).files[0] as FileToPush
     t.ok(Buffer.concat([...read(top, file)]).equals(content))
     let bytes = 0
     const readAll = (): void => {
@@ -119,7 +119,7 @@ void t.test('what has taken the place of a file since the walk is not read', asy
   ]
   for (const make of places) {
     const top = folderWith(t, { a: 'one', b: 'two' })
-    const file = found(top).files[0] as FoundFile
+    const file = found(top).files[0] as FileToPush
     rmSync(`${top}/a`)
     make(`${top}/a`)
     t.throws(() => read(top, file).next(), /^"a" has changed/)

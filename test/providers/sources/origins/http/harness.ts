@@ -9,11 +9,11 @@ import type { Test } from 'tap'
 import type { Content } from '../../../../../providers/sources/blobs.ts'
 import { entriesOf, hashOf } from '../../../../../providers/sources/manifest.ts'
 import type { FetchJob, FetchResult } from '../../../../../providers/sources/origins/fetcher.ts'
-import { NETWORK, type Network } from '../../../../../providers/sources/origins/http/client.ts'
+import { type HttpNetworkOptions, NETWORK } from '../../../../../providers/sources/origins/http/client.ts'
 import { fetchHttp } from '../../../../../providers/sources/origins/http/fetch.ts'
 import { fetchS3 } from '../../../../../providers/sources/origins/s3/fetch.ts'
 import { FetchedTree, type KnownFiles } from '../../../../../providers/sources/origins/tree.ts'
-import type { Credentials, HttpOrigin, S3Origin } from '../../../../../providers/sources/source.ts'
+import type { HttpOrigin, OriginCredentials, S3Origin } from '../../../../../providers/sources/source.ts'
 
 interface Options {
   /** The value of the secret. */
@@ -21,7 +21,7 @@ interface Options {
   readonly stamp?: string | null
   readonly bytesMax?: number
   readonly signal?: AbortSignal
-  readonly network?: Partial<Network>
+  readonly network?: Partial<HttpNetworkOptions>
   readonly known?: KnownFiles
 }
 
@@ -34,7 +34,7 @@ const blobs = new Map<string, Buffer>()
 /** Fetches a URL into the tree that the agent uses. */
 export function fromHttp(
   url: string,
-  given: Partial<HttpOrigin & Credentials> & Options = {},
+  given: Partial<HttpOrigin & OriginCredentials> & Options = {},
 ): Promise<Outcome> {
   const origin = {
     kind: 'http',
@@ -52,7 +52,7 @@ export function fromHttp(
 export function fromS3(
   endpoint: string,
   url: string,
-  given: Partial<Omit<S3Origin, 'endpoint'> & Credentials> & Options = {},
+  given: Partial<Omit<S3Origin, 'endpoint'> & OriginCredentials> & Options = {},
 ): Promise<Outcome> {
   return run(
     fetchS3,
@@ -80,7 +80,7 @@ export async function serve(
 }
 
 /** A resolver that gives every name these addresses. */
-export function resolving(...addresses: readonly string[]): Network['lookup'] {
+export function resolving(...addresses: readonly string[]): HttpNetworkOptions['lookup'] {
   const all = addresses.map((address) => ({ address, family: address.includes(':') ? 6 : 4 }))
   return (_, options, done) =>
     process.nextTick(() => (options.all ? done(null, all) : done(null, addresses[0] ?? '', all[0]?.family)))
@@ -89,13 +89,13 @@ export function resolving(...addresses: readonly string[]): Network['lookup'] {
 export const refused = (message: RegExp) => ({ code: 'SRC_REFUSED', message })
 export const failed = (message: RegExp) => ({ code: 'SRC_FAILED', message })
 
-function credentialsOf({ value }: Options): Credentials {
+function credentialsOf({ value }: Options): OriginCredentials {
   return { secret: value === undefined ? null : 'login', user: null, ca: null }
 }
 
 async function run<Kind>(
-  fetcher: (job: FetchJob<Kind>, network: Network) => Promise<FetchResult | null>,
-  origin: Kind & Credentials,
+  fetcher: (job: FetchJob<Kind>, network: HttpNetworkOptions) => Promise<FetchResult | null>,
+  origin: Kind & OriginCredentials,
   {
     value,
     stamp = null,
