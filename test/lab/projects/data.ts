@@ -1,6 +1,6 @@
 /* A project with local data never starts without them, and a move loses none. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Host } from '../../real/hosts/hosts.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { quoted } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runCommand } from '../../real/command.ts'
-import type { Host } from '../../real/hosts/hosts.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { asAdmin } from '../lab.ts'
 import { makeImages } from '../machines/images.ts'
 import { eventually, type Scene } from '../scenes.ts'

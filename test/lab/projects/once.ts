@@ -1,6 +1,6 @@
 /* A project that runs once, under faults. The judges are the lines that its containers write, on the clock that all hosts share. */
 import { loadavg, uptime } from 'node:os'
-import type { Host } from '../../real/hosts/hosts.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { reportViolations } from '../../safety.ts'
 import { api } from '../contenders/constellation.ts'
 import { eventually, type Scene } from '../scenes.ts'

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
-import type { Host } from '../../real/hosts/hosts.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { api } from '../contenders/constellation.ts'
 import { nowMs } from '../machines/visitor.ts'
 import { eventually, type Scene } from '../scenes.ts'

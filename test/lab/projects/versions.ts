@@ -1,5 +1,5 @@
 /* The ways from one version of a site to another, each under the visitor. */
-import type { Host } from '../../real/hosts/hosts.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { asAdmin, SITE } from '../lab.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'

@@ -1,6 +1,6 @@
 /* A site with two copies under the eyes of the visitor, for scenes that count what updates and faults cost. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Host } from '../../real/hosts/hosts.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { SITE } from '../lab.ts'
 import { nowMs, type Outage } from '../machines/visitor.ts'
