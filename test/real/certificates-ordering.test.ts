@@ -104,7 +104,7 @@ t.test(
       await n1.kill()
       t.match(await renewal, { code: 0 })
       t.same([pebble.accounts(), pebble.orders(), pebble.issued()], [1, 4, 4])
-      t.ok([n2, n3].some((agent) => agent.log().some(({ msg }) => msg === 'resuming an order')))
+      t.ok([n2, n3].some((agent) => agent.log().some(({ event }) => event === 'order-resumed')))
       await until(
         async () => !(await bind.records()).some(({ name }) => name.startsWith('_acme-challenge')),
         { within: WITHIN_MS },

@@ -92,10 +92,7 @@ clusterTest('texts that others wrote lead nowhere else', { nodes: 0 }, async (t,
       { name: 'moved' },
       { name: 'split' },
     ])
-    t.equal(
-      agent.log().filter(({ msg }) => msg.includes(`aimed: constellation.check.http ${said}`)).length,
-      1,
-    )
+    t.equal(agent.log().filter(({ level, container }) => level === 40 && container === 'aimed').length, 1)
   })
 
   await t.test('the document has whole addresses and headers only', async (t) => {

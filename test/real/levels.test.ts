@@ -103,7 +103,7 @@ t.test('a cluster of 0.2.0 with 0.1.0 beside its secrets keeps its quorum', { sk
   await start(n2, '0.2.0')
   await n3.stop()
   await start(n3, '0.2.0')
-  await until(() => n1.agent.logText().includes('every member must run 0.2.0'), PATIENCE)
+  await until(() => hasAdopted(n1, LEVEL.features), PATIENCE)
   t.strictSame(await oldReleases(n1), [], 'with its last upgrade the level rises by itself')
 })
 
@@ -124,7 +124,7 @@ t.test('0.2.0 may come back until a level above its own is required', { skip, ti
   await start(n3, 'ours')
   await until(() => levels.refusal(LEVEL.levels) === null, PATIENCE)
   await levels.require(LEVEL.levels)
-  await until(() => [n1, n2].every(({ agent }) => agent.logText().includes('must run 0.3.0')), PATIENCE)
+  await until(() => [n1, n2].every((host) => hasAdopted(host, LEVEL.levels)), PATIENCE)
   await n3.kill()
   await start(n3, '0.2.0', { isKeptOut: true })
   await staysOut(t, n3, [n1, n2], '0.2.0')
@@ -247,4 +247,9 @@ async function run(
   const env = { CONSTELLATION_HTTP_ADDR: `unix://${agent.dataDir}.sock` }
   const { code, out, err } = await runInProcess(line.split(' '), { env, input })
   return { code, text: (out + err).replaceAll(/\s+/g, ' ') }
+}
+
+/** Whether the host has adopted `level` as the level of the cluster. */
+function hasAdopted({ agent }: Installation, level: number): boolean {
+  return agent.log().some(({ clusterLevel }) => clusterLevel === level)
 }

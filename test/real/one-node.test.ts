@@ -100,7 +100,7 @@ clusterTest('one node alone', { nodes: 0, timeoutMs: 110_000 }, async (t, cluste
   await t.test('dig asks an agent', { skip: withoutDns }, (t) => digAsks(t, agent, dnsmasq))
   await t.test('SIGUSR1 opens no debugger', async (t) => {
     agent.signal('SIGUSR1')
-    await until(() => agent.log().some(({ msg }) => msg.startsWith('SIGUSR1 ')), { why: 'it is heard' })
+    await until(() => agent.log().some(({ signal }) => signal === 'SIGUSR1'), { why: 'it is heard' })
     t.notMatch(readFileSync(agent.logFile, 'utf8'), 'Debugger listening')
   })
   await t.test('more connections than open files', (t) => moreConnectionsThanFiles(t, cluster, agent))

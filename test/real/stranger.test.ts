@@ -15,8 +15,6 @@ import { runsMs } from '../held-up.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { type Cluster, clusterTest, ms } from './cluster.ts'
 
-const BELIEVED = new RegExp(`${SAID_BY_A_STRANGER}|runs elsewhere too|so it yields`)
-
 /** It goes on for at least this long, and always restarts every node once alone and once with the others. */
 const MS_MIN = Number(process.env.CONSTELLATION_TEST_STRANGER_S ?? 0) * 1_000
 /** As many as an agent lets one address have before it cuts some. */
@@ -67,7 +65,12 @@ clusterTest(
     } while (performance.now() < until)
     stop.abort()
     for (const agent of cluster.agents) {
-      const believed = agent.log().filter((record) => BELIEVED.test(JSON.stringify(record)))
+      const believed = agent
+        .log()
+        .filter(
+          (record) =>
+            record.reason === 'identity_in_use' || JSON.stringify(record).includes(SAID_BY_A_STRANGER),
+        )
       t.strictSame(believed, [], `${agent.name} neither believes nor repeats what it was told`)
     }
     t.comment(

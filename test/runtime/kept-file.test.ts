@@ -23,7 +23,7 @@ t.test('what a flush could not write is written when there is room again', async
   const { file, lines, free } = await blocked(t, 60_000)
   file.save(() => 'one')
   await t.rejects(file.flush(), { code: 'EEXIST' })
-  t.match(lines.at(-1)?.msg, /^cannot write .*state\.json, trying again$/)
+  t.match(lines.at(-1), { level: 50, file: file.path, err: { code: 'EEXIST' } })
   await free()
   await until(async () => (await readFile(file.path, 'utf8').catch(() => '')) === 'one', {
     why: 'it is written',

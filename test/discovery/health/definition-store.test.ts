@@ -13,7 +13,7 @@ t.test('definitions that could not be written are written when there is room aga
   const store = new DefinitionStore({ dataDir, retryMs: 10 }, { log })
   store.save([])
   await t.rejects(store.flush(), { code: 'HLT_FILE_FAILED' })
-  t.match(lines.at(-1)?.msg, /^cannot write .*checks\.json, trying again$/)
+  t.match(lines.at(-1), { level: 50, file: join(dataDir, 'checks.json') })
   await rm(dataDir)
   await mkdir(dataDir, { recursive: true })
   await until(async () => (await readFile(store.path, 'utf8').catch(() => '')) !== '', {

@@ -70,7 +70,7 @@ t.test('three nodes find each other through one address and keep connected', asy
   }
   await until(() => [a, b, c].every((x) => x.mesh.connected().length === 2), { why: 'full mesh' })
   t.equal(b.mesh.address('c'), 'c:7946', 'the mesh is told where the others are')
-  t.equal(b.lines.filter((l) => l.msg === 'joined the cluster').length, 1)
+  t.equal(b.lines.filter(({ event }) => event === 'self-joined').length, 1)
   t.match(await b.metrics.metrics(), /constellation_swim_members\{status="alive"\} 3/)
 })
 
@@ -93,7 +93,7 @@ t.test('a lost process is failed soon, a leave is told at once', async (t) => {
   t.same(seen, ['c alive suspect', 'c suspect failed'])
   // It joined a moment ago, so it has to be quiet first.
   await until(() => events().length > 0, { within: 20_000, why: () => ['told', events()] })
-  t.match(events(), [{ msg: /^member c failed/ }], 'outside, a suspicion is no event')
+  t.match(events(), [{ level: 40, event: 'failed' }], 'outside, a suspicion is no event')
   const text = await a.metrics.metrics()
   t.match(text, /constellation_swim_suspicions_total\{origin="own"\} 1/)
   t.match(text, /constellation_swim_suspicions_refuted_total 0/)
@@ -328,7 +328,7 @@ t.test('a failed member can be made to leave, by name or id; a living one not', 
   b.membership.forceLeave('c', { prune: true })
   await until(() => [a, b].every((x) => statuses(x).length === 2), { why: 'forgotten' })
   t.throws(() => a.membership.forceLeave('c'), { code: 'MBR_UNKNOWN_MEMBER' })
-  t.ok(b.lines.some((l) => l.level === 40 && l.msg === 'three is forgotten by an operator'))
+  t.ok(b.lines.some(({ level, member, prune }) => level === 40 && member === 'three' && prune === true))
 })
 
 t.test('round trips are estimated between any two members', async (t) => {
@@ -428,12 +428,7 @@ t.test('that nobody listens yet is a warning from the third time on', async (t) 
   t.same(
     tries()
       .slice(0, 4)
-      .map(({ level, msg }) => [level, msg.split(':')[0]]),
-    [
-      [20, 'cannot reach nobody'],
-      [20, 'cannot reach nobody'],
-      [40, 'cannot join through nobody'],
-      [20, 'cannot reach nobody'],
-    ],
+      .map(({ level }) => level),
+    [20, 20, 40, 20],
   )
 })

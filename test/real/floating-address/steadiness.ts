@@ -30,12 +30,14 @@ export async function flapsUnder(
 ): Promise<{ moves: number; gaps: number[]; terms: number }> {
   const holder = await scene.settled()
   const count = async () => ({
-    moves: scene.agents.flatMap(
-      (agent) => agent.logText().match(/"lb_leader".*this node holds a lease/g) ?? [],
+    moves: scene.agents.flatMap((agent) =>
+      agent.log().filter(({ lease, event }) => lease === 'lb_leader' && event === 'acquired'),
     ).length,
     terms: (await holder.status()).term,
   })
   const before = await count()
+  if (before.moves === 0)
+    throw new Error('no log shows the first grant of lb_leader, so moves cannot be counted')
   const since = performance.now()
   const end = await strain(scene)
   await visitFor(scene, ms).finally(end)

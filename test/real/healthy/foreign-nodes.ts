@@ -13,7 +13,7 @@ const WATCH_MS = 4000
 function refusals(agent: AgentProcess): readonly { readonly reason: unknown; readonly msg: string }[] {
   return agent
     .log()
-    .filter(({ part, level, msg }) => part === 'mesh' && level >= 40 && msg.startsWith('refused peer at '))
+    .filter(({ part, level, reason }) => part === 'mesh' && level >= 40 && reason !== undefined)
     .map(({ reason, msg }) => ({ reason, msg }))
 }
 
@@ -90,7 +90,8 @@ export async function foreignNodes(t: Test, cluster: Cluster): Promise<void> {
       t.equal(ready.status, 503)
     }),
   )
-  const warnings = () => lonely.log().filter(({ level, msg }) => level >= 40 && msg.includes(String(nobody)))
+  const warnings = () =>
+    lonely.log().filter(({ level, address }) => level >= 40 && address === `127.0.0.1:${nobody}`)
   await until(() => warnings().length > 0, { why: 'the lonely one says whom it cannot reach' })
   t.equal(warnings().length, 1, 'once')
   for (const { agent, reason } of strangers) {

@@ -38,7 +38,7 @@ export async function movedAndWiped(t: Test, cluster: Cluster): Promise<void> {
     rmSync(join(wiped.dataDir, 'raft'), { recursive: true })
     wiped.start()
     const line = await until(
-      () => wiped.log().find(({ level, msg }) => level === 40 && msg.includes('comes without its log')),
+      () => wiped.log().find(({ level, code }) => level === 40 && code === 'CST_LOG_DAMAGED'),
       { why: 'it says why it is not let in' },
     )
     t.match(

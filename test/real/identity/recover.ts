@@ -9,7 +9,7 @@ import { raftStatus, shaped } from '../raft-peers.ts'
 
 /** How often an agent has led since the test began. */
 function ledBy(agent: AgentProcess): number {
-  return agent.log().filter(({ msg }) => msg === 'this node leads the cluster').length
+  return agent.log().filter(({ isLeader }) => isLeader === true).length
 }
 
 /** Makes a cluster out of one survivor, and brings the dead back. */
@@ -39,6 +39,7 @@ export async function recoverFromOne(t: Test, cluster: Cluster): Promise<void> {
   t.comment(`leads ${ms(performance.now() - started)} after its start`)
   for (let i = 0; i < 20; i++) t.equal(await n1.get(`k${i}`), `value ${i}`)
   t.equal(await n1.put('after', 'recovery'), true)
+  t.ok(ledBy(n1) > 0, 'the log shows when a node becomes the leader')
   const recovered = (await n1.status()).clusterId
   t.match(recovered, new RegExp(`^${clusterId}\\+1-[0-9a-f]{8}$`))
   await until(() => !existsSync(join(n1.dataDir, 'raft.before-recovery')), { why: 'the backup is gone' })
@@ -76,7 +77,7 @@ export async function recoverFromOne(t: Test, cluster: Cluster): Promise<void> {
       t.equal((await dead.ask('/readyz')).status, 503)
       t.equal(await dead.put('k0', 'of the dead'), false)
       const line = await until(
-        () => dead.log().find(({ level, msg }) => level === 50 && msg.includes('was recovered without it')),
+        () => dead.log().find((line) => line.level === 50 && line.clusterId === recovered),
         { why: `${dead.name} says what to do` },
       )
       t.match(line.msg, /constellation invite.*--replace/)

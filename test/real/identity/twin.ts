@@ -10,10 +10,19 @@ const ERROR = 50
 const FATAL = 60
 const WATCH_MS = 2_000
 
-const said = (agent: AgentProcess, what: RegExp) =>
-  until(() => agent.log().find(({ level, msg }) => level === ERROR && what.test(msg)), {
-    why: `${agent.name} says ${what}`,
-  })
+/** Waits for an error about an identity in use that tells the operator this address. */
+const said = (agent: AgentProcess, address: RegExp) =>
+  until(
+    () =>
+      agent
+        .log()
+        .find(
+          ({ level, reason, msg }) => level === ERROR && reason === 'identity_in_use' && address.test(msg),
+        ),
+    {
+      why: `${agent.name} names ${address}`,
+    },
+  )
 const at = ({ ports }: AgentProcess) => new RegExp(`127\\.0\\.0\\.1:${ports.mesh}\\b`)
 
 /** Starts copies of a data directory beside the node it is of, and in its place. */
@@ -40,8 +49,7 @@ export async function copies(t: Test, cluster: Cluster): Promise<void> {
       t.equal(await leader.put(name, '1'), true)
       const started = performance.now()
       twin.start()
-      const line = await said(twin, /^the identity of this node .* runs elsewhere too: /)
-      t.match(line.msg, at(first))
+      await said(twin, at(first))
       t.match((await said(leader, at(twin))).msg, at(first))
       await said(first, at(twin))
       t.comment(`told ${ms(performance.now() - started)} after the start`)
@@ -71,8 +79,8 @@ export async function copies(t: Test, cluster: Cluster): Promise<void> {
     t.match(await first.exited, { code: 1 })
     const line = first.log().find(({ level }) => level === FATAL)
     t.match(line, {
-      msg: 'consensus stopped on this node',
       err: {
+        code: 'CST_LOG_DAMAGED',
         message: /^the log of this node ends at entry \d+, but .* older copy.* start it again as a new node/,
       },
     })

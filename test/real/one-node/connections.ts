@@ -95,7 +95,7 @@ export async function moreConnectionsThanFiles(
 
   t.equal(await failures(), failuresBefore, 'the other node never missed it')
   t.match(
-    few.log().find(({ msg }) => msg.includes('refused')),
+    few.log().find(({ connectionsMax }) => connectionsMax !== undefined),
     { level: 40, msg: /LimitNOFILE.*ulimit -n/ },
   )
   await cluster.forget(few)

@@ -9,7 +9,7 @@ import { runCli } from '../cli.ts'
 export async function reload(t: Test, agent: AgentProcess, config: string): Promise<void> {
   const write = (level: string, more = ''): void => writeFileSync(config, `log: { level: ${level} }\n${more}`)
   const reloads = () => agent.log().filter(({ changed }) => Array.isArray(changed) && changed.length > 0)
-  const said = (text: RegExp) => agent.log().filter(({ msg }) => text.test(msg))
+  const failures = () => agent.log().filter(({ level, signal }) => level === 50 && signal === 'SIGHUP')
 
   write('debug')
   agent.signal('SIGHUP')
@@ -26,8 +26,8 @@ export async function reload(t: Test, agent: AgentProcess, config: string): Prom
   write('info', 'nod: {}\n')
   const pid = agent.pid
   agent.signal('SIGHUP')
-  await until(() => said(/the configuration was not reloaded/)[0], { why: 'the broken file is reported' })
-  const [line, ...more] = said(/the configuration was not reloaded/)
+  await until(() => failures()[0], { why: 'the broken file is reported' })
+  const [line, ...more] = failures()
   t.strictSame(more, [], 'one line')
   t.match(line?.msg, /agent\.yaml:2: nod: unknown key; did you mean "node"\?/)
   t.comment(line?.msg ?? '')
@@ -37,7 +37,8 @@ export async function reload(t: Test, agent: AgentProcess, config: string): Prom
 
   rmSync(config)
   agent.signal('SIGHUP')
-  await until(() => said(/not reloaded: .*no such file/)[0], { why: 'the missing file is reported' })
+  const missing = await until(() => failures()[1], { why: 'the missing file is reported' })
+  t.match(missing.msg, /no such file/)
 
   const named = () => agent.ask('/readyz', { headers: { host: 'agent.example.com' } })
   t.equal((await named()).status, 403)

@@ -36,7 +36,7 @@ export async function serviceFiles(t: Test, cluster: Cluster, directory: string)
   await agent.ask('/v1/agent/service/register', { ...put, body: '{"Name":"api"}' })
   write('clash.yaml', 'name: api\n')
   await until(
-    async () => agent.log().some(({ msg }) => /clash\.yaml is not taken: the id "api" belongs/.test(msg)),
+    () => agent.log().some(({ level, file }) => level === 40 && file === join(directory, 'clash.yaml')),
     { why: 'it is refused' },
   )
 

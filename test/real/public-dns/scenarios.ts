@@ -42,7 +42,10 @@ async function firstSteps(t: Test, scene: Scene): Promise<void> {
   await scene.holder('dns_writer', cluster.others(n1))
   await scene.holder('lb_leader')
   await scene.reports('unconfirmed', n1)
-  t.match(n1.logText(), `${LATE_KEY} does not exist`)
+  t.ok(
+    n1.log().some(({ level, zone, msg }) => level === 40 && zone === bind.zone && msg.includes(LATE_KEY)),
+    'a warning names the missing key file',
+  )
   t.match(await dns('plan'), { code: 0, out: /create +\*\.n3\..* 192\.0\.2\.3 .*Nothing is written until/s })
   t.strictSame(writes(scene), [0, 0])
   t.match(await dns('check'), { code: 1, err: `failed: credentials (${bind.zone})` })
@@ -142,15 +145,15 @@ async function partitions(t: Test, scene: Scene): Promise<void> {
   const [writer, a, b] = await roles(scene)
   const { agents } = scene.cluster
   const watch = new LeaseWatch(t, agents)
-  const written = () =>
-    writer.log().filter(({ record, fencingToken }) => record !== undefined && fencingToken !== undefined)
+  const written = (agent: AgentProcess) =>
+    agent.log().filter(({ record, fencingToken }) => record !== undefined && fencingToken !== undefined)
       .length
-  const writtenBefore = written()
+  const writtenBefore = written(writer)
   scene.isolate([writer])
   await scene.right([a, b])
   await scene.reports('in-sync', a)
-  t.match(a.logText() + b.logText(), /"fencingToken":\d+,"msg":"a DNS record was written"/)
-  t.equal(written(), writtenBefore, 'the one cut off does not write its own picture')
+  t.ok(written(a) + written(b) > 0, 'the majority logs its writes with a fencing token')
+  t.equal(written(writer), writtenBefore, 'the one cut off does not write its own picture')
   const tokens = () =>
     Promise.all(agents.map(async (agent) => (await agent.leases()).map(({ fencingToken }) => fencingToken)))
   scene.isolate([a])

@@ -1,4 +1,7 @@
 import t from 'tap'
+import type { MemberEvent } from '../../../discovery/membership/core/flap-damper.ts'
+import { MemberLog } from '../../../discovery/membership/member-log.ts'
+import { capturedLog } from '../../discovery/mesh/cluster.ts'
 import { Excuses } from './false-deaths.ts'
 import { type Verdict, verdictOf } from './verdicts.ts'
 
@@ -54,16 +57,21 @@ t.test('a node that has just started may repeat what it is told first, and only 
 })
 
 t.test('verdicts are read from the log of an agent', async (t) => {
-  const line = (msg: string) =>
-    JSON.stringify({ level: 40, time: '2026-11-21T12:00:00.250Z', member: 'n2', msg })
-  const at = Date.parse('2026-11-21T12:00:00.250Z')
-  t.strictSame(verdictOf('n1', line('member n2 failed')), failed('n1', 'n2', at))
-  t.strictSame(verdictOf('n1', line('member n2 is alive')), alive('n1', 'n2', at))
+  const time = '2026-11-21T12:00:00.250Z'
+  const at = Date.parse(time)
+  const verdictsOf = (type: MemberEvent['type'], flaps = 0) => {
+    const { lines, log } = capturedLog()
+    const member = { name: 'n2' } as MemberEvent['member']
+    new MemberLog('n1', log).event({ type, member, coalesced: flaps, flaps })
+    return lines.map((line) => verdictOf('n1', JSON.stringify({ ...line, time })))
+  }
+  t.strictSame(verdictsOf('failed'), [failed('n1', 'n2', at)])
+  t.strictSame(verdictsOf('joined'), [alive('n1', 'n2', at)])
   t.strictSame(
-    verdictOf('n1', line('member n2 is alive, after 1 changes that were not told')),
-    alive('n1', 'n2', at),
-    'of one that flapped as well',
+    verdictsOf('back', 3),
+    [alive('n1', 'n2', at), null],
+    'the warning about flapping is no verdict',
   )
-  t.equal(verdictOf('n1', line('members changed')), null)
+  t.equal(verdictOf('n1', JSON.stringify({ time, member: 'n2', event: 'self-joined' })), null)
   t.equal(verdictOf('n1', 'Error: member n2 failed'), null)
 })

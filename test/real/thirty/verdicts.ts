@@ -1,3 +1,4 @@
+import type { MemberEvent } from '../../../discovery/membership/core/flap-damper.ts'
 import { LogFollower } from './log-follower.ts'
 
 /** What one node said in its log about another. `at` is the time of day in ms. */
@@ -8,21 +9,20 @@ export interface Verdict {
   readonly at: number
 }
 
-const MESSAGE = /^member (\S+) (failed|left|is alive)(?:$|,)/
+const VERDICTS: Readonly<Record<string, Verdict['what']>> = {
+  joined: 'alive',
+  back: 'alive',
+  failed: 'failed',
+  left: 'left',
+} satisfies Record<MemberEvent['type'], Verdict['what']>
 
 /** Reads one line of an agent's log; null if it is no verdict on a member. */
 export function verdictOf(observer: string, line: string): Verdict | null {
-  if (!line.startsWith('{') || !line.includes('"msg":"member ')) return null
-  const { time, msg } = JSON.parse(line) as { readonly time: string; readonly msg: string }
-  const match = MESSAGE.exec(msg)
-  if (match === null) return null
-  const [, member = '', what = ''] = match
-  return {
-    observer,
-    member,
-    what: what === 'is alive' ? 'alive' : (what as 'failed' | 'left'),
-    at: Date.parse(time),
-  }
+  if (!line.startsWith('{') || !line.includes('"event":')) return null
+  const { time, member, event } = JSON.parse(line) as { time: string; member?: string; event: string }
+  const what = VERDICTS[event]
+  if (member === undefined || what === undefined) return null
+  return { observer, member, what, at: Date.parse(time) }
 }
 
 /** Follows the logs of all agents: every verdict, in order of their reading. */

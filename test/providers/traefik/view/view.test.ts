@@ -290,7 +290,7 @@ t.test('a mass disappearance is held back for a while, and then let through', (t
   set(dead(1, 2, 3))
   t.same(view.document().body, body)
   t.same(view.document().held, ['http.services.s1', 'http.services.s2', 'http.services.s3'])
-  t.match(JSON.parse(lines[0] ?? '{}'), { count: 3, msg: /held back/ })
+  t.match(JSON.parse(lines[0] ?? '{}'), { level: 40, count: 3, first: view.document().held })
   set(dead(1, 2, 3, 4))
   t.same(view.document().body, body, 'more of them')
   time.at += 59_999

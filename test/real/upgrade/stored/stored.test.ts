@@ -198,6 +198,8 @@ async function revokedStaysOut(t: Test, { cluster, n1 }: Host, fixture: Fixture)
   const n2 = await cluster.add('n2')
   writeFiles(n2.dataDir, fixture.revoked)
   n2.start()
-  await until(() => /revoked/.test(n2.logText()), { why: () => [n1.logText(), n2.logText()] })
+  await until(() => n2.log().some(({ reason }) => reason === 'revoked'), {
+    why: () => [n1.logText(), n2.logText()],
+  })
   t.match(await n1.nodes(), [{ name: 'n1' }], 'the revoked host stays out, although it has the new key')
 }
