@@ -103,7 +103,7 @@ async function upgrades(t: Test, host: Host): Promise<void> {
 async function reloads(t: Test, host: Host): Promise<void> {
   await host.must('dpkg --remove procps')
   t.equal((await host.run('systemctl reload constellation')).code, 0)
-  await until(() => host.must('journalctl -u constellation | grep "configuration changed"'))
+  await until(() => host.must(`journalctl -u constellation | grep -F '"changed":[]'`))
 }
 
 async function leaves(t: Test, host: Host): Promise<void> {

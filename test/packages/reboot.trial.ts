@@ -16,15 +16,16 @@ sed -i '/^ExecStart=/s/$/ --pause 100ms/' /lib/systemd/system/constellation-rebo
 systemctl daemon-reload; systemctl enable --now web; rm /root/times
 constellation services register --name web --port 8080 --check-tcp 127.0.0.1:8080 --interval 1s`
 
-/** Waits until the host is in service in another boot. */
-async function isBack(host: Host, boot: string): Promise<void> {
+/** Waits until the host is in service in another boot. A failure shows the journals of `all`, since any host may hold the lock. */
+async function isBack(host: Host, boot: string, all: readonly Host[]): Promise<void> {
   const state = async () =>
     JSON.parse(
       await host.must('curl -sf --unix-socket /run/constellation/agent.sock localhost/api/v1/reboot'),
     )
   await until(async () => (await host.booted()) !== boot && (await state()).phase === null, {
     within: 180_000,
-    why: () => host.must('journalctl -n 30 -u constellation-reboot -u constellation'),
+    why: () =>
+      all.map((each) => each.must('journalctl -n 30 -u constellation-reboot -u constellation').catch(String)),
   })
 }
 
@@ -33,6 +34,19 @@ async function timesOf(host: Host, text: string): Promise<number[]> {
   const lines = await host.must(`journalctl -o short-unix | grep -F '${text}'`)
   return lines.split('\n').map((line) => Number.parseFloat(line) * 1000)
 }
+
+t.test('a command of a test does not hold up a reboot', { skip: hostsUnavailable() ?? false }, async (t) => {
+  const hosts = await Hosts.open(PACKAGES)
+  t.teardown(() => hosts.close())
+  const host = await hosts.boot('n1')
+  const boot = await host.booted()
+  // A shutdown stops all processes only for a moment. This command is stopped long enough for its parent to notice.
+  const command = host.run('(sleep 1; systemctl reboot) & kill -STOP $$; sleep 100')
+  await until(async () => (await host.must('cat /proc/sys/kernel/random/boot_id')) !== boot, {
+    within: 60_000,
+  })
+  t.not((await command).code, 0, 'the shutdown ends the command')
+})
 
 t.test('hosts reboot one at a time', { skip: hostsUnavailable() ?? false }, async (t) => {
   const hosts = await Hosts.open(PACKAGES)
@@ -50,11 +64,11 @@ t.test('hosts reboot one at a time', { skip: hostsUnavailable() ?? false }, asyn
       three.map(async (host) => {
         const boot = await host.booted()
         await host.must('touch /run/reboot-required; systemctl enable --now constellation-reboot.timer')
-        await isBack(host, boot)
+        await isBack(host, boot, three)
         return [
           ...(await timesOf(host, 'drained: clients')),
           ...(await host.must('cat /root/times')).split('\n').map(Number),
-          ...(await timesOf(host, 'has finished its reboot')),
+          ...(await timesOf(host, '"event":"reboot-finished"')),
         ]
       }),
     )
@@ -85,7 +99,7 @@ t.test('hosts reboot one at a time', { skip: hostsUnavailable() ?? false }, asyn
         code: 0,
         err: 'rebooting: ',
       })
-      await isBack(n1, boot)
+      await isBack(n1, boot, three)
     },
   )
 })

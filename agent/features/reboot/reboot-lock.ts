@@ -160,7 +160,8 @@ export class RebootLock {
       this.#with.conditions.checkAgain()
       await this.#write(keys.update({ ...absence, phase: 'returning' }))
     } else if (!keys.isCordoned || this.#toReturn(absence).length === 0) {
-      if (await this.#write(keys.finish())) this.#with.log.info('this node has finished its reboot')
+      if (await this.#write(keys.finish()))
+        this.#with.log.info({ event: 'reboot-finished' }, 'this node has finished its reboot')
     }
   }
 

@@ -66,7 +66,9 @@ export class Host {
   async run(command: string, input = ''): Promise<Finished> {
     const [program = '', ...words] = this.enter()
     // As a login does, the command gets a session of its own, and with it its own share of the processors.
-    return runCommand(program, [...words, 'setsid', '--wait', 'sh', '-ec', command], {
+    // setsid forks instead of nsenter. A shutdown briefly stops all processes, and nsenter would then stop itself for good and
+    // leave a zombie, for which systemd waits three minutes.
+    return runCommand(program, ['--no-fork', ...words, 'setsid', '--fork', '--wait', 'sh', '-ec', command], {
       env: { PATH, HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' },
       timeoutMs: COMMAND_MS_MAX,
       input,
