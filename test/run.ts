@@ -14,11 +14,11 @@
  */
 import { spawn } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, matchesGlob } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Report, readReports } from './report.ts'
 
-const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [FILE or PATTERN ...]
+const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--except PATTERN ...] [FILE or PATTERN ...]
 
   npm test                                       all files without the line "// @long"
   npm run test:long                              all files with it
@@ -44,6 +44,7 @@ const TOGETHER = join(import.meta.dirname, 'together.ts')
 const { values, positionals } = parseArgs({
   options: {
     jobs: { type: 'string', short: 'j', default: '6' },
+    except: { type: 'string', multiple: true, default: [] },
     long: { type: 'boolean', default: false },
     timeout: { type: 'string', short: 't', default: '400' },
     help: { type: 'boolean', short: 'h', default: false },
@@ -65,7 +66,9 @@ else process.exitCode = await main()
 async function main(): Promise<number> {
   const isNamed = positionals.length > 0
   const found = globSync(isNamed ? positionals : ['test/**/*.test.ts']).sort()
-  const files = isNamed ? found : found.filter((file) => isLong(file) === values.long)
+  const suite = isNamed ? found : found.filter((file) => isLong(file) === values.long)
+  const excepted = suite.filter((file) => values.except.some((pattern) => matchesGlob(file, pattern)))
+  const files = suite.filter((file) => !excepted.includes(file))
   if (files.length === 0) {
     process.stderr.write(
       `no test file is ${isNamed ? `called ${positionals.join(' or ')}` : 'there to run'}\n`,
@@ -87,6 +90,7 @@ async function main(): Promise<number> {
   )
   const last = [...first.filter((report) => !getsSecondTry(report)), ...again]
 
+  list('left out by --except', excepted)
   list(
     'skipped',
     last.flatMap(({ file, skipped }) => skipped.map((why) => `${file}: ${why}`)),
@@ -105,7 +109,7 @@ async function main(): Promise<number> {
       .filter(({ violations }) => violations.length > 0)
       .map(({ file, violations, failures }) => indented(file, [...violations, ...failures])),
   )
-  const left = found.length - files.length
+  const left = found.length - suite.length
   if (left > 0) print('', `files left to \`${values.long ? 'npm test' : 'npm run test:long'}\`: ${left}`)
   list(
     'passed only on the second try',

@@ -85,15 +85,16 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options.bare)
 
   const rounds = isShort ? 1 : options.rounds
-  const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
-  const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
-  await closeLabs()
-  const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
-  await closeLabs()
+  // The rows need both cores, so they come after the package trials, which CI starts together with the lab, have ended.
   const projects =
     groups.length === 0
       ? []
       : await playProjects(await installed(ACCESS, { shared, labs, tell }), groups, { rounds, isShort, tell })
+  await closeLabs()
+  const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
+  await closeLabs()
+  const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
+  const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
   const verdicts = [
     ...judged.flatMap(({ problems }) => Object.values(problems)),
     ...[...certificates, ...rented, ...projects].map(({ error }) => (error === null ? [] : [error])),

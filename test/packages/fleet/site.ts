@@ -34,7 +34,7 @@ export interface Site {
 }
 
 /** The files of a Debian with sshd, Python and cloud-init. */
-export function fleetRoot(): Promise<string> {
+function fleetRoot(): Promise<string> {
   return debianRoot(PACKAGES)
 }
 
