@@ -28,8 +28,8 @@ export interface Contender {
   routesVersion?(host: Host): Promise<string>
   /** The shell command for root that routes `NAME.example.com` to a port of its host. It should start fast: its time counts. */
   register(name: string, port: number): string
-  /** The shell command that ends such a route. */
-  deregister(name: string): string
+  /** Ends such a route on the host that has registered it. */
+  deregister(lab: Lab, host: Host, name: string): Promise<unknown>
   /** Counters that stand still unless something flaps, by names that people can read. The lab itself watches the address. */
   counters(lab: Lab): Promise<Record<string, number>>
   /**

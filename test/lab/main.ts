@@ -85,7 +85,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options.bare)
 
   const rounds = isShort ? 1 : options.rounds
-  // The rows need both cores, so they come after the package trials, which CI starts together with the lab, have ended.
+  // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
   const projects =
     groups.length === 0
       ? []

@@ -1,6 +1,7 @@
 import { connect } from 'node:net'
 import { httpRequest } from '../../../runtime/http-request.ts'
 import type { Host } from '../../real/hosts/host.ts'
+import { until } from '../../until.ts'
 import type { Contender, Found } from '../contender.ts'
 import type { Lab } from '../lab.ts'
 import { QUICK_START, type Step, stepsOf, typeSteps } from '../quick-start.ts'
@@ -41,10 +42,19 @@ export function constellation(access: 'off' | 'on', edit = (step: Step) => step)
       const service = JSON.stringify({ Name: name, Port: port, Tags: tags })
       return `${PUT} localhost/v1/agent/service/register -d '${service}'`
     },
-    deregister: (name) => `${PUT} localhost/v1/agent/service/deregister/${name}`,
+    deregister: (lab, host, name) =>
+      removeService(lab, host, name, `${PUT} localhost/v1/agent/service/deregister/${name}`),
     counters,
     findings,
   }
+}
+
+/** Removes the service of `NAME.example.com` with `command`, and its routers too. They would otherwise be a finding for `providers.traefik.grace`. */
+export async function removeService(lab: Lab, host: Host, name: string, command: string): Promise<void> {
+  await host.must(`constellation settings set providers.traefik.grace 0s; ${command}`)
+  await until(async () => !(await ask(host, '/api/v1/traefik')).includes(`${name}.example.com`))
+  await lab.whole()
+  await host.must('constellation settings unset providers.traefik.grace')
 }
 
 /** Asks the agent of a host for `/api/v1/PATH`. This takes far less processor time from the hosts than a command. */

@@ -49,7 +49,7 @@ export function keepalived(isTuned: boolean): Contender {
       const service = JSON.stringify({ Name: name, Port: port, Tags: tags(name, `${name}.example.com`) })
       return `${CURL} -X PUT ${CONSUL}/agent/service/register -d '${service}'`
     },
-    deregister: (name) => `${CURL} -X PUT ${CONSUL}/agent/service/deregister/${name}`,
+    deregister: (_, host, name) => host.must(`${CURL} -X PUT ${CONSUL}/agent/service/deregister/${name}`),
     counters: async (lab) => {
       const count = async (unit: string, line: string): Promise<number> => {
         const counts = await lab.onAll(`journalctl -u ${unit} | grep -c '${line}' || true`)

@@ -146,7 +146,7 @@ async function newRoute(lab: Lab, round: Round): Promise<Figures> {
     ])
     answerMs = at - from
   })
-  await host.must(lab.contender.deregister(name))
+  await lab.contender.deregister(lab, host, name)
   return { answerMs, failed }
 }
 

@@ -2,6 +2,7 @@
 import { runCommand } from '../../real/command.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
+import { removeService } from '../contenders/constellation.ts'
 import { FLOATING_ADDRESS, type Lab, quoted } from '../lab.ts'
 import { TRAEFIK_IMAGE } from '../machines/docker-hosts.ts'
 import { nowMs } from '../machines/visitor.ts'
@@ -82,7 +83,7 @@ function onHolder(line: string, act: (host: Host, image: string) => Promise<RegE
     const image = `lab/traefik:${Math.round(nowMs())}`
     await host.must(`docker build -q -t ${image} -`, `FROM ${TRAEFIK_IMAGE}\nLABEL image=${image}\n${line}\n`)
     await other.must(SLOW_SITE)
-    await using _ = { [Symbol.asyncDispose]: () => removeSlowSite(lab, other) }
+    await using _ = { [Symbol.asyncDispose]: () => removeService(lab, other, 'slow', 'docker rm -f slow') }
     for (const each of lab.hosts)
       await until(() => each.must(`curl -sf -H 'Host: ${SLOW_HOST}' 127.0.0.1/cgi-bin/slow; echo served`))
     const done = new AbortController()
@@ -99,13 +100,6 @@ function onHolder(line: string, act: (host: Host, image: string) => Promise<RegE
     }).finally(() => done.abort())
     return { ...figures, [SLOW_FAILED]: await slow }
   }
-}
-
-/** The routers of a service outlive it for `providers.traefik.grace`, and until then they are a finding. */
-async function removeSlowSite(lab: Lab, host: Host): Promise<void> {
-  await host.must('constellation settings set providers.traefik.grace 0s; docker rm -f slow')
-  await lab.whole()
-  await host.must('constellation settings unset providers.traefik.grace')
 }
 
 async function prints(host: Host, command: string, expected: number, words: RegExp): Promise<void> {
