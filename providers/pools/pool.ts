@@ -1,0 +1,111 @@
+/** A Docker volume, or a file or folder of the host. */
+export type HostPlace = { readonly volume: string } | { readonly path: string }
+
+/** Whether a host can have pools. */
+export interface PoolSupport {
+  /** What the host lacks, with the remedy; null if it can have pools. */
+  readonly problem: string | null
+  /** The room that new pools may take. */
+  readonly freeBytes: number
+  /** The host's disk is btrfs, so its pools need no loop file. */
+  readonly isNative: boolean
+}
+
+/** The subvolumes of a pool. All of them are complete and on the disk. */
+export interface PoolContents {
+  /** The epochs that have a writable subvolume, in ascending order. */
+  readonly live: readonly number[]
+  /** The names of the read-only snapshots. */
+  readonly snapshots: readonly string[]
+}
+
+export interface PoolSpace {
+  /** The room that the pool takes on the host's disk; null for a pool without a loop file. */
+  readonly sizeBytes: number | null
+  /** About as much as another host needs for the contents of the pool. */
+  readonly usedBytes: number
+  /** `tight`: the pool should grow and cannot. `full`: it cannot grow, and writes are about to fail. */
+  readonly pressure: 'none' | 'tight' | 'full'
+}
+
+export interface SnapshotOrder {
+  readonly epoch: number
+  readonly name: string
+  /** The running containers that have this `NAME=VALUE` label, or that can write to the pool, are frozen for the snapshot. */
+  readonly label: string
+  /** No snapshot is created if the subvolume is certain to be equal to this snapshot, which need not exist. */
+  readonly unlessSameAs: string | null
+}
+
+/**
+ * The btrfs storage of one project on this host. `live-EPOCH` is a writable subvolume, the link `live` leads to the newest of those,
+ * and `snapshots/NAME` is a read-only snapshot. Each method mounts the pool if necessary, and never acts on an empty mount point. Each
+ * change is on the disk when its promise resolves, and may be repeated after a crash. All methods throw PoolError or DockerError.
+ */
+export interface Pool {
+  /** Where the pool is mounted on the host. */
+  readonly path: string
+  contents(signal: AbortSignal): Promise<PoolContents>
+  /** Creates the writable subvolume of an epoch from a snapshot, or empty, unless it exists. Points the link `live` at it. */
+  createLive(epoch: number, from: string | null, signal: AbortSignal): Promise<void>
+  /** Deletes the writable subvolume of an epoch, and the link `live` if it leads there. */
+  deleteLive(epoch: number, signal: AbortSignal): Promise<void>
+  /** Returns the names of the running containers that can write to the pool. */
+  writers(signal: AbortSignal): Promise<readonly string[]>
+  /** Creates a snapshot, and returns for how many milliseconds containers were frozen. Returns null if nothing has changed. */
+  snapshot(order: SnapshotOrder, signal: AbortSignal): Promise<number | null>
+  deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void>
+  /** Yields a snapshot as a compressed stream: only its difference to `parent`, if given. The parent may be the newer of the two. */
+  send(name: string, parent: string | null, signal: AbortSignal): AsyncIterable<Buffer>
+  /**
+   * Stores what `send` has yielded on another host, whichever host has created the parent. The pool grows meanwhile as needed.
+   * @throws PoolError `POOL_BAD_INCREMENT` if only a full copy can help; what the stream throws
+   */
+  receive(
+    name: string,
+    parent: string | null,
+    stream: AsyncIterable<Buffer>,
+    signal: AbortSignal,
+  ): Promise<void>
+  /** Grows the pool if it needs that, and returns its space. It counts the room of deleted snapshots as soon as btrfs has freed it. */
+  maintain(signal: AbortSignal): Promise<PoolSpace>
+  /** Returns those of the paths that exist. These paths and those of the following methods are relative to `path`. */
+  existing(paths: readonly string[], signal: AbortSignal): Promise<readonly string[]>
+  /** Creates a folder and its parents, unless something exists at that path. */
+  createFolder(path: string, signal: AbortSignal): Promise<void>
+  /** Reads a small text file; null if it does not exist. */
+  readText(path: string, signal: AbortSignal): Promise<string | null>
+  /** Replaces a small text file atomically. */
+  writeText(path: string, text: string, signal: AbortSignal): Promise<void>
+  /** Makes a path of the pool equal to a place of the host, or the other way round. A volume must exist; a path is created. */
+  copy(order: CopyOrder, signal: AbortSignal): Promise<void>
+}
+
+export interface CopyOrder {
+  readonly direction: 'in' | 'out'
+  readonly place: HostPlace
+  readonly path: string
+  /** Nothing writes to the source any more, and the result must be exact. An earlier pass only shortens the final one. */
+  readonly isFinal: boolean
+  readonly onProgress?: (bytes: number) => void
+}
+
+/** The pools of this host. All methods throw PoolError or DockerError. */
+export interface Pools {
+  support(signal: AbortSignal): Promise<PoolSupport>
+  /** Returns the names of the pools. It is cheap on a host that has none. */
+  list(signal: AbortSignal): Promise<readonly string[]>
+  /** Returns a pool without checking that it exists. Its methods throw `POOL_MISSING` if it does not. */
+  get(name: string): Pool
+  /** Creates a pool with room for so much data, unless it exists. */
+  create(name: string, dataBytes: number, signal: AbortSignal): Promise<void>
+  /** Deletes a pool with all its data, if it exists. */
+  delete(name: string, signal: AbortSignal): Promise<void>
+  /** Returns the bytes that these places take on the disk. A missing place takes none. */
+  measure(places: readonly HostPlace[], signal: AbortSignal): Promise<number>
+}
+
+/** Returns the room that a new pool takes on the disk. */
+export function poolBytesFor(dataBytes: number): number {
+  return Math.ceil(1.5 * dataBytes) + 2 ** 30
+}
