@@ -14,8 +14,8 @@ export interface Fence {
   note(name: string): string
   /** The time between the stop signal and the kill for a container that has lost its lease. */
   readonly graceSeconds: number
-  /** The labels by which the guard finds the containers of a name. */
-  labels(name: string): Readonly<Record<string, string>>
+  /** The labels by which the guard finds the containers of a name. With `isOptional` they may also run while the name is not claimed. */
+  labels(name: string, isOptional?: boolean): Readonly<Record<string, string>>
   /**
    * Gives the lease back. None of its containers may run or be about to start. Call it after each `must-stop` too; it does nothing
    * if this host does not hold the lease.

@@ -10,6 +10,8 @@ import { fieldsOf, isObject, parseJson } from '../../runtime/json.ts'
 
 /** The label whose value names the lease of a container. Without a deadline for that lease, the container may not run. */
 export const LEASE_LABEL = 'io.constellation.lease'
+/** As `LEASE_LABEL`, but the container may run while its lease has no deadline. It can thus be put under the lease without a restart. */
+export const OPTIONAL_LEASE_LABEL = 'io.constellation.lease.optional'
 export const DEADLINES_FILE = 'deadlines'
 /** Each guard writes the file that has its name and this ending. */
 export const HEARTBEAT_ENDING = '.heartbeat'
@@ -91,4 +93,9 @@ function isDeadline(value: unknown): boolean {
     typeof killAtMs === 'number' &&
     Array.isArray(containers)
   )
+}
+
+/** Returns the lease that the labels of a container name. */
+export function leaseIn(labels: Readonly<Record<string, string>>): string | undefined {
+  return labels[LEASE_LABEL] ?? labels[OPTIONAL_LEASE_LABEL]
 }

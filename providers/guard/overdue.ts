@@ -1,4 +1,11 @@
-import { type GuardDeadline, type GuardDeadlines, type GuardTime, LEASE_LABEL } from './files.ts'
+import {
+  type GuardDeadline,
+  type GuardDeadlines,
+  type GuardTime,
+  LEASE_LABEL,
+  leaseIn,
+  OPTIONAL_LEASE_LABEL,
+} from './files.ts'
 
 const RUN_ONCE_LABEL = 'constellation.run-once'
 
@@ -24,7 +31,7 @@ export function belongsTo(
   lease: string,
   { containers }: GuardDeadline,
 ): boolean {
-  if (labels[LEASE_LABEL] === lease || containers.includes(id)) return true
+  if (leaseIn(labels) === lease || containers.includes(id)) return true
   return containers.includes(`/${name}`) && runsOnce(labels)
 }
 
@@ -54,7 +61,9 @@ export function overdue(
       return [{ container, graceMs, reason: `the lease ${lease} was not confirmed in time` }]
     }
     const { labels } = container
-    const needsOne = LEASE_LABEL in labels || (deadlines === null && withRunOnce && runsOnce(labels))
+    const needsOne =
+      LEASE_LABEL in labels ||
+      (deadlines === null && (OPTIONAL_LEASE_LABEL in labels || (withRunOnce && runsOnce(labels))))
     if (own.length > 0 || !needsOne) return []
     const reason = deadlines === null ? 'the deadlines cannot be read' : 'this host does not hold its lease'
     return [{ container, graceMs: 0, reason }]

@@ -1,3 +1,4 @@
+import { isPooled } from './pooled.ts'
 import type { Project } from './project.ts'
 import { liveVersions, namedHosts } from './record.ts'
 
@@ -9,11 +10,13 @@ import { liveVersions, namedHosts } from './record.ts'
  *   The project has `--once`, or one copy with shared data.
  * - `pinned`: `--on` names a host for every copy, and a lost copy is not replaced.
  * - `local-data`: the copies run on the hosts that store their data (`Project.homes`), and a lost copy is not replaced.
+ * - `standby`: the only copy runs on the host that stores its data, and a user can have another host take over (`standby.ts`).
+ * - `armed-standby`: as `standby`, but the copy runs under a lease, and the other host takes over when the lease ends.
  *
  * Do not compare a kind with `===`. Read a property of {@link ProjectMode}, or list all kinds in a `Record` or in a `switch` that
  * returns a value and has no `default`. The compiler then reports each decision that a new kind lacks.
  */
-export type ModeKind = 'floating' | 'guarded' | 'pinned' | 'local-data'
+export type ModeKind = 'floating' | 'guarded' | 'pinned' | 'local-data' | 'standby' | 'armed-standby'
 
 /** The properties that all projects of one kind share. */
 interface ModeTraits {
@@ -41,6 +44,8 @@ const TRAITS: Readonly<Record<ModeKind, ModeTraits>> = {
   guarded: { isRelocatable: true, isGuarded: true, hasLocalData: false },
   pinned: { isRelocatable: false, isGuarded: false, hasLocalData: false },
   'local-data': { isRelocatable: false, isGuarded: false, hasLocalData: true },
+  standby: { isRelocatable: false, isGuarded: false, hasLocalData: true },
+  'armed-standby': { isRelocatable: false, isGuarded: true, hasLocalData: true },
 }
 
 /** Derives the mode of a project. A host's runner follows `Assignment.isGuarded` instead, which may lag behind the mode. */
@@ -49,7 +54,12 @@ export function modeOf(project: Project): ProjectMode {
   const hasOneCopy = placement.copies.max === 1
   if (homes.length > 0) {
     const pinnedHosts = homes.map(({ node }) => node)
-    return mode('local-data', { pinnedHosts, isSingle: hasOneCopy, hasDataPerCopy: homes.length > 1 })
+    const kind = !isPooled(project)
+      ? 'local-data'
+      : project.standby.state === 'unarmed'
+        ? 'standby'
+        : 'armed-standby'
+    return mode(kind, { pinnedHosts, isSingle: hasOneCopy, hasDataPerCopy: homes.length > 1 })
   }
   const pinnedHosts = namedHosts(placement)
   const isSingle = hasOneCopy && (placement.isOnce || hasSharedData(project))

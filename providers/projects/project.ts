@@ -8,6 +8,7 @@
  *   run. The host answers with a report (`report.ts`) in a replicated key of its own.
  * - The mode (`mode.ts`) says what happens to a lost copy: a floating copy is replaced, a guarded copy is replaced once the project's
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
+ * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *
  * Invariants
@@ -43,6 +44,7 @@
  * - `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
  */
 
+import type { PoolMoveKind, Standby } from './standby.ts'
 import type { Version } from './version.ts'
 
 /** The hosts that may run a project. */
@@ -146,6 +148,12 @@ export interface Move {
   readonly to: string
   readonly step: 'preparing' | 'stopping' | 'copying' | 'starting'
   readonly sinceMs: number
+  /** What the move does with the pool of a project that has a standby. `from` and `to` may then be the same host. */
+  readonly kind?: PoolMoveKind
+  /** Of a restore: the snapshot to go back to. */
+  readonly snapshot?: string
+  /** Of `rollback --with-data`: the version whose rollout waits for the restore. */
+  readonly forVersion?: number
 }
 
 /** How a rollout or a move has ended. */
@@ -219,6 +227,9 @@ export interface Project {
   /** How often failed copies were retried or relocated since the project last recovered, and the hosts that failed, the latest last. */
   readonly setbacks?: { readonly count: number; readonly nodes: readonly string[] }
   readonly follows?: FollowedSource
+  readonly standby?: Standby
+  /** The pools that the project has given up, with their last epochs. A host deletes such a pool unless it has a later epoch. */
+  readonly retiredPools?: readonly { readonly pool: string; readonly epoch: number }[]
 }
 
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */

@@ -1,4 +1,5 @@
 import type { DataPlace } from './project.ts'
+import type { DataEpoch } from './standby.ts'
 import type { DataItem } from './version.ts'
 
 /** What a host says about its copy of a project. It writes that to the replicated state, and only when it changes. */
@@ -41,6 +42,8 @@ export interface MoveReport {
   readonly state: 'checked' | 'copying' | 'comparing' | 'equal' | 'failed'
   readonly text: string
   readonly bytes: number
+  /** Of a move of a pool, once it is `equal`: the epoch that the target can begin. */
+  readonly epoch?: Omit<DataEpoch, 'isCreated'>
   /** Where the copies are, once they are equal. */
   readonly places: Readonly<Record<string, DataPlace>>
 }

@@ -9,6 +9,7 @@ import { ProjectError } from './errors.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
+import type { PoolReport } from './standby.ts'
 import type { Bundle, CallerEnvironment } from './version.ts'
 
 const boundsModule = onFirstUse<typeof import('./spec/bounds.ts')>(import.meta, './spec/bounds.ts')
@@ -85,11 +86,13 @@ export class ProjectStore {
   readonly reports: RecordMap<CopyReport>
   /** By the name of the project. */
   readonly moves: RecordMap<MoveReport>
+  /** The hosts' reports about their pools, by `PROJECT/NODE`. */
+  readonly pools: RecordMap<PoolReport>
   /**
    * The key prefix of each kind of record. All are replicated and survive a failover; `keys.transient` only means that a restore does
    * not replace the keys.
    */
-  readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'reports' | 'moves', string>>
+  readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'reports' | 'moves' | 'pools', string>>
   /** Which sealed values the records of projects and secrets refer to. */
   readonly usage = new SealedUsage()
   readonly #with: StoreCollaborators
@@ -103,6 +106,7 @@ export class ProjectStore {
       secrets: `${keys.backedUp}secrets/`,
       reports: `${keys.transient}copies/`,
       moves: `${keys.transient}moves/`,
+      pools: `${keys.transient}pools/`,
     }
     const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
       const onChange = (names: ReadonlySet<string>): void => {
@@ -124,6 +128,7 @@ export class ProjectStore {
     ])
     this.reports = records(this.prefixes.reports, { project: '', node: '', generation: 0, state: '' })
     this.moves = records(this.prefixes.moves, { id: '', state: '' })
+    this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
     collaborators.secrets.onChange((names) => {
       for (const name of names) this.#weigh(name)
       this.#listeners.notify()
@@ -231,6 +236,6 @@ export class ProjectStore {
   }
 
   get #maps(): readonly RecordMap<unknown>[] {
-    return [this.projects, this.secrets, this.reports, this.moves] as RecordMap<unknown>[]
+    return [this.projects, this.secrets, this.reports, this.moves, this.pools] as RecordMap<unknown>[]
   }
 }

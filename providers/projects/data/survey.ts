@@ -1,6 +1,19 @@
 import type { DataPlace, Home } from '../project.ts'
 import type { DataLocations } from './places.ts'
 
+/** A pool that a project with a standby has left on a host. */
+export interface FoundPool {
+  readonly pool: string
+  readonly node: string
+  /** The latest epoch of which it has data. */
+  readonly epoch: number
+  /** The newest snapshot if the host only has a copy; null if it has the writable subvolume of that epoch. */
+  readonly base: string | null
+  /** The time of its newest snapshot, in milliseconds since 1970; 0 without one. */
+  readonly newestAtMs: number
+  readonly places: DataLocations
+}
+
 /** What one host has of a project that has no record. */
 export interface HostSurvey {
   /** Of local items. */
@@ -15,6 +28,7 @@ export interface HostSurvey {
   readonly lacking: readonly string[]
   /** Those of `lacking` that no mark and no container of the project names. A host of 0.2.0 does not tell. */
   readonly neverUsed?: readonly string[]
+  readonly pools?: readonly FoundPool[]
 }
 
 /** What the hosts have of a project that has no record. All lists are in the order of the hosts' names. */
@@ -31,6 +45,8 @@ export interface DataSurvey {
   readonly lacking: readonly { readonly node: string; readonly keys: readonly string[] }[]
   /** The keys of `lacking` under which no host has data, or has ever had any. */
   readonly neverUsed: readonly string[]
+  /** The pool with the newest data, if the project had a standby. `homes` lists only data outside of pools. */
+  readonly pool?: FoundPool
   /** The hosts that did not answer, and so may have data. */
   readonly silent: readonly string[]
 }
@@ -46,8 +62,10 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
       ({ places, outdated, lacking, neverUsed = [] }) =>
         !(key in places || key in outdated) && (!lacking.includes(key) || neverUsed.includes(key)),
     )
+  const pool = newestPool(hosts.flatMap(({ pools = [] }) => pools))
   return {
-    homes: (certain.length > 0 ? certain : withData).map(({ node, places }) => ({ node, places })),
+    ...(pool && { pool }),
+    homes: (certain.length > 0 || pool ? certain : withData).map(({ node, places }) => ({ node, places })),
     plain: hosts.flatMap(({ node, containers, running }) =>
       containers > 0 ? [{ node, containers, running }] : [],
     ),
@@ -57,4 +75,11 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
     neverUsed: [...new Set(hosts.flatMap(({ lacking }) => lacking))].filter(isNew),
     silent: silent.toSorted(),
   }
+}
+
+/** Epochs order the copies of one pool, and only clocks can order different pools. */
+function newestPool(found: readonly FoundPool[]): FoundPool | undefined {
+  const byTime = found.toSorted((a, b) => b.newestAtMs - a.newestAtMs)
+  const copies = byTime.filter(({ pool }) => pool === byTime[0]?.pool)
+  return copies.sort((a, b) => b.epoch - a.epoch || Number(b.base === null) - Number(a.base === null))[0]
 }

@@ -27,9 +27,15 @@ export interface RunnerData {
   /**
    * Creates the new data items of a version, and returns the location of each item by its key. Call it before each start. An item
    * without a location is mounted as the Compose file says.
+   * @param isUnderLease another host may have taken over while this host lacked the lease, so a leader must confirm the record
    * @throws ProjectError `PRJ_NO_DATA` if an item that should be here is missing, or is a stale leftover of a move
    */
-  open(project: Project, version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>>
+  open(
+    project: Project,
+    version: Version,
+    signal: AbortSignal,
+    isUnderLease?: boolean,
+  ): Promise<Readonly<Record<string, DataPlace>>>
   /**
    * Writes a file into an existing folder through the engine, because the agent lacks the privilege to change a file's owner.
    * @throws DockerError

@@ -2,6 +2,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { ProjectError } from '../errors.ts'
 import { healthLimitMs } from '../health-limit.ts'
+import { isPooled } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
@@ -68,6 +69,22 @@ export class CopyContext {
     return this.assignment?.isGuarded === true && this.assignment.version !== null
   }
 
+  /**
+   * Whether containers may run only while this host holds the lease. A project with a standby keeps running while it is being armed:
+   * no takeover is possible until the host has held the lease and reported that.
+   */
+  get isLeaseRequired(): boolean {
+    const { isFenced, isLeaseWaived } = this.saved.now
+    if (!isPooled(this.project)) return this.isGuarded
+    return isFenced || (this.isGuarded && !isLeaseWaived && !this.assignment?.mayRunUnguarded)
+  }
+
+  /** The labels by which the guard finds new containers. Those of a project with a standby do not change when it is armed. */
+  get fenceLabels(): Readonly<Record<string, string>> {
+    const isOptional = isPooled(this.project)
+    return isOptional || this.isGuarded ? this.with.fence.labels(this.name, isOptional) : {}
+  }
+
   /** Resolves when no start is under way. */
   get startsEnded(): Promise<void> {
     return this.#starts.idle
@@ -102,7 +119,7 @@ export class CopyContext {
    */
   needsLease(container: ProjectContainer): boolean {
     const isOurs = container.inputs !== null || LABELS.oneOff in container.labels
-    return isOurs && (this.isGuarded || this.hasFenceLabels(container))
+    return isOurs && (this.isLeaseRequired || this.hasFenceLabels(container))
   }
 
   hasFenceLabels({ labels }: ProjectContainer): boolean {
@@ -115,7 +132,7 @@ export class CopyContext {
    */
   async openData(version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>> {
     try {
-      return await this.with.data.open(this.project, version, signal)
+      return await this.with.data.open(this.project, version, signal, this.isLeaseRequired)
     } catch (error) {
       throw signal.aborted || isTransient(error) ? error : new NoData(messageOf(error))
     }

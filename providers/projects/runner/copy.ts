@@ -3,6 +3,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import { ProjectError } from '../errors.ts'
+import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
@@ -93,6 +94,7 @@ export class Copy {
     const task = taskOf(this.#context)
     if (task !== this.#task) {
       this.#restart?.ending.abort(new NotYet('a change of the project has interrupted the restart'))
+      if (saved.now.isLeaseWaived) saved.change({ isLeaseWaived: false }).catch(() => {})
       this.#task = task
       this.#isChecked = false
       this.#failures = 0
@@ -153,6 +155,36 @@ export class Copy {
     return work.catch((error) => this.#explain(ending.signal.reason ?? error))
   }
 
+  /**
+   * Lets the holder of an armed project run it without the lease, until this host has the lease again or hears of a takeover. The user
+   * vouches that the standby does not run it.
+   * @throws ProjectError `PRJ_REFUSED`
+   */
+  async waiveLease(): Promise<void> {
+    const {
+      name,
+      project,
+      saved,
+      isGuarded,
+      with: { fence },
+    } = this.#context
+    if (!isPooled(project) || !isGuarded)
+      throw new ProjectError(
+        'PRJ_REFUSED',
+        `this host is not the holder of an armed standby of "${name}"; see \`constellation projects ${name}\``,
+      )
+    if (fence.standing(name) !== 'must-stop')
+      throw new ProjectError('PRJ_REFUSED', `this host has not lost the lease of "${name}"`)
+    // The guard would kill new containers until those under the old deadline have ended.
+    const containers = await this.#context.containers.list(this.#lifetime.signal)
+    if (saved.now.isFenced && containers.some(({ isUp }) => isUp))
+      throw new ProjectError('PRJ_BUSY', `"${name}" is still stopping; try again in a moment`)
+    await saved.change({ isLeaseWaived: true, isFenced: false })
+    this.#attempt.abort()
+    this.#loop.wake()
+    this.#supervisor.forgetRuns()
+  }
+
   /** Throws an error in a form that a user may see. */
   #explain(error: unknown): never {
     if (error instanceof ProjectError) throw error
@@ -197,7 +229,8 @@ export class Copy {
     const condition = this.#condition()
     if (assignment === undefined || condition === null) return null
     const { running, prepared, data, places, downMs } = saved.now
-    const isFencedOff = this.#context.isGuarded && this.#context.with.fence.standing(name) === 'must-stop'
+    const isFencedOff =
+      this.#context.isLeaseRequired && this.#context.with.fence.standing(name) === 'must-stop'
     const facts = { running: isFencedOff ? null : running, prepared, data, places, downMs }
     const { awaited, extendedLimitMs } = this.#context
     const waits = condition.state === 'working' && {
@@ -248,7 +281,7 @@ export class Copy {
     await saved.change({
       failed: null,
       reached: isRepair ? task : null,
-      isFenced: saved.now.isFenced || context.isGuarded,
+      isFenced: saved.now.isFenced || context.isLeaseRequired,
     })
     this.#fencing.wake()
     const tell = (text: string): void => {

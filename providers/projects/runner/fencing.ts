@@ -22,6 +22,9 @@ export function fencingOf(context: CopyContext, interrupt: () => void): Loop {
     return running.length
   }
   const step = async (signal: AbortSignal): Promise<number> => {
+    // From now on the guard has a deadline for the containers, so running without the lease is over.
+    if (context.isGuarded && !context.saved.now.isFenced && fence.standing(context.name) === 'may-run')
+      await context.saved.change({ isFenced: true, isLeaseWaived: false })
     if (!mustStop()) {
       isStopped = false
       return Number.POSITIVE_INFINITY

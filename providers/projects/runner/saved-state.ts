@@ -53,6 +53,8 @@ export interface CopyState extends Pick<CopyReport, 'running' | 'data' | 'places
   readonly networks: Readonly<Record<string, string>>
   /** Containers that need the project's lease may exist on this host. */
   readonly isFenced: boolean
+  /** A user has told this holder to run without a quorum. It lasts until the host has the lease or another task. */
+  readonly isLeaseWaived?: boolean
 }
 
 const UNKNOWN: TrackedContainer = {

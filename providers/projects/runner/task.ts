@@ -1,4 +1,5 @@
 import { abortable } from '../../../runtime/wait.ts'
+import { isPooled } from '../pooled.ts'
 import type { Assignment } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { DataItem } from '../version.ts'
@@ -136,7 +137,8 @@ async function run(
     prepared.get(beside?.version ?? 0),
   ]).catch((error) => giveUp(context, error, false, signal))
   if (first === undefined) return
-  if (context.isGuarded) await awaitLease(context, attempt)
+  if (context.isGuarded && !saved.now.isLeaseWaived) await awaitLease(context, attempt)
+  else if (isPooled(context.project)) await unfence(context, attempt)
   const main = await open(first)
   await saved.change({ places: localPlaces(main) })
   onChange()
@@ -145,7 +147,7 @@ async function run(
   await update.run(signal).catch((error) => {
     const { fence } = context.with
     // Without the lease, the guard may have killed the container, so the error does not count against the version.
-    if (context.isGuarded && fence.standing(context.name) !== 'may-run')
+    if (context.isLeaseRequired && fence.standing(context.name) !== 'may-run')
       throw new NotYet(fence.note(context.name))
     return giveUp(context, error, update.hasSwitched, signal)
   })
@@ -184,6 +186,7 @@ async function awaitLease(context: CopyContext, { tell, signal }: Attempt): Prom
   const unsubscribe = fence.onChange(look)
   look()
   await abortable(held.promise, signal).finally(unsubscribe)
+  await context.saved.change({ isFenced: true })
 }
 
 /** Releases the lease of a copy that is no longer guarded. The containers that needed the lease must have been removed. */

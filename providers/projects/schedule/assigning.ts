@@ -66,7 +66,10 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
   const isHeld =
     assignment.role === 'spare' ||
     project.wanted === 'stopped' ||
-    (move?.from === assignment.node && (move.step === 'stopping' || move.step === 'copying')) ||
+    // A holder that returns before an automatic takeover is recorded goes on.
+    (move?.from === assignment.node &&
+      move.kind !== 'takeover' &&
+      (move.step === 'stopping' || move.step === 'copying')) ||
     (assignment.version === null && awaitedBy(project, assignment.node, cluster) !== null)
   const runs = isHeld
     ? NOTHING

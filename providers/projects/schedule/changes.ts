@@ -1,5 +1,6 @@
 import type { Project } from '../project.ts'
 import { copiesOf, copiesWanted, versionOf } from '../record.ts'
+import { POOL_MOVE_NAMES } from '../standby.ts'
 
 /** A change of a project, for the log and the event stream. `text` follows the project's name, as in "shop goes to n2". */
 export interface ProjectEvent {
@@ -32,9 +33,17 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   if (rollout !== null && rollout.to !== before?.rollout?.to)
     events.push(changed(`rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`))
   if (move !== null && move.id !== before?.move?.id)
-    events.push(changed(`moves from ${move.from} to ${move.to}`))
+    events.push(
+      changed(
+        move.kind === undefined
+          ? `moves from ${move.from} to ${move.to}`
+          : `begins ${POOL_MOVE_NAMES[move.kind]} on ${move.to}`,
+      ),
+    )
   if (before !== null && copiesWanted(before) !== copiesWanted(after))
     events.push(changed(`scales from ${copiesWanted(before)} to ${copiesWanted(after)}`))
+  if (after.standby?.node && after.standby.node !== before?.standby?.node)
+    events.push(changed(`has its standby on ${after.standby.node}`))
   const had = before === null ? [] : hostsOf(before)
   const added = hostsOf(after).filter((node) => !had.includes(node))
   const dropped = had.filter((node) => !hostsOf(after).includes(node))

@@ -2,6 +2,7 @@ import { ProjectError } from '../errors.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
+import { POOL_MOVE_NAMES } from '../standby.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
@@ -21,7 +22,9 @@ export function requireNoMove({ name, move }: Project): void {
     move.step === 'starting'
       ? ''
       : `, or give it up with \`constellation projects move ${name} ${move.from}\``
-  throw new ProjectError('PRJ_BUSY', `"${name}" is moving to ${move.to}; wait for that${way}`)
+  const doing =
+    move.kind === undefined ? `is moving to ${move.to}` : `is in the middle of ${POOL_MOVE_NAMES[move.kind]}`
+  throw new ProjectError('PRJ_BUSY', `"${name}" ${doing}; wait for that${way}`)
 }
 
 /**
@@ -93,6 +96,8 @@ const WHY_NOT_TWO_VERSIONS: Readonly<Record<ModeKind, string | null>> = {
   guarded: 'a single copy with shared data runs only once',
   pinned: null,
   'local-data': null,
+  standby: null,
+  'armed-standby': null,
 }
 
 function requireFitStrategy(project: Project): void {

@@ -1,5 +1,6 @@
 import type { Assignment, Project } from '../project.ts'
 import type { CopyReport, MoveReport } from '../report.ts'
+import type { PoolReport } from '../standby.ts'
 import type { SecretRecord } from '../store.ts'
 
 /** A member of the cluster, as placement sees it. */
@@ -35,6 +36,8 @@ export interface Cluster {
   readonly nodes: readonly Node[]
   /** False shortly after a start or a long time without a leader, when members may be missing from `nodes` or only seem dead. */
   readonly isSettled: boolean
+  /** Whether a quorum remains when any one voter is lost. */
+  readonly survivesVoterLoss: boolean
   readonly projects: readonly Project[]
   /** By name. */
   readonly secrets: ReadonlyMap<string, SecretRecord>
@@ -42,6 +45,8 @@ export interface Cluster {
   canRead(sealedName: string): boolean
   /** Returns the latest reports about a project by node, including stale reports. */
   reportsOf(project: string): ReadonlyMap<string, CopyReport>
+  /** Returns the latest reports about the pools of a project by node. */
+  poolsOf(project: string): ReadonlyMap<string, PoolReport>
   moveOf(project: string): MoveReport | null
   /** Returns the node that holds the lease of a guarded project. */
   holderOf(project: string): string | null

@@ -9,6 +9,7 @@ import { whyNotWithData } from './homes.ts'
 import { endMove } from './moving.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
 import { endAbortedRollout } from './rollout.ts'
+import { requirePoolable } from './standby/wish.ts'
 import { secretChanged } from './versions.ts'
 
 /*
@@ -43,6 +44,7 @@ export function scaled(project: Project, change: Partial<Placement>, cluster: Cl
   const placement = changedPlacement(project.placement, change)
   requireKnownHosts(placement, project.placement, cluster)
   const next = placed(project, placement, cluster)
+  requirePoolable(next)
   const homes = ({ homes }: Project): string =>
     homes
       .map(({ node }) => node)
@@ -102,7 +104,8 @@ export function removed(
     ({ generation, state, running }) => generation > 0 || state !== 'ready' || running !== null,
   )
   const homes = [...base.homes, ...(withData ? (base.formerHomes ?? []) : [])]
-  const nodes = new Set([...base.assignments, ...unfinished, ...homes].map(({ node }) => node))
+  const pools = withData && project.standby ? cluster.poolsOf(project.name).values() : []
+  const nodes = new Set([...base.assignments, ...unfinished, ...homes, ...pools].map(({ node }) => node))
   const assignments = [...nodes].map((name): Assignment => {
     const had = base.assignments.find(({ node }) => node === name)
     // Generation 0 makes `assign` issue a new generation. Otherwise the old report of a stopped copy would count as confirmation.

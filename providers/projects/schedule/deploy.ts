@@ -17,6 +17,7 @@ import {
   withPlacement,
 } from './placement-change.ts'
 import { abortRollout } from './rollout.ts'
+import { requirePoolable, type StandbyOrder, withStandbyOrder } from './standby/wish.ts'
 import {
   contentOf,
   isSameContent,
@@ -39,6 +40,7 @@ export interface Deploy {
   readonly healthyWithinMs?: number | undefined
   /** The data that hosts already have. They count only if the record has no homes. */
   readonly homes?: readonly Home[] | undefined
+  readonly standby?: StandbyOrder | undefined
 }
 
 /**
@@ -47,6 +49,13 @@ export interface Deploy {
  * @throws ProjectError `PRJ_REFUSED`; `PRJ_BUSY` during a move, or a rollout that has changed a host
  */
 export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
+  const project = withVersionDeployed(old, deploy, cluster)
+  if (deploy.standby !== undefined) return withStandbyOrder(project, deploy.standby, cluster)
+  requirePoolable(project)
+  return project
+}
+
+function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
   const base = old === null || isRemoved(old) ? begun(deploy.name, old) : old
   requireNoMove(base)
   const placement = changedPlacement(base.placement, flagsOf(base, deploy))
@@ -105,10 +114,9 @@ export function rolledBack(
     )
   const content = { ...contentOf(version), secrets: presentSecrets(version, cluster) }
   const cause = `rollback to ${version.number}`
-  return checked(
-    withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster),
-    cluster,
-  )
+  const next = withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster)
+  requirePoolable(next)
+  return checked(next, cluster)
 }
 
 /**

@@ -101,7 +101,9 @@ function distance(project: Project, name: string, cluster: Cluster): number {
 function occupies(project: Project, name: string): boolean {
   const isWanted = project.wanted === 'running' && (project.current !== null || project.rollout !== null)
   return project.assignments.some(
-    ({ node, role, version }) => node === name && (version !== null || (isWanted && role === undefined)),
+    ({ node, role, version }) =>
+      node === name &&
+      (version !== null || (isWanted && (role === undefined || node === project.standby?.node))),
   )
 }
 

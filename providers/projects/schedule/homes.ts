@@ -1,4 +1,5 @@
 import { abridged } from '../../../runtime/text.ts'
+import { isPooled } from '../pooled.ts'
 import type { Home, Placement, Project } from '../project.ts'
 import { copiesOf, namedHosts } from '../record.ts'
 import { dataName } from '../version.ts'
@@ -16,6 +17,8 @@ export function recordPlaces(project: Project, cluster: Cluster): Project {
     const report = copy && currentReport(project, copy, cluster)
     // Until a host has opened its data for this assignment, its report may still list locations that a user has abandoned.
     if (!report || report.state === 'working' || report.state === 'no-data') return home
+    // In a pool the location follows from the key, so there the host knows best.
+    if (isPooled(project)) return { ...home, places: { ...home.places, ...report.places } }
     return { ...home, places: { ...report.places, ...home.places } }
   })
   return { ...project, homes }

@@ -1,7 +1,8 @@
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
+import { isPooled } from '../pooled.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
-import { copiesOf, newAssignment, withAssignment } from '../record.ts'
+import { copiesOf, newAssignment, withAssignment, without } from '../record.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { requireNoMove, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
@@ -10,6 +11,8 @@ import { endMove, withHostReplaced } from './moving.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
 import { endAbortedRollout } from './rollout.ts'
+import { poolReportOf } from './standby/choosing.ts'
+import { withPoolMove, withPoolMoveEnded } from './standby/switching.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 export interface MoveOrder {
@@ -34,6 +37,8 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   requireNotRemoved(project)
   const { name, move, rollout } = project
   const { id, to, data } = order
+  if (move?.kind !== undefined && move.from === to && move.step !== 'starting' && data === undefined)
+    return withPoolMoveEnded(project, 'given-up', 'a user has asked for that', cluster)
   if (move?.to === to && data === undefined) return project
   if (move?.from === to && move.step !== 'starting' && data === undefined)
     return endMove(
@@ -63,11 +68,24 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   switch (modeOf(project).kind) {
     case 'local-data':
       return withData(project, next, source, cluster)
+    case 'standby':
+    case 'armed-standby':
+      return switchedOver(project, next, cluster)
     case 'floating':
     case 'guarded':
     case 'pinned':
       return withoutData(project, next, source, cluster)
   }
+}
+
+function switchedOver(project: Project, move: Move, cluster: Cluster): Project {
+  const down = whyDown(cluster, move.from)
+  if (down !== null)
+    throw new ProjectError(
+      'PRJ_NO_DATA',
+      `${down}; bring it back, or go on with the standby's copy: \`constellation projects takeover ${project.name}\``,
+    )
+  return withPoolMove(project, { ...move, kind: 'switchover', step: 'preparing' }, cluster)
 }
 
 function withoutData(
@@ -138,6 +156,11 @@ function withoutCopying(
         ? `${from} is up and misses no data of "${project.name}"; a plain move takes them along`
         : `${from} may be back in a moment; try again in half a minute`,
     )
+  const standby = project.standby?.node ?? ''
+  if (isPooled(project) && !isLost(cluster, standby) && poolReportOf(project, standby, cluster)?.newestEpoch)
+    throw refused(
+      `${standby} has a copy of the data; go on with it by \`constellation projects takeover ${project.name}\``,
+    )
   const { rollout } = project
   const idle =
     rollout === null
@@ -147,6 +170,7 @@ function withoutCopying(
   const homes = idle.homes.map((each) => (each.node === from ? home : each))
   // The user vouches that a lost host runs nothing. A reachable host keeps its assignment, so that it is told to stop.
   const assignments = idle.assignments.filter(({ node }) => node !== from || !isAbsent)
-  const next = withHostReplaced({ ...idle, homes, assignments, move }, from, to)
+  // The pools of lost hosts are not retired, because their data may be worth saving when they return.
+  const next = withHostReplaced({ ...without(idle, 'standby'), homes, assignments, move }, from, to)
   return withCopy(next, to, cluster.nowMs, { generation: 0, isChosen: true })
 }

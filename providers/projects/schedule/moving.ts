@@ -1,6 +1,6 @@
 import type { ChangeOutcome, Move, Project } from '../project.ts'
 import { copiesOf, withOutcome } from '../record.ts'
-import { currentReport, hasDone, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
+import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
 import { isOverdue } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 
@@ -12,6 +12,8 @@ export function advanceMove(project: Project, cluster: SchedulerView): Project {
   const { move } = project
   if (move === null) return project
   if (move.step === 'starting') return start(project, move, cluster)
+  // `standby/switching.ts` takes the earlier steps of the move of a pool.
+  if (move.kind !== undefined) return project
   const report = cluster.moveOf(project.name)?.id === move.id ? cluster.moveOf(project.name) : null
   const to = (step: Move['step']): Project => ({
     ...project,
@@ -90,6 +92,8 @@ function start(project: Project, move: Move, cluster: SchedulerView): Project {
     copy === undefined
       ? 'another host has taken its place'
       : (whoIsAbsent(move, [move.to], cluster) ??
+        // The standby takes over only after the move has ended.
+        (move.kind !== undefined && isLost(cluster, move.to) ? `${move.to} is away` : null) ??
         whyUnreadable(project, copy.version, cluster) ??
         troubleOf(project, copy, cluster)?.text ??
         (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
@@ -100,7 +104,8 @@ function start(project: Project, move: Move, cluster: SchedulerView): Project {
   return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
 }
 
-function whoIsAbsent(move: Move, nodes: readonly string[], cluster: SchedulerView): string | null {
+/** Names one of these hosts that has been away for too long, in a sentence; null if none has. */
+export function whoIsAbsent(move: Move, nodes: readonly string[], cluster: SchedulerView): string | null {
   const absent = nodes.find(
     (node) =>
       statusOf(cluster, node) !== 'up' && cluster.lasted(`absent ${node} ${move.id}`) >= ABSENCE_MS_MAX,

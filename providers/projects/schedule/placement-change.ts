@@ -60,6 +60,8 @@ export function withPlacement(project: Project, placement: Placement, cluster: C
     case 'pinned':
       return { ...project, placement }
     case 'local-data':
+    case 'standby':
+    case 'armed-standby':
       return withPlacementAtHomes(project, placement, cluster)
   }
 }

@@ -56,6 +56,8 @@ function placeCopies(project: Project, cluster: Cluster): Project {
       return placeFreely(project, cluster)
     case 'pinned':
     case 'local-data':
+    case 'standby':
+    case 'armed-standby':
       return placeAt(project, pinnedHosts ?? [], cluster)
   }
 }
@@ -130,13 +132,14 @@ function withSpares(project: Project, cluster: Cluster): Project {
     project.wanted === 'running' && project.current !== null && modeOf(project).isRelocatable
   const isFit = (name: string): boolean =>
     needsSpares && (statusOf(cluster, name) === 'away' || whyNot(project, name, cluster) === null)
+  const standby = project.standby?.node ?? null
   const kept = project.assignments.filter(
-    ({ node, role }) => role !== 'spare' || node === project.move?.to || isFit(node),
+    ({ node, role }) => role !== 'spare' || node === project.move?.to || node === standby || isFit(node),
   )
   const free = SPARES_MAX - kept.filter(({ role }) => role === 'spare').length
-  const added = (needsSpares && free > 0 ? candidates(project, cluster) : [])
+  const added = (standby !== null ? [standby] : needsSpares && free > 0 ? candidates(project, cluster) : [])
     .filter((name) => !kept.some(({ node }) => node === name))
-    .slice(0, free)
+    .slice(0, Math.max(1, free))
     .map((name): Assignment => ({ ...newAssignment(name, cluster.nowMs), role: 'spare' }))
   return { ...project, assignments: [...kept, ...added] }
 }

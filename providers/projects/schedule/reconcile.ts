@@ -9,6 +9,9 @@ import { advanceMove } from './moving.ts'
 import { place } from './placing.ts'
 import { advanceRollout } from './rollout.ts'
 import { scale } from './scaling.ts'
+import { chooseStandby } from './standby/choosing.ts'
+import { advancePoolMove, beginPoolMove, recordEpoch } from './standby/switching.ts'
+import { arm, takeOver } from './standby/takeover.ts'
 import { whyUnreadable } from './unreadable.ts'
 import { secretChanged } from './versions.ts'
 
@@ -17,6 +20,20 @@ import { secretChanged } from './versions.ts'
  * remaining work is done in the scheduler's next round.
  */
 const PASSES_MAX = 5
+
+const DECISIONS = [
+  recordEpoch,
+  chooseStandby,
+  place,
+  advancePoolMove,
+  advanceMove,
+  advanceRollout,
+  takeOver,
+  beginPoolMove,
+  arm,
+  secretChanged,
+  improve,
+]
 
 /**
  * Computes the next record of a project. Returns `project` itself if nothing needs to change, and null if the record should be
@@ -45,8 +62,7 @@ function decide(project: Project, cluster: SchedulerView): Project {
   let next = project
   for (let pass = 0; pass < PASSES_MAX; pass++) {
     const before = next
-    for (const decision of [place, advanceMove, advanceRollout, secretChanged, improve])
-      next = assign(decision(next, cluster), cluster)
+    for (const decision of DECISIONS) next = assign(decision(next, cluster), cluster)
     if (isDeepStrictEqual(next, before)) break
   }
   return next

@@ -1,4 +1,5 @@
 import { modeOf } from '../mode.ts'
+import { isPooled } from '../pooled.ts'
 import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
 import { isGivenUp, unsuccessfulText } from '../wording.ts'
@@ -27,6 +28,7 @@ const STARTING_SLACK_MS = 300_000
  * by a source without files, and no deploy is possible during a rollback.
  */
 const PREPARING_OLD_MS_MAX = 60_000
+const PREPARING_STANDBY_MS_MAX = 300_000
 
 /** Takes a rollout one step further, if the reports allow that. */
 export function advanceRollout(project: Project, cluster: SchedulerView): Project {
@@ -64,7 +66,7 @@ export function abortRollout(project: Project, rollout: Rollout, reason: string,
  */
 export function endAbortedRollout(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
-  const next = isFreeAgain ? homedAt(project, []) : project
+  const next = isFreeAgain && !isPooled(project) ? homedAt(project, []) : project
   const placement = (!modeOf(next).hasLocalData && rollout.placementBefore) || next.placement
   const outcome: ChangeOutcome = {
     of: rollout.to,
@@ -111,6 +113,7 @@ function prepare(
       return abortRollout(project, rollout, `${copy.node} has not prepared it within an hour`, cluster.nowMs)
   }
   if (pending.length > 0 || copies.some(({ node }) => statusOf(cluster, node) !== 'up')) return project
+  if (isHeldForStandby(project, rollout, cluster)) return project
   const items = [
     ...(versionOf(project, rollout.to)?.shape.data ?? []),
     ...copies.flatMap((copy) => currentReport(project, copy, cluster)?.data ?? []),
@@ -118,6 +121,13 @@ function prepare(
   const local = [...new Set(items.filter(({ scope }) => scope === 'local').map(({ key }) => key))]
   const updating: Rollout = { ...rollout, step: 'updating', sinceMs: cluster.nowMs }
   if (local.length > 0 === modeOf(project).hasLocalData) return { ...project, rollout: updating }
+  if (local.length === 0 && isPooled(project))
+    return abortRollout(
+      project,
+      rollout,
+      'it has no local data for a standby; deploy the running version with --no-standby first',
+      cluster.nowMs,
+    )
   if (local.length === 0) return { ...project, rollout: { ...updating, homes: 'released' } }
   const homed = withHomes({ ...project, placement: rollout.placementAfter ?? project.placement }, local)
   if (typeof homed === 'string') return abortRollout(project, rollout, homed, cluster.nowMs)
@@ -129,6 +139,20 @@ function prepare(
       cluster.nowMs,
     )
   return { ...homed, rollout: { ...updating, homes: 'added' } }
+}
+
+/** Tells whether the update must wait for a restore of the data, or for the standby to fetch the images that a takeover would need. */
+function isHeldForStandby(project: Project, rollout: Rollout, cluster: SchedulerView): boolean {
+  const { name, move, standby, assignments } = project
+  if (move !== null) return move.step !== 'starting'
+  const spare = assignments.find(({ node }) => node === standby?.node)
+  if (standby?.state !== 'armed' || spare === undefined || statusOf(cluster, spare.node) !== 'up')
+    return false
+  if (cluster.reportsOf(name).get(spare.node)?.prepared?.includes(rollout.to)) return false
+  return (
+    troubleOf(project, spare, cluster) === null &&
+    cluster.lasted(`standby prepares ${rollout.to}`) < PREPARING_STANDBY_MS_MAX
+  )
 }
 
 function update(

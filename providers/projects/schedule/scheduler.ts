@@ -54,7 +54,7 @@ interface SchedulerCollaborators {
 
 /** The interval between rounds while a decision depends on the passing of time. */
 const TICK_MS = 500
-const SWEPT_MAX = 32
+const SWEPT_MAX = 24
 
 /** Applies `reconcile` to the records and commits the results. Each acquisition of the scheduler's lease creates a new instance. */
 export class Scheduler {
@@ -116,6 +116,7 @@ export class Scheduler {
     const { prefixes } = this.#with.store
     return [
       { verb: 'delete-tree', key: textToKey(`${prefixes.reports}${name}/`) },
+      { verb: 'delete-tree', key: textToKey(`${prefixes.pools}${name}/`) },
       { verb: 'delete', key: textToKey(prefixes.moves + name) },
     ]
   }
@@ -129,7 +130,7 @@ export class Scheduler {
       { verb: 'check-not-exists', key: textToKey(prefixes.projects + name) },
       ...this.#forgetting(name),
     ]
-    const reports = [...store.reports.values]
+    const reports = [...store.reports.values, ...store.pools.values]
     const unknown = new Set(
       [...reports.map(([, { project }]) => project), ...store.moves.values.keys()].filter(isUnknown),
     )
@@ -138,6 +139,7 @@ export class Scheduler {
       ...[...unknown].map(forget),
       ...ofGone.map(([key]): readonly KvOperation[] => [
         { verb: 'delete', key: textToKey(prefixes.reports + key) },
+        { verb: 'delete', key: textToKey(prefixes.pools + key) },
       ]),
     ].slice(0, SWEPT_MAX)
     if (operations.length > 0 && cluster.isSettled)

@@ -3,12 +3,14 @@ import { type ModeKind, modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
 import { copiesOf, copiesWanted, isRemoved } from '../record.ts'
 import type { CopyReport } from '../report.ts'
+import { POOL_MOVE_NAMES } from '../standby.ts'
 import { assign, awaitedBy } from './assigning.ts'
 import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves } from './cluster.ts'
 import { candidates, isAmong, whyDown } from './eligibility.ts'
 import { whyNoHost } from './placement-change.ts'
 import { place } from './placing.ts'
 import { awaitedByRemoval } from './reconcile.ts'
+import { standbyStatusOf } from './standby/status.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 /** The status of a project on one host, as shown to users. */
@@ -145,8 +147,10 @@ function activity(
   }
   if (move !== null) {
     const report = cluster.moveOf(project.name)
-    const detail = move.step === 'copying' && report?.id === move.id ? report.text : move.step
-    return { state: 'moving', text: `from ${move.from} to ${move.to}: ${detail}` }
+    const isCopying = move.step === 'copying' || (move.step === 'preparing' && report?.state === 'copying')
+    const detail = isCopying && report?.id === move.id ? report.text : move.step
+    const way = move.from === move.to && move.kind ? `on ${move.to}` : `from ${move.from} to ${move.to}`
+    return { state: 'moving', text: `${move.kind ? `${POOL_MOVE_NAMES[move.kind]} ` : ''}${way}: ${detail}` }
   }
   if (rollout !== null) return rolling(project, rollout, facts, cluster)
   if (project.wanted === 'stopped') {
@@ -192,6 +196,8 @@ const RUNNING_NOTES: Readonly<Record<ModeKind, string>> = {
   guarded: ', only once',
   pinned: '',
   'local-data': ', where its data are',
+  standby: '',
+  'armed-standby': '',
 }
 
 function health(project: Project, facts: Omit<ProjectStatus, keyof Headline>, cluster: Cluster): Headline {
@@ -220,6 +226,9 @@ function adviceFor(project: Project, copy: CopySummary, cluster: Cluster): strin
   switch (kind) {
     case 'local-data':
       return ` and has its data, so it starts nowhere else. If only its agent is down, the project may still serve there. Bring ${copy.node} back; if it is lost for good, restore a backup on another host and run \`${move} --existing\`; --empty instead begins without the data`
+    case 'standby':
+    case 'armed-standby':
+      return `; ${standbyStatusOf(project, cluster)?.text}`
     case 'pinned':
       return `, and --on ties a copy to it. Bring it back, or run \`${move}\``
     case 'guarded':

@@ -3,7 +3,7 @@ import type { Container } from '../../../../providers/docker/engine/container.ts
 import { stopMs } from '../../../../providers/docker/stops.ts'
 import { SILENT_MS } from '../../../../providers/guard/deadlines.ts'
 import { type Fence, PROJECT_LEASES } from '../../../../providers/guard/fence.ts'
-import { LEASE_LABEL } from '../../../../providers/guard/files.ts'
+import { LEASE_LABEL, leaseIn, OPTIONAL_LEASE_LABEL } from '../../../../providers/guard/files.ts'
 import { type LeaseTiming, PROJECT_TIMING } from '../../../../providers/guard/timing.ts'
 import type { Timer } from '../../../../runtime/clock.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
@@ -101,8 +101,8 @@ export class ProjectFence implements Fence {
     return this.#phase === 'over' ? HAND_OVER_GRACE_SECONDS : Math.floor((killMs - validMs) / 1000)
   }
 
-  labels(name: string): Readonly<Record<string, string>> {
-    return { [LEASE_LABEL]: PROJECT_LEASES + name }
+  labels(name: string, isOptional = false): Readonly<Record<string, string>> {
+    return { [isOptional ? OPTIONAL_LEASE_LABEL : LEASE_LABEL]: PROJECT_LEASES + name }
   }
 
   release(name: string): void {
@@ -167,7 +167,7 @@ export class ProjectFence implements Fence {
       .map(({ translation }) => translation.container)
       .filter(
         ({ labels, state }) =>
-          labels[LEASE_LABEL] === PROJECT_LEASES + name && state !== 'exited' && state !== 'created',
+          leaseIn(labels) === PROJECT_LEASES + name && state !== 'exited' && state !== 'created',
       )
   }
 

@@ -88,8 +88,8 @@ export class ClusterView {
   /** The cluster as this node sees it. It needs no leader. */
   now(): Cluster {
     const { catalog, client, membership, levels, clock } = this.#with
-    const { projects, secrets, moves } = this.#store
-    const { cordoned } = client.status()
+    const { projects, secrets, moves, pools } = this.#store
+    const { cordoned, peers, etcd } = client.status()
     const setUp = new Set(this.#with.projectHosts())
     const factsOf = ({ id, name, meta }: Member) => {
       const record = catalog.store.node(name)?.record
@@ -104,10 +104,18 @@ export class ClusterView {
       nowMs: clock.wall(),
       nodes: this.#presence.nodes(membership.members(), factsOf, clock.now()),
       isSettled: this.#presence.isSettled(clock.now()),
+      // With the log in etcd the quorum does not depend on the agents.
+      survivesVoterLoss: etcd !== undefined || peers.filter(({ voter }) => voter).length >= 3,
       projects: [...projects.values.values()],
       secrets: secrets.values,
       canRead: (name) => this.#store.canRead(name),
       reportsOf: (name) => reports.get(name) ?? new Map(),
+      poolsOf: (name) =>
+        new Map(
+          pools.values
+            .values()
+            .flatMap((report) => (report.project === name ? [[report.node, report] as const] : [])),
+        ),
       moveOf: (name) => moves.values.get(name) ?? null,
       holderOf: (name) => this.#holders.get(name) ?? null,
     }

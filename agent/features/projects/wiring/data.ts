@@ -1,4 +1,5 @@
 import type { SurveyQuestion } from '../../../../providers/projects/data/host-survey.ts'
+import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
 import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
@@ -10,6 +11,7 @@ import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import { ClusterPools } from './pools.ts'
 
 const ownDataModule = onFirstUse<typeof import('./own-data.ts')>(import.meta, './own-data.ts')
 
@@ -17,6 +19,9 @@ const ownDataModule = onFirstUse<typeof import('./own-data.ts')>(import.meta, '.
 export interface ProjectsData {
   /** Null on a host that runs no projects. */
   readonly local: RunnerData | null
+  readonly pools: ClusterPools
+  /** Returns the status of this host's own pools by project, for metrics. */
+  ownPools(): ReadonlyMap<string, PoolStatus>
   /**
    * Asks all hosts that run projects what they have of one. It changes nothing, and never rejects.
    * `folder` is where the Compose file lies for a caller on this host.
@@ -57,6 +62,8 @@ export function setUpData(host: Host<ProjectsOptions>, store: ProjectStore): Pro
   }
   return {
     local: engine === undefined ? null : ownDataModule().setUpOwnData(host, store, engine, REPORT),
+    pools: new ClusterPools(host),
+    ownPools: () => new Map(),
     survey,
   }
 }

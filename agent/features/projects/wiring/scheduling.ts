@@ -14,6 +14,9 @@ const schedulerModule = onFirstUse<typeof import('../../../../providers/projects
   import.meta,
   '../../../../providers/projects/schedule/scheduler.ts',
 )
+const switchingModule = onFirstUse<
+  typeof import('../../../../providers/projects/schedule/standby/switching.ts')
+>(import.meta, '../../../../providers/projects/schedule/standby/switching.ts')
 const placingModule = onFirstUse<typeof import('../../../../providers/projects/schedule/placing.ts')>(
   import.meta,
   '../../../../providers/projects/schedule/placing.ts',
@@ -52,7 +55,11 @@ export function setUpScheduling(
     if (store.projects.values.size === 0) return []
     const cluster = view.now()
     return cluster.projects
-      .filter((project) => placingModule().isLeaving(project, node, cluster))
+      .filter(
+        (project) =>
+          placingModule().isLeaving(project, node, cluster) ||
+          switchingModule().isSwitchingFrom(project, node, cluster),
+      )
       .map(({ name }) => name)
   }
   // A cluster that has never had a project gets no lease for them.

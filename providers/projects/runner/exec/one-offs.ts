@@ -1,6 +1,7 @@
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { ProjectError } from '../../errors.ts'
+import { isPooled } from '../../pooled.ts'
 import { type Assignment, LABELS, type Project } from '../../project.ts'
 import { isRemoved } from '../../record.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
@@ -12,6 +13,7 @@ interface Owner {
   readonly project: Project
   readonly assignment: Assignment | undefined
   readonly isGuarded: boolean
+  readonly isLeaseRequired: boolean
   readonly startsEnded: Promise<void>
   readonly with: Pick<RunnerCollaborators, 'engine' | 'fence' | 'log'>
 }
@@ -130,8 +132,9 @@ export class OneOffs {
       return `"${name}" does not run on this host now${see}`
     if (assignment.isGuarded && assignment.version === null)
       return `"${name}" runs only under its lease, and has none while it is stopped; run \`constellation projects start ${name}\``
-    if (assignment.isGuarded !== isGuarded) return `the placement of "${name}" has changed`
-    if (isGuarded && fence.standing(name) === 'must-stop')
+    if (assignment.isGuarded !== isGuarded && !isPooled(project))
+      return `the placement of "${name}" has changed`
+    if (this.#context.isLeaseRequired && fence.standing(name) === 'must-stop')
       return `"${name}" runs only under its lease: ${fence.note(name)}${see}`
     return null
   }

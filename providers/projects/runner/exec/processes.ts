@@ -59,7 +59,7 @@ export async function run(
     const { plan, places } = await openAssigned(context, signal)
     const service = serviceIn(plan, asked.service)
     files.push(...service.placed.map(({ path }) => path))
-    const labels = context.isGuarded ? context.with.fence.labels(context.name) : {}
+    const labels = context.fenceLabels
     const bindings = {
       project: context.name,
       places,

@@ -21,7 +21,7 @@ export async function restart(
   // Check files, secrets and data first, so that no container is stopped that could not start again.
   const { plan } = await openAssigned(context, signal)
   const { fence, isServedElsewhere } = context.with
-  if (context.isGuarded && fence.standing(context.name) !== 'may-run')
+  if (context.isLeaseRequired && fence.standing(context.name) !== 'may-run')
     throw new ProjectError(
       'PRJ_BUSY',
       `"${context.name}" runs only under its lease: ${fence.note(context.name)}`,

@@ -1,4 +1,5 @@
 import { abortable } from '../../../../runtime/wait.ts'
+import { isPooled } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
 import type { DataItem } from '../../version.ts'
 import type { Share } from '../collaborators.ts'
@@ -208,7 +209,7 @@ export class CopyUpdate {
     joined: Map<string, string>,
   ) {
     const context = this.#context
-    const labels = context.isGuarded ? context.with.fence.labels(context.name) : {}
+    const labels = context.fenceLabels
     const bindings = { project: context.name, places: opened.places, labels, joined }
     const goal = {
       plan: opened.plan,
@@ -222,7 +223,9 @@ export class CopyUpdate {
 
   #stopsFirst(service: ServicePlan, { data }: OpenedVersion): boolean {
     const { isGuarded, project, saved } = this.#context
-    return stopsFirst(service, data, isGuarded || project.placement.isOnce || saved.now.isFenced)
+    // The lease of a project with a standby keeps two hosts apart, not two containers of one host.
+    const isOnce = !isPooled(project) && (isGuarded || saved.now.isFenced)
+    return stopsFirst(service, data, isOnce || project.placement.isOnce)
   }
 
   /**

@@ -115,6 +115,8 @@ export class Model {
       secrets: this.secrets,
       canRead: (name) => !this.unreadable.has(name),
       reportsOf: (name) => (name === 'shop' ? this.reports : new Map()),
+      survivesVoterLoss: this.hosts.length >= 3,
+      poolsOf: () => new Map(),
       moveOf: () => this.move,
       holderOf: () => this.holder,
     }

@@ -18,6 +18,8 @@ const AGENT_ALONE = 'If only its agent is down, the containers still run, and a 
 const TIES: Readonly<Record<ModeKind, string | null>> = {
   floating: null,
   guarded: null,
+  standby: null,
+  'armed-standby': null,
   pinned: 'is named by --on',
   'local-data': 'has its data',
 }

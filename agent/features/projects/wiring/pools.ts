@@ -1,0 +1,88 @@
+import { type PoolSupport, poolBytesFor } from '../../../../providers/pools/pool.ts'
+import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { type DataPlace, type Home, RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import { sizeText } from '../../../../runtime/text.ts'
+import type { Host } from '../../../contract/host.ts'
+
+/** What one agent asks another about pools. */
+export type PoolQuestion =
+  | { readonly kind: 'support' }
+  | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
+  | { readonly kind: 'status'; readonly project: string }
+  | { readonly kind: 'delete'; readonly project: string; readonly snapshot: string }
+
+/** Whether the hosts could have a pool for some data. */
+export interface PoolInquiry {
+  readonly dataBytes: number
+  /** The answers of the hosts. */
+  readonly support: ReadonlyMap<string, PoolSupport>
+  /** For `StandbyOrder.obstacles`. */
+  readonly obstacles: ReadonlyMap<string, string>
+}
+
+export const POOLS_REPORT = 'project-pools'
+const STATUS_MS = 2_000
+const SLOW_MS = 60_000
+
+/** Asks the hosts about their pools. It needs no leader. */
+export class ClusterPools {
+  readonly #host: Pick<Host, 'membership' | 'reports'>
+
+  constructor(host: Pick<Host, 'membership' | 'reports'>) {
+    this.#host = host
+  }
+
+  /** Measures the data of a home, if there is one, and asks all hosts whether they have btrfs and room. Never rejects. */
+  async inquire(project: string, home: Home | undefined, signal: AbortSignal): Promise<PoolInquiry> {
+    const support = new Map<string, PoolSupport>()
+    const obstacles = new Map<string, string>()
+    const ask = <T>(node: string, question: PoolQuestion): Promise<T | undefined> =>
+      this.#ask<T>(node, question, SLOW_MS, signal).catch(
+        (error) => void obstacles.set(node, messageOf(error)),
+      )
+    const measuring =
+      home && ask<number>(home.node, { kind: 'measure', project, places: Object.values(home.places) })
+    const hosts = this.#host.membership
+      .members()
+      .filter(({ status, meta }) => status === 'alive' && RUNS_PROJECTS in meta)
+    const answers = await Promise.all(
+      hosts.map(async ({ name }) => [name, await ask<PoolSupport>(name, { kind: 'support' })] as const),
+    )
+    const dataBytes = (await measuring) ?? 0
+    const needed = poolBytesFor(dataBytes)
+    for (const [node, answer] of answers) {
+      if (answer === undefined) continue
+      support.set(node, answer)
+      if (answer.problem !== null) obstacles.set(node, `${node}: ${answer.problem}`)
+      else if (answer.freeBytes < needed)
+        obstacles.set(
+          node,
+          `${node} has ${sizeText(answer.freeBytes)} free for a pool, and needs ${sizeText(needed)}; make room there, or set projects.data_dir to a larger disk`,
+        )
+    }
+    return { dataBytes, support, obstacles }
+  }
+
+  /** Returns what a host knows about its pool of a project; null if it has none or does not answer. */
+  statusOf(project: string, node: string, signal: AbortSignal): Promise<PoolStatus | null> {
+    return this.#ask<PoolStatus | null>(node, { kind: 'status', project }, STATUS_MS, signal).catch(
+      () => null,
+    )
+  }
+
+  /** Deletes a snapshot on one host. @throws ProjectError if the host is away, or needs that snapshot for the next copy */
+  async deleteSnapshot(project: string, node: string, snapshot: string, signal: AbortSignal): Promise<void> {
+    await this.#ask(node, { kind: 'delete', project, snapshot }, SLOW_MS, signal)
+  }
+
+  async #ask<T>(node: string, question: PoolQuestion, timeoutMs: number, signal: AbortSignal): Promise<T> {
+    const { membership, reports } = this.#host
+    const member = membership.members().find(({ name, status }) => name === node && status === 'alive')
+    if (member === undefined) throw new ProjectError('PRJ_REFUSED', `${node} is away`)
+    return (await reports.ask(member.id, POOLS_REPORT, question, { timeoutMs, signal }).catch((cause) => {
+      throw new ProjectError('PRJ_REFUSED', `${node}: ${messageOf(cause)}`, { cause })
+    })) as T
+  }
+}

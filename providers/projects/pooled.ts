@@ -1,0 +1,39 @@
+import type { Project } from './project.ts'
+import type { Standby } from './standby.ts'
+
+/* Pure functions on the record of a project with a standby. `standby.ts` describes the model. */
+
+/** A project whose data are in a pool. */
+export type PooledProject = Project & { readonly standby: Standby }
+
+export function isPooled(project: Project): project is PooledProject {
+  return epochOf(project) > 0
+}
+
+/** Returns the number of the current epoch; 0 if the data are in no pool. */
+export function epochOf({ standby }: Pick<Project, 'standby'>): number {
+  return standby?.epochs.at(-1)?.number ?? 0
+}
+
+/** Returns the host that has the writable data; "" if no host has data yet. */
+export function dataHolderOf({ homes }: Project): string {
+  return homes[0]?.node ?? ''
+}
+
+/** Returns the hosts that pull copies: the standby, and the target of a switchover. */
+export function replicasOf(project: Project): readonly string[] {
+  if (!isPooled(project)) return []
+  const { standby, move } = project
+  const nodes = [standby.node ?? [], move?.kind === 'switchover' ? move.to : []].flat()
+  return [...new Set(nodes)].filter((node) => node !== dataHolderOf(project))
+}
+
+/** Returns the record with some fields of its standby changed. */
+export function withStandby(project: PooledProject, fields: Partial<Standby>): PooledProject {
+  return { ...project, standby: { ...project.standby, ...fields } }
+}
+
+/** Returns the name of a new pool. @param id random, and valid in the name of a volume */
+export function poolName(project: string, id: string): string {
+  return `${project}.main.${id}`
+}

@@ -1,0 +1,91 @@
+import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import type { PoolReport } from '../../standby.ts'
+import { type Cluster, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
+import { ranked, whyNot } from '../eligibility.ts'
+import { withHostReplaced } from '../moving.ts'
+
+/** How long a standby may be away or broken before another host is filled. A reboot must not cost a full copy. */
+const ABSENCE_MS = 300_000
+/** The same for a host that answers but has never received a copy, as when it lacks btrfs. */
+const REFUSAL_MS = 30_000
+
+/** Returns what a host has reported about the project's present pool. */
+export function poolReportOf(
+  project: PooledProject,
+  node: string | null,
+  cluster: Cluster,
+): PoolReport | null {
+  const report = cluster.poolsOf(project.name).get(node ?? '')
+  return report?.pool === project.standby.pool ? report : null
+}
+
+/** Tells whether a host is up and has a current copy of the data. */
+export function hasCurrentCopy(project: PooledProject, node: string | null, cluster: Cluster): boolean {
+  return (
+    statusOf(cluster, node ?? '') === 'up' &&
+    poolReportOf(project, node, cluster)?.currentEpoch === epochOf(project)
+  )
+}
+
+/** Returns why a host could not run the project in place of `holder`, as a sentence; null if it could. */
+export function whyNotStandby(
+  project: Project,
+  holder: string,
+  node: string,
+  cluster: Cluster,
+): string | null {
+  if (node === holder) return `${node} has the data themselves`
+  return whyNot(withHostReplaced(project, holder, node), node, cluster)
+}
+
+/** Returns the hosts that could be the standby, the best first. If `--on` names several hosts, only those are considered. */
+export function standbyCandidates(project: Project, holder: string, cluster: Cluster): readonly string[] {
+  const { on } = project.placement
+  const names = on.kind === 'nodes' && on.nodes.length > 1 ? on.nodes : cluster.nodes.map(({ name }) => name)
+  return ranked(
+    project,
+    names.filter((name) => whyNotStandby(project, holder, name, cluster) === null),
+    cluster,
+  )
+}
+
+/** Gives a project a standby if it has none, and replaces a standby that stays away or broken. */
+export function chooseStandby(project: Project, cluster: SchedulerView): Project {
+  if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
+  const { node, isChosen } = project.standby
+  const holder = dataHolderOf(project)
+  const epochOn = (name: string | null): number => poolReportOf(project, name, cluster)?.newestEpoch ?? 0
+  // After a restore of the cluster another host may have newer data than the record knows. As the standby it can take over.
+  const [newest] = [node ?? [], ...cluster.poolsOf(project.name).keys()]
+    .flat()
+    .filter((name) => name !== holder && epochOn(name) > epochOf(project))
+    .sort((a, b) => epochOn(b) - epochOn(a))
+  if (newest !== undefined) return withStandby(project, { node: newest })
+
+  const candidates = standbyCandidates(project, holder, cluster)
+  if (node === null || node === holder)
+    return withStandby(project, { node: candidates[0] ?? null, isChosen: false })
+  // Without the holder nothing can be filled, so a former standby's old copy is better than none.
+  if (statusOf(cluster, holder) !== 'up')
+    return epochOn(node) > 0
+      ? project
+      : withStandby(project, { node: candidates.find((name) => epochOn(name) > 0) ?? node })
+  const isGone = statusOf(cluster, node) === 'gone'
+  if ((isChosen && !isGone) || !hasFailed(project, node, cluster)) return project
+  // Going on by name tries every host in turn, however many of them refuse.
+  const others = candidates.filter((name) => name !== node).toSorted()
+  const next = others.find((name) => name > node) ?? others[0]
+  return next === undefined ? project : withStandby(project, { node: next, isChosen: false })
+}
+
+function hasFailed(project: PooledProject, node: string, cluster: SchedulerView): boolean {
+  const report = poolReportOf(project, node, cluster)
+  const spare = project.assignments.find((each) => each.node === node)
+  const isUp = statusOf(cluster, node) === 'up'
+  const cannotCopy = report?.problem != null && report.currentEpoch === null
+  // If the holder is at fault, another host would fare no better, and the standby may have the only copy.
+  if (poolReportOf(project, dataHolderOf(project), cluster)?.problem != null) return false
+  if (isUp && !cannotCopy && !(spare && troubleOf(project, spare, cluster))) return false
+  return cluster.lasted(`standby ${node}`) >= (isUp && report?.newestEpoch === 0 ? REFUSAL_MS : ABSENCE_MS)
+}

@@ -1,0 +1,115 @@
+import { ProjectError } from '../../errors.ts'
+import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { copiesOf } from '../../record.ts'
+import { type DataSnapshot, snapshotAfterVersion } from '../../snapshots.ts'
+import { requireNoMove, requireNotRemoved } from '../checks.ts'
+import { type Cluster, isLost, statusOf, troubleOf } from '../cluster.ts'
+import { rolledBack } from '../deploy.ts'
+import { whyDown } from '../eligibility.ts'
+import { refused } from '../placement-change.ts'
+import { poolReportOf } from './choosing.ts'
+import { withPoolMove } from './switching.ts'
+
+/* The commands takeover, restore and `rollback --with-data`. Each returns a record with a move, whose outcome is recorded under `id`. */
+
+/** @throws ProjectError `PRJ_REFUSED` unless the project's data are in a pool */
+export function requirePooled(project: Project): asserts project is PooledProject {
+  requireNotRemoved(project)
+  if (!isPooled(project))
+    throw refused(
+      `"${project.name}" has no standby, and therefore no copies or snapshots of its data; deploy it with --standby`,
+    )
+}
+
+/**
+ * Has the standby take over with the copy that it has, however old that is. The user vouches that an absent holder runs nothing.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function takenOver(project: Project, id: string, cluster: Cluster): Project {
+  requirePooled(project)
+  requireNoMove(project)
+  const { name } = project
+  const [holder, { node }] = [dataHolderOf(project), project.standby]
+  const epoch = poolReportOf(project, node, cluster)?.newestEpoch ?? 0
+  const down = node && whyDown(cluster, node)
+  if (down) throw refused(`the standby of "${name}" cannot take over: ${down}`)
+  if (node === null || epoch === 0)
+    throw refused(`no host has a copy of the data of "${name}" yet; bring ${holder} back`)
+  const order = { id, kind: 'forced-takeover', to: node } as const
+  if (isLost(cluster, holder)) return withPoolMove(project, { ...order, step: 'copying' }, cluster)
+  if (statusOf(cluster, holder) !== 'up')
+    throw refused(`${holder} may be back in a moment; try again in half a minute`)
+  const isBroken =
+    poolReportOf(project, holder, cluster)?.problem != null ||
+    copiesOf(project).some((copy) => troubleOf(project, copy, cluster)?.state === 'no-data')
+  if (!isBroken && epoch <= epochOf(project))
+    throw refused(
+      `${holder} is up and has the data; \`constellation projects move ${name} ${node}\` switches over and loses nothing`,
+    )
+  return withPoolMove(project, { ...order, step: 'stopping' }, cluster)
+}
+
+/** Goes back to one of the holder's snapshots, and keeps the present as another. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+export function restored(
+  project: Project,
+  { id, snapshot }: { readonly id: string; readonly snapshot: string },
+  cluster: Cluster,
+): Project {
+  requireRestorable(project, cluster)
+  return withPoolMove(project, { id, kind: 'restore', snapshot }, cluster)
+}
+
+interface DataRollback {
+  readonly id: string
+  readonly to?: number | undefined
+  readonly by: string
+  /** The holder's snapshots. */
+  readonly snapshots: readonly DataSnapshot[]
+}
+
+/**
+ * Goes back to an earlier version together with the data that it had last. After a deploy that has failed and was rolled back, the
+ * default is the current version, with the data from before that deploy.
+ * @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function rolledBackWithData(
+  project: Project,
+  { id, to, by, snapshots }: DataRollback,
+  cluster: Cluster,
+): Project {
+  requireRestorable(project, cluster)
+  const { name, current, failed = [], standby } = project
+  const ran = project.versions.map(({ number }) => number).filter((number) => !failed.includes(number))
+  const after = (version: number): DataSnapshot | undefined =>
+    snapshotAfterVersion(snapshots, version, standby.inheritedUntilMs)
+  const hasFailedSince = failed.some((number) => number > (current ?? 0))
+  const target = to ?? (hasFailedSince ? ran.at(-1) : ran.at(-2))
+  const next = target === current ? project : rolledBack(project, { to: target, by }, cluster)
+  const snapshot = after(target ?? 0)
+  // A later snapshot would have data that another version has migrated.
+  if (snapshot === undefined || ran.some((number) => number > (target ?? 0) && number < snapshot.version))
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `no snapshot has the data as version ${target} has left them; choose one of \`constellation projects snapshots ${name}\` for \`projects restore\`, or roll back without --with-data`,
+    )
+  return withPoolMove(
+    next,
+    { id, kind: 'restore', snapshot: snapshot.name, ...(next.rollout && { forVersion: next.rollout.to }) },
+    cluster,
+  )
+}
+
+function requireRestorable(project: Project, cluster: Cluster): asserts project is PooledProject {
+  requirePooled(project)
+  requireNoMove(project)
+  const { name, rollout } = project
+  if (rollout !== null)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `version ${rollout.to} of "${name}" is rolling out; wait for it, or end it with \`constellation projects rollback ${name}\``,
+    )
+  const down = whyDown(cluster, dataHolderOf(project))
+  if (down !== null)
+    throw refused(`${down}; bring it back, or first run \`constellation projects takeover ${name}\``)
+}

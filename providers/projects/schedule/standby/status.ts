@@ -1,0 +1,104 @@
+import { lasting } from '../../../../runtime/words.ts'
+import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { copiesOf } from '../../record.ts'
+import { type Cluster, statusOf, troubleOf } from '../cluster.ts'
+import { whyDown } from '../eligibility.ts'
+import { hasCurrentCopy, poolReportOf } from './choosing.ts'
+import { isAutomatic, isStandbyReady } from './takeover.ts'
+
+/** How well a project is protected, as shown to users. */
+export interface StandbyStatus {
+  /**
+   * `converting`: the data are on their way into the pool or out of it. `filling`: the standby is not ready yet. `armed`: it would take
+   * over by itself. `manual`: it would take over on a command. `alone`: it is missing, broken or lagging. `waiting`: the holder is away,
+   * and no automatic takeover is possible.
+   */
+  readonly state: 'converting' | 'filling' | 'armed' | 'manual' | 'alone' | 'waiting' | 'taking-over'
+  readonly holder: string
+  /** The standby's host. */
+  readonly node: string | null
+  readonly epoch: number
+  /** One line. For trouble it says what can be done. */
+  readonly text: string
+}
+
+type StandbyLine = readonly [StandbyStatus['state'], string]
+
+/** Describes the standby of a project from the replicated state alone; null if the project has none. */
+export function standbyStatusOf(project: Project, cluster: Cluster): StandbyStatus | null {
+  const { standby } = project
+  if (standby === undefined) return null
+  const holder = dataHolderOf(project)
+  const [state, text]: StandbyLine = !isPooled(project)
+    ? ['converting', 'the data are being copied into the pool']
+    : statusOf(cluster, holder) === 'up'
+      ? withHolder(project, cluster)
+      : withoutHolder(project, cluster)
+  return { state, holder, node: standby.node, epoch: epochOf(project), text }
+}
+
+function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
+  const { name, standby } = project
+  const { node } = standby
+  if (!standby.isWanted) return ['converting', 'the data are being copied out of the pool']
+  if (node === null)
+    return ['alone', 'no host can be the standby; add one with `sudo constellation setup --projects`']
+  const down = whyDown(cluster, node)
+  if (down !== null) return ['alone', `the standby ${down}`]
+  const report = poolReportOf(project, node, cluster)
+  const spare = project.assignments.find((each) => each.node === node)
+  if ((report?.newestEpoch ?? 0) > epochOf(project))
+    return [
+      'alone',
+      `${node} has newer data than the holder; go on with them by \`constellation projects takeover ${name}\``,
+    ]
+  if (!isStandbyReady(project, cluster)) {
+    const problem = report?.problem ?? (spare && troubleOf(project, spare, cluster))?.text
+    if (problem !== undefined) return ['alone', `${copyText(project, cluster)}: ${problem}`]
+    if (hasCurrentCopy(project, node, cluster)) return ['filling', `${node} fetches the files and images`]
+    return report?.newestEpoch === epochOf(project)
+      ? ['alone', `${copyText(project, cluster)}, and lags`]
+      : ['filling', `${node} receives a copy`]
+  }
+  const byHand = `${node} has a current copy, and takes over on \`constellation projects takeover ${name}\``
+  if (project.wanted !== 'running' || standby.takeover === 'manual') return ['manual', byHand]
+  if (!isAutomatic(project, cluster))
+    return ['manual', `${byHand}; a third agent, even without Docker, makes that automatic`]
+  return isFenced(project)
+    ? ['armed', `${node} has a current copy, and takes over by itself`]
+    : [
+        'filling',
+        `${node} has a current copy; the takeover is armed once the project is healthy under its guard`,
+      ]
+}
+
+function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
+  const { name, standby, move, wanted } = project
+  const [holder, { node }] = [dataHolderOf(project), standby]
+  const down = node === null ? 'has no host' : whyDown(cluster, node)
+  if (down !== null) return ['waiting', `the standby ${down}; bring ${holder} back`]
+  if (move?.kind === 'takeover' || move?.kind === 'forced-takeover')
+    return ['taking-over', `${node} takes over`]
+  if (isFenced(project) && wanted === 'running' && standby.takeover === 'auto')
+    return ['taking-over', `${node} takes over once the lease of ${holder} has ended`]
+  if (!poolReportOf(project, node, cluster)?.newestEpoch)
+    return ['waiting', `${node} has no copy yet; bring ${holder} back`]
+  const way = `Bring ${holder} back, or make sure that it is off and run \`constellation projects takeover ${name}\``
+  return ['waiting', `${copyText(project, cluster)}. ${way}`]
+}
+
+function isFenced(project: PooledProject): boolean {
+  return (
+    project.standby.state === 'armed' &&
+    copiesOf(project).every((copy) => copy.isGuarded && !copy.mayRunUnguarded)
+  )
+}
+
+function copyText(project: PooledProject, cluster: Cluster): string {
+  const { node } = project.standby
+  const { copiedAtMs = null, currentEpoch = null } = poolReportOf(project, node, cluster) ?? {}
+  if (copiedAtMs !== null)
+    return `the copy on ${node} is ${lasting(Math.max(0, cluster.nowMs - copiedAtMs))} old`
+  return currentEpoch === null ? `${node} has no copy` : `the copy on ${node} is less than half a minute old`
+}

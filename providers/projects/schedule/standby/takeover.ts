@@ -1,0 +1,65 @@
+import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { copiesOf } from '../../record.ts'
+import { type Cluster, type SchedulerView, serves, statusOf } from '../cluster.ts'
+import { hasCurrentCopy } from './choosing.ts'
+import { withPoolMove } from './switching.ts'
+
+/**
+ * How long a project stays armed without a usable standby. This covers a restart of the standby's agent. It also exceeds the lock
+ * delay of the lease, so that a new holder cannot run unguarded while the guard of the old holder may not have killed yet.
+ */
+const DISARM_MS = 15_000
+/** How long a holder that answers gossip may lack its lease, as while it starts its guard, before the standby takes over. */
+const LEASELESS_MS = 30_000
+
+/** Tells whether a takeover may happen without a user, provided that the standby has a copy. */
+export function isAutomatic({ standby }: Pick<PooledProject, 'standby'>, cluster: Cluster): boolean {
+  return standby.takeover === 'auto' && cluster.survivesVoterLoss
+}
+
+/** Tells whether the standby has a current copy, and the files and images to run it. */
+export function isStandbyReady(project: PooledProject, cluster: Cluster): boolean {
+  const { name, standby, current } = project
+  const prepared = cluster.reportsOf(name).get(standby.node ?? '')?.prepared
+  return (
+    hasCurrentCopy(project, standby.node, cluster) && current !== null && prepared?.includes(current) === true
+  )
+}
+
+/** Puts a project under its lease while the standby could take over, and frees it from the lease otherwise. */
+export function arm(project: Project, cluster: SchedulerView): Project {
+  if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
+  const { name, standby, wanted, rollout } = project
+  const [copy] = copiesOf(project)
+  // The assignment of an absent holder stays as it is, since the holder follows what it has last heard.
+  if (copy === undefined || statusOf(cluster, copy.node) !== 'up') return project
+  const isWished = isAutomatic(project, cluster) && wanted === 'running'
+  const isUseful = isWished && isStandbyReady(project, cluster)
+  const leaseHolder = cluster.holderOf(name)
+  if (standby.state === 'unarmed')
+    return isUseful && rollout === null && serves(project, copy, cluster)
+      ? withStandby(project, { state: 'armed' })
+      : project
+  if (standby.state === 'declined' && leaseHolder === copy.node)
+    return withStandby(project, { state: 'armed' })
+  // A new assignment would interrupt the update of the containers.
+  const isUpdating = rollout !== null && rollout.step !== 'waiting' && leaseHolder === copy.node
+  if (isUseful || isUpdating || (leaseHolder !== null && leaseHolder !== copy.node)) return project
+  const isDue = (!isWished && leaseHolder === copy.node) || cluster.lasted('unprotected') >= DISARM_MS
+  return isDue ? withStandby(project, { state: 'unarmed' }) : project
+}
+
+/** Asks the standby to take over once the holder is fenced. The standby declines if its copy is too old. */
+export function takeOver(project: Project, cluster: SchedulerView): Project {
+  if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
+  const { node, state, takeover } = project.standby
+  const [copy] = copiesOf(project)
+  if (state !== 'armed' || takeover !== 'auto' || project.wanted !== 'running' || node === null)
+    return project
+  if (copy === undefined || !copy.isGuarded || copy.version === null || copy.mayRunUnguarded) return project
+  if (cluster.holderOf(project.name) !== null || statusOf(cluster, node) !== 'up') return project
+  if (statusOf(cluster, dataHolderOf(project)) === 'up' && cluster.lasted('leaseless') < LEASELESS_MS)
+    return project
+  return withPoolMove(project, { kind: 'takeover', to: node, step: 'copying' }, cluster)
+}

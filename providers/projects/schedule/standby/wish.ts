@@ -1,0 +1,195 @@
+import { itemText } from '../../data/changes.ts'
+import { splitKey } from '../../data/places.ts'
+import type { FoundPool } from '../../data/survey.ts'
+import { dataHolderOf, isPooled, poolName, withStandby } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { copiesOf, liveVersions } from '../../record.ts'
+import type { Standby } from '../../standby.ts'
+import type { Cluster } from '../cluster.ts'
+import { refused } from '../placement-change.ts'
+import { place } from '../placing.ts'
+import { poolReportOf, standbyCandidates, whyNotStandby } from './choosing.ts'
+import { withoutStandby } from './switching.ts'
+
+/** What the flags of a deploy say about the standby. Omitted fields keep their values. */
+export interface StandbyWish {
+  /** `--standby` or `--no-standby`. `on` implies true. */
+  readonly isWanted?: boolean | undefined
+  /** A host, or `any`. */
+  readonly on?: string | undefined
+  readonly takeover?: Standby['takeover'] | undefined
+  /** Absolute binds to add to the pool. */
+  readonly includes?: readonly string[] | undefined
+}
+
+export interface StandbyOrder extends StandbyWish {
+  /** Names a new pool. Random, and valid in the name of a volume. */
+  readonly id: string
+  /** Why hosts cannot have a pool for these data, by host, as sentences with the remedy. */
+  readonly obstacles?: ReadonlyMap<string, string> | undefined
+  /** The pool that a removed project of this name has left. The project continues with it. */
+  readonly found?: FoundPool | null | undefined
+}
+
+/**
+ * Applies the standby flags to the record that a deploy has produced. The scheduler converts existing data after the rollout.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster: Cluster): Project {
+  const project =
+    order.found && deployed.standby === undefined ? withFoundPool(deployed, order.found) : deployed
+  const {
+    on,
+    takeover,
+    includes = [],
+    isWanted = on !== undefined || project.standby?.isWanted === true,
+  } = order
+  if (!isWanted) {
+    if (on !== undefined || takeover !== undefined || includes.length > 0)
+      throw refused(
+        '--standby-on, --takeover and --standby-include are about a standby; add --standby, or leave them out',
+      )
+    return released(project, cluster)
+  }
+  requireOneCopy(project)
+  const old = project.standby
+  const holder = dataHolderOf(project) || firstHolder(project, order, cluster)
+  const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined
+  if (obstacle !== undefined) throw refused(obstacle)
+  // A project that has never had data begins in the pool, and needs no conversion.
+  const isNew =
+    old === undefined &&
+    project.current === null &&
+    [...project.homes, ...(project.formerHomes ?? [])].every(({ places }) => Object.keys(places).length === 0)
+  const epochs = isNew ? [{ number: 1, base: null, last: null, isCreated: false }] : []
+  const standby: Standby = {
+    ...(old ?? { ...BLANK, pool: poolName(project.name, order.id), epochs }),
+    isWanted,
+    ...(takeover && { takeover }),
+    includes: [...new Set([...(old?.includes ?? []), ...includes])],
+    ...hostOf(project, holder, order, cluster),
+  }
+  const next = { ...project, standby, ...(isNew && { homes: [{ node: holder, places: {} }] }) }
+  const unknown = includes.find(
+    (path) =>
+      !liveVersions(next).some(({ shape }) =>
+        shape.data.some(({ key, scope }) => key === `path:${path}` && scope === 'local'),
+      ),
+  )
+  if (unknown !== undefined)
+    throw refused(
+      `--standby-include names ${JSON.stringify(unknown)}, but no service keeps local data at that absolute path`,
+    )
+  requirePoolable(next)
+  return next
+}
+
+/** Checks that the newest version and the placement suit the project's standby, if it has one. @throws ProjectError `PRJ_REFUSED` */
+export function requirePoolable(project: Project): void {
+  if (project.standby === undefined) return
+  requireOneCopy(project)
+  const pooled = isPooled(project) ? (project.homes[0]?.places ?? {}) : {}
+  const declare =
+    'list it under x-constellation as shared if all hosts see the same files, or as disposable if it may begin empty'
+  for (const { key, scope, volume } of liveVersions(project).at(-1)?.shape.data ?? []) {
+    const { kind, rest } = splitKey(key)
+    if (scope === 'shared' && key in pooled)
+      throw refused(
+        `${itemText(key)} is in the pool of the standby, and cannot become shared there; deploy with --no-standby first`,
+      )
+    if (scope !== 'local') continue
+    if (kind === 'path' && !project.standby.includes.includes(rest))
+      throw refused(
+        `a standby would lack ${itemText(key)}; ${declare}, or copy it into the pool with --standby-include ${JSON.stringify(rest)}, after which the host's own path is no longer written`,
+      )
+    if (volume?.isExternal || volume?.hasDriver)
+      throw refused(
+        `a standby would lack ${itemText(key)}, which ${volume.isExternal ? 'is external' : 'has a driver'}; ${declare}, or make it an ordinary volume`,
+      )
+  }
+}
+
+const BLANK: Omit<Standby, 'pool' | 'epochs'> = {
+  isWanted: true,
+  takeover: 'auto',
+  includes: [],
+  node: null,
+  isChosen: false,
+  state: 'unarmed',
+  inheritedUntilMs: 0,
+}
+
+function requireOneCopy({ placement, rollout }: Project): void {
+  if ((rollout?.placementAfter ?? placement).copies.max > 1)
+    throw refused(
+      'a project with a standby runs as one copy; use --copies 1, and name the second host with --standby-on',
+    )
+}
+
+function withFoundPool(
+  project: Project,
+  { pool, node, epoch, base, places, newestAtMs }: FoundPool,
+): Project {
+  const includes = Object.keys(places)
+    .map(splitKey)
+    .flatMap(({ kind, rest }) => (kind === 'path' ? [rest] : []))
+  // A holder goes on with its subvolume. A host that only has a copy begins a new epoch.
+  const epochs = [{ number: base === null ? epoch : epoch + 1, base, last: base, isCreated: base === null }]
+  return {
+    ...project,
+    homes: [{ node, places }],
+    standby: { ...BLANK, pool, includes, epochs, inheritedUntilMs: newestAtMs },
+  }
+}
+
+function released(project: Project, cluster: Cluster): Project {
+  if (!isPooled(project)) return withoutStandby(project)
+  const { name, standby, current } = project
+  const isUnused =
+    current === null && standby.epochs.every(({ base, isCreated }) => base === null && !isCreated)
+  if (isUnused) return withoutStandby(project)
+  for (const node of cluster.poolsOf(name).keys()) {
+    const [unsent] = poolReportOf(project, node, cluster)?.unsent ?? []
+    if (unsent !== undefined)
+      throw refused(
+        `--no-standby deletes all snapshots, and ${node} keeps unsent writes in one; save what you need, and run \`constellation projects snapshots ${name} --delete ${unsent}\``,
+      )
+  }
+  requirePoolable(project)
+  return withStandby(project, { isWanted: false })
+}
+
+/** Returns the host on which a project without data runs, or on which the scheduler would place it if it knew about the standby. */
+function firstHolder(project: Project, { on, obstacles }: StandbyOrder, cluster: Cluster): string {
+  const nodes = cluster.nodes.map((node) =>
+    node.name === on || obstacles?.has(node.name) ? { ...node, isCordoned: true } : node,
+  )
+  const views = project.current === null ? [{ ...cluster, nodes }, cluster] : [cluster]
+  return views.flatMap((view) => copiesOf(place(project, view)))[0]?.node ?? ''
+}
+
+function hostOf(
+  project: Project,
+  holder: string,
+  { on, obstacles }: StandbyOrder,
+  cluster: Cluster,
+): Partial<Standby> {
+  const old = project.standby
+  if (on !== undefined && on !== 'any') {
+    // After a takeover the same command names the holder, and still means the same pair of hosts.
+    if (old !== undefined && (on === old.node || (on === holder && old.isChosen))) return { isChosen: true }
+    const reason = whyNotStandby(project, holder, on, cluster) ?? obstacles?.get(on)
+    if (reason !== undefined) throw refused(`${on} cannot be the standby: ${reason}`)
+    return { node: on, isChosen: true }
+  }
+  if (old !== undefined) return on === 'any' ? { isChosen: false } : {}
+  const candidates = standbyCandidates(project, holder, cluster)
+  const node = candidates.find((name) => obstacles?.has(name) !== true)
+  if (node !== undefined) return { node }
+  const other = cluster.nodes.find(({ name, platform }) => name !== holder && platform !== null)
+  const reason =
+    obstacles?.get(candidates[0] ?? '') ?? (other && whyNotStandby(project, holder, other.name, cluster))
+  throw refused(
+    `no host can be the standby: ${reason ?? 'add a second host with `sudo constellation setup --projects`'}`,
+  )
+}

@@ -1,0 +1,77 @@
+/* The snapshots of a project's data. The name of a snapshot says all about it, so a pool needs no index that could disagree with it. */
+
+/**
+ * Why a snapshot was created. `copy`: for the standby and the history. `deploy`: before a version first started. `replaced`: before a
+ * restore. `unsent`: by a former holder, of the data that it had when another host took over.
+ */
+export type DataSnapshotKind = 'copy' | 'deploy' | 'replaced' | 'unsent'
+
+export interface DataSnapshot {
+  /** Such as `3-20261227T203000123Z-v5-copy`. */
+  readonly name: string
+  readonly epoch: number
+  /** Milliseconds since 1970, by the holder's clock. It increases within an epoch, even if that clock is set back. */
+  readonly atMs: number
+  /** The version that ran, or for `deploy` the version that was about to start. */
+  readonly version: number
+  readonly kind: DataSnapshotKind
+}
+
+const NAME = /^(\d+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z-v(\d+)-(copy|deploy|replaced|unsent)$/
+const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
+const TIERS = [
+  { everyMs: MINUTE_MS, forMs: HOUR_MS },
+  { everyMs: HOUR_MS, forMs: 24 * HOUR_MS },
+]
+/** How many snapshots of the kinds `deploy` and `replaced` are kept, of each kind. */
+const LABELLED_KEPT = 10
+
+export function snapshotName({ epoch, atMs, version, kind }: Omit<DataSnapshot, 'name'>): string {
+  return `${epoch}-${new Date(atMs).toISOString().replace(/[-:.]/g, '')}-v${version}-${kind}`
+}
+
+/** Parses names of snapshots, skips those of another form, and returns the snapshots oldest first. */
+export function snapshotsIn(names: readonly string[]): readonly DataSnapshot[] {
+  const parsed = names.flatMap((name) => {
+    const [, epoch, year, month, day, hour, minute, second, ms, version, kind] = NAME.exec(name) ?? []
+    const atMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`)
+    if (Number.isNaN(atMs)) return []
+    return [{ name, epoch: Number(epoch), atMs, version: Number(version), kind: kind as DataSnapshotKind }]
+  })
+  return parsed.sort((a, b) => a.epoch - b.epoch || a.atMs - b.atMs)
+}
+
+/** Returns the latest snapshot that is not later than a moment. Unsent writes are restored only by name. */
+export function snapshotAt(snapshots: readonly DataSnapshot[], atMs: number): DataSnapshot | undefined {
+  return snapshots.findLast((each) => each.atMs <= atMs && each.kind !== 'unsent')
+}
+
+/** Returns the snapshot of the data as a version has left them: that from before the first later version that started. */
+export function snapshotAfterVersion(
+  snapshots: readonly DataSnapshot[],
+  version: number,
+  inheritedUntilMs: number,
+): DataSnapshot | undefined {
+  return snapshots.find(
+    (each) => each.kind === 'deploy' && each.atMs > inheritedUntilMs && each.version > version,
+  )
+}
+
+/**
+ * Returns the snapshots that the history keeps: the last of each minute for an hour, the last of each hour for a day, and the latest
+ * from before deploys and restores. The last snapshot before each of these periods stays too, since it has the data of their beginning.
+ */
+export function historyIn(snapshots: readonly DataSnapshot[], nowMs: number): readonly DataSnapshot[] {
+  const sent = snapshots.filter(({ kind }) => kind !== 'unsent')
+  const periodic = TIERS.flatMap(({ everyMs, forMs }) => {
+    const periodOf = ({ atMs }: DataSnapshot): number =>
+      nowMs - atMs > forMs ? -1 : Math.floor(atMs / everyMs)
+    return [...Map.groupBy(sent, periodOf).values()].map((period) => period.at(-1))
+  })
+  const labelled = ['deploy', 'replaced'].flatMap((kind) =>
+    sent.filter((each) => each.kind === kind).slice(-LABELLED_KEPT),
+  )
+  const kept = new Set([...periodic, ...labelled])
+  return snapshots.filter((each) => kept.has(each))
+}

@@ -1,0 +1,100 @@
+/*
+ * Standby copies: a project with local data that survives the loss of its host.
+ *
+ * The model
+ * - All local data are in one btrfs pool (`providers/pools`). The holder is the project's only home, and runs it.
+ * - The standby is a spare that also pulls a snapshot from the holder every 5 s. These rounds write nothing to the replicated state;
+ *   a host reports only when its copy becomes current or begins to lag (`PoolReport`).
+ * - An epoch is the life of one writable subvolume on one host. It begins as a clone of a snapshot.
+ * - Each change of the epoch is a move with a `kind`: the target prepares, the holder stops, the target names a snapshot, and one
+ *   compare-and-set records the new epoch and holder. A takeover skips the first two steps.
+ * - While the project is armed, it runs under its lease and the guard (`providers/guard`), and the end of the lease starts a takeover.
+ *
+ * Invariants
+ * - An epoch has one holder, and a host starts containers only on the subvolume of the record's epoch.
+ * - An automatic takeover needs a holder that has confirmed the guard, a free lease, and a copy that the standby has confirmed recently
+ *   and since its own boot. The new holder starts only under the lease.
+ * - A subvolume of an ended epoch is deleted only once a snapshot has its contents. Only a user deletes a snapshot of unsent writes.
+ * - A host whose pool has a later epoch than the record, as after a restore of the cluster, changes nothing in it.
+ *
+ * Files
+ * - `pooled.ts` reads and edits this part of a record.
+ * - `schedule/standby/` decides: `choosing.ts` the host, `takeover.ts` arming and takeovers, `switching.ts` the steps of the moves.
+ * - `data/standby/` acts on a host (start at `pool-keeper.ts`), and `snapshots.ts` names snapshots and chooses which to keep.
+ */
+
+/**
+ * What a move does with the pool. `adoption` copies the data into it, and `release` out of it. `switchover` changes the holder without
+ * loss, and `takeover` without the old holder; `forced-takeover` is a user's. `restore` goes back to a snapshot.
+ */
+export type PoolMoveKind = 'adoption' | 'release' | 'switchover' | 'takeover' | 'forced-takeover' | 'restore'
+
+/** Names each kind of move for users. */
+export const POOL_MOVE_NAMES: Readonly<Record<PoolMoveKind, string>> = {
+  adoption: 'the conversion to --standby',
+  release: 'the conversion to --no-standby',
+  switchover: 'the switchover',
+  takeover: 'the takeover',
+  'forced-takeover': 'the takeover',
+  restore: 'the restore',
+}
+
+export interface DataEpoch {
+  /** Counts from 1. Epoch 0 receives the data during an adoption, and no container uses it. */
+  readonly number: number
+  /** The snapshot from which it begins; null if it begins empty or was found on the disk. */
+  readonly base: string | null
+  /** The last snapshot that was secured of the epoch before. Later writes of that epoch are unsent. */
+  readonly last: string | null
+  /** The holder has created the subvolume, so a missing subvolume means lost data. */
+  readonly isCreated: boolean
+}
+
+/** The part of a project's record that is about its standby. */
+export interface Standby {
+  /** `PROJECT.GROUP.ID`. The only placement group of a project is called `main`. */
+  readonly pool: string
+  /** False after `--no-standby`, until the data have left the pool. */
+  readonly isWanted: boolean
+  readonly takeover: 'auto' | 'manual'
+  /** The absolute binds that the user has asked to take into the pool. */
+  readonly includes: readonly string[]
+  /** The standby's host; null if no host can be that. */
+  readonly node: string | null
+  /** A user has chosen the host, so no other host is filled in its place. */
+  readonly isChosen: boolean
+  /** `declined`: as `armed`, but the standby's copy was too old for a takeover, so the project waits for its holder or for a user. */
+  readonly state: 'unarmed' | 'armed' | 'declined'
+  /** The latest epochs, oldest first; empty while the data are not in the pool yet. */
+  readonly epochs: readonly DataEpoch[]
+  /** Snapshots up to this time name the versions of a removed project whose pool this project continues. Milliseconds since 1970. */
+  readonly inheritedUntilMs: number
+}
+
+/** What a host says about its pool of a project. It writes that to the replicated state, and only when it changes. */
+export interface PoolReport {
+  readonly project: string
+  readonly node: string
+  readonly pool: string
+  /** The latest epoch of which the pool has a subvolume or a snapshot; 0 if there is none. */
+  readonly newestEpoch: number
+  /** The latest epoch of which it has a writable subvolume; 0 if there is none. */
+  readonly liveEpoch: number
+  /** The epoch of which it has a copy that is younger than `LAG_MS`; null if its copy is older, or if it has none. */
+  readonly currentEpoch: number | null
+  /** Of a copy that is not current: the moment whose data it has, in milliseconds since 1970. */
+  readonly copiedAtMs: number | null
+  /** Why it cannot do its part, in one line. */
+  readonly problem: string | null
+  /** The snapshots with writes that this host had not sent when another host took over. */
+  readonly unsent: readonly string[]
+  /** The disk has no room for the pool to grow. */
+  readonly isTight: boolean
+}
+
+/** The interval between two copies. */
+export const ROUND_MS = 5_000
+/** An older copy is lagging. */
+export const LAG_MS = 30_000
+/** The greatest age of a copy for an automatic takeover: a minute, plus the time in which the holder's lease runs out. */
+export const TAKEOVER_AGE_MS_MAX = 72_000
