@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { PATH } from '../real/hosts/host.ts'
 import { type Lab, quoted } from './lab.ts'
+import { makeImages } from './machines/images.ts'
 import { nowMs, outageOf } from './machines/visitor.ts'
 
 /** The words of a command, what it does, and how. What it answers is printed. */
@@ -60,6 +61,11 @@ export async function keepUp(
     ['loss PERCENT', 'drop packets between the hosts', (share) => lab.network.losePackets(Number(share))],
     ['visits [SECONDS]', 'what the visitor met lately', (last) => outageOf(lab.visitor.between(since(last)))],
     ['holders [SECONDS]', 'who had the address lately', holders],
+    [
+      'images HOST NAME...',
+      'create images there: gitea, postgres, mariadb, redis, busybox',
+      (name = '', ...images) => makeImages(lab.host(name), ...images),
+    ],
     ['whole', 'wait until all is well', () => lab.whole()],
     ['row NAME', 'play one round of a row', (name = '') => play(name)],
     ['swap /PATH/dist/constellation', 'give all hosts this executable, and restart the agents', swap],

@@ -11,6 +11,9 @@ import { Visitor } from './machines/visitor.ts'
 export const FLOATING_ADDRESS = '10.0.0.50'
 export const SITE = 'www.example.com'
 export const COMPOSE_FILE = '/home/admin/compose.yaml'
+export const PROJECTS_DIR = '/var/lib/constellation-projects'
+/** All that the agent, the engine and the projects store. */
+export const DATA_DIRS = [PROJECTS_DIR, '/var/lib/constellation', '/var/lib/docker', '/var/lib/containerd']
 const VISITOR_ADDRESS = '10.0.0.100'
 const ELECTIONS_MAX = 20
 
@@ -33,9 +36,9 @@ export class Lab {
     this.address = new AddressWatch(hosts, FLOATING_ADDRESS)
   }
 
-  /** Boots n1, n2 and n3, which see the folder `shared` as /mnt. The contender is not installed yet. */
-  static async open(contender: Contender, shared: string): Promise<Lab> {
-    const [oldest, middle, newest] = await mixedHosts()
+  /** Boots n1, n2 and n3, which see the folder `shared` as /mnt and have the folders `onDisk` on ext4. The contender is not installed yet. */
+  static async open(contender: Contender, shared: string, onDisk: readonly string[] = []): Promise<Lab> {
+    const [oldest, middle, newest] = (await mixedHosts()).map((model) => ({ ...model, onDisk }))
     const network = await Hosts.open(shared, oldest)
     try {
       const hosts = await Promise.all([

@@ -10,7 +10,7 @@ import { outsideUnavailable } from './certificates/outside.ts'
 import { CERTIFICATES, playCertificates } from './certificates/play.ts'
 import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
-import { Lab } from './lab.ts'
+import { DATA_DIRS, Lab } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
 import { GROUPS } from './projects/groups.ts'
@@ -29,6 +29,7 @@ interface Options {
   readonly deb?: string
   readonly keep?: string
   readonly bare?: true
+  readonly disks?: true
 }
 
 const PLAYS = [...ROWS, CERTIFICATES, RENTED, PROJECTS, ...GROUPS]
@@ -62,6 +63,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (reason !== null && options.short) return void print(`skipped: ${reason}\n0 passed, 0 failed`)
   if (reason !== null) throw new Error(reason)
   if (options.bare && options.keep === undefined) throw new Error('--bare needs --keep')
+  if (options.disks && options.keep === undefined) throw new Error('--disks needs --keep')
   const isShort = options.short === true
   const rows = ROWS.filter(({ name }) => names.length === 0 || names.includes(name))
   const contenders = CONTENDERS.filter(
@@ -82,7 +84,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   chmodSync(shared, 0o755)
   tell('preparing the package and the files of the hosts')
   await Promise.all([providePackage(shared, options.deb), mixedHosts()])
-  if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options.bare)
+  if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options)
 
   const rounds = isShort ? 1 : options.rounds
   // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
@@ -133,11 +135,11 @@ async function providePackage(folder: string, deb: string | undefined): Promise<
   await run(process.execPath, [join(ROOT, 'scripts/package/main.ts'), 'deb', ...flags])
 }
 
-async function keep(contender: Contender, shared: string, folder: string, isBare = false): Promise<void> {
-  const lab = await Lab.open(contender, shared)
+async function keep(contender: Contender, shared: string, folder: string, options: Options): Promise<void> {
+  const lab = await Lab.open(contender, shared, options.disks ? DATA_DIRS : [])
   labs.add(lab)
   // A set-up that has failed is most worth a look.
-  if (!isBare)
+  if (!options.bare)
     await contender
       .install(lab)
       .then(() => lab.whole())
@@ -193,6 +195,7 @@ try {
       'play nothing: keep the first contender up, and write a program here that commands it',
     )
     .option('--bare', 'with --keep: install nothing; the package is in /mnt of each host')
+    .option('--disks', 'with --keep: store all data on ext4, where a power cut drops unsynced writes')
     .addHelpText('after', MORE_HELP)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 64))
     .action(main)

@@ -89,9 +89,10 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
 export async function installed(
   contender: Contender,
   plan: Pick<Plan, 'shared' | 'labs' | 'tell'>,
+  onDisk: readonly string[] = [],
 ): Promise<Lab> {
   const { shared, labs, tell } = plan
-  const lab = await Lab.open(contender, shared)
+  const lab = await Lab.open(contender, shared, onDisk)
   labs.add(lab)
   tell(`${contender.name}: three hosts have booted`)
   try {

@@ -9,18 +9,11 @@ import { type HostModel, Hosts, hostsUnavailable } from '../../real/hosts/hosts.
 
 /** Hosts reach no registry, so they have the Traefik of this machine under the name that `--traefik` asks for, whatever its release. */
 export const TRAEFIK_IMAGE = IMAGE
+const COMMON = ['docker.io', 'iptables', 'ca-certificates', 'keepalived', 'btrfs-progs', 'rsync']
 /** nginx and BusyBox go into the images, which a host of this kind makes for all. */
-const DEBIAN_12 = ['docker.io', 'iptables', 'ca-certificates', 'nginx', 'busybox-static', 'keepalived']
+const DEBIAN_12 = [...COMMON, 'nginx', 'busybox-static']
 /** From Debian 13 on, Docker's client is a package of its own, and Compose is of version 2. */
-const NEWER = [
-  'docker.io',
-  'docker-cli',
-  'docker-compose',
-  'iptables',
-  'ca-certificates',
-  'passwd',
-  'keepalived',
-]
+const NEWER = [...COMMON, 'docker-cli', 'docker-compose', 'passwd']
 const NEEDED = ['traefik', 'docker-compose']
 const PREPARE = join(import.meta.dirname, 'prepare.sh')
 /** In a layer of an overlay, the device 0:0 hides the file below it. That disables these units. */

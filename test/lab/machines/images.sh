@@ -15,8 +15,8 @@ begin() {
   for applet in $(/bin/busybox --list); do [ -e "bin/$applet" ] || ln -s busybox "bin/$applet"; done
   ln -s /bin/env usr/bin/env
   printf '%s\n' root:x:0:0::/root:/bin/sh nobody:x:65534:65534::/:/bin/false redis:x:999:999::/data:/bin/false \
-    postgres:x:70:70::/var/lib/postgresql:/bin/sh git:x:1000:1000::/data/git:/bin/sh >etc/passwd
-  printf '%s\n' root:x:0: nogroup:x:65534: redis:x:999: postgres:x:70: git:x:1000: >etc/group
+    postgres:x:70:70::/var/lib/postgresql:/bin/sh git:x:1000:1000::/data/git:/bin/sh mysql:x:998:998::/:/bin/false >etc/passwd
+  printf '%s\n' root:x:0: nogroup:x:65534: redis:x:999: postgres:x:70: git:x:1000: mysql:x:998: >etc/group
   [ $# = 0 ] || ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp -L --parents -t . "$@"
 }
 
@@ -34,7 +34,8 @@ redis() {
 
 postgres() {
   pg=/usr/lib/postgresql/15
-  begin $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_isready $pg/lib/plpgsql.so $pg/lib/dict_snowball.so
+  begin $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_isready $pg/bin/pg_amcheck $pg/bin/pgbench \
+    $pg/lib/plpgsql.so $pg/lib/dict_snowball.so $pg/lib/amcheck.so
   cp -r --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC /usr/share/zoneinfo/Etc .
   install -d -o 70 -g 70 var/lib/postgresql/data var/run/postgresql
   cat >entrypoint.sh <<'END'
@@ -46,9 +47,10 @@ if [ "$(id -u)" = 0 ]; then
 fi
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
   echo "${POSTGRES_PASSWORD:-unused}" >/tmp/password
-  initdb --no-sync --auth trust -E UTF8 -U "${POSTGRES_USER:-postgres}" --pwfile /tmp/password
+  initdb --no-sync ${POSTGRES_INITDB_ARGS-} --auth trust -E UTF8 -U "${POSTGRES_USER:-postgres}" --pwfile /tmp/password
   echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-scram-sha-256}" >>"$PGDATA/pg_hba.conf"
   if [ -n "${POSTGRES_DB-}" ]; then echo "create database \"$POSTGRES_DB\"" | postgres --single postgres; fi
+  sync -f "$PGDATA"
 fi
 exec postgres -c listen_addresses='*' -c jit=off
 END
@@ -57,6 +59,27 @@ END
     "$@" docker import -c "ENV PATH=$pg/bin:/bin PGDATA=/var/lib/postgresql/data" -c 'VOLUME /var/lib/postgresql/data' -c 'EXPOSE 5432' \
       -c 'ENTRYPOINT ["/entrypoint.sh"]' -c 'CMD ["postgres"]' - postgres:15-alpine
   printf '%s\n' 'FROM postgres:15-alpine' 'STOPSIGNAL SIGINT' | "$@" docker build -q -t postgres:15-alpine -
+}
+
+mariadb() {
+  begin /usr/sbin/mariadbd /usr/bin/mariadb /usr/bin/mariadb-check /usr/bin/my_print_defaults /usr/bin/resolveip
+  cp -r --parents /usr/bin/mariadb-install-db /usr/share/mysql .
+  install -d -o 998 -g 998 var/lib/mysql run/mysqld
+  cat >entrypoint.sh <<'END'
+#!/bin/sh -e
+[ "$1" = mariadbd ] || exec "$@"
+chown mysql:mysql /var/lib/mysql
+set -- --user=mysql --datadir=/var/lib/mysql --skip-name-resolve
+if [ ! -d /var/lib/mysql/mysql ]; then
+  mariadb-install-db "$@" --skip-test-db
+  printf '%s;\n' 'flush privileges' "create database $MARIADB_DATABASE character set utf8mb4 collate utf8mb4_bin" \
+    "grant all on $MARIADB_DATABASE.* to $MARIADB_USER identified by '$MARIADB_PASSWORD'" | mariadbd "$@" --bootstrap
+fi
+exec mariadbd "$@"
+END
+  chmod 755 entrypoint.sh
+  tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/sbin:/usr/bin:/bin' -c 'VOLUME /var/lib/mysql' -c 'EXPOSE 3306' \
+    -c 'ENTRYPOINT ["/entrypoint.sh"]' -c 'CMD ["mariadbd"]' - mariadb:10.11
 }
 
 nginx() {
@@ -71,9 +94,10 @@ END
 
 gitea() {
   program=$(unset -f gitea && command -v gitea)
-  begin /usr/bin/git /bin/bash "$program"
+  begin /usr/bin/git /usr/bin/sqlite3 /bin/bash "$program"
   [ -e usr/bin/gitea ] || ln -s "$program" usr/bin/gitea
   cp -r --parents /usr/share/git-core .
+  for name in git-upload-pack git-receive-pack; do ln -s git usr/bin/$name; done
   # Each variable GITEA__section__KEY becomes a line of app.ini.
   cat >entrypoint.sh <<'END'
 #!/bin/sh -e

@@ -42,13 +42,16 @@ mkdir -p "$DISKS/$NUMBER"
 cd "$DISKS/$NUMBER"
 [ -d root ] || make_disk
 
+set --
+if [ -n "$ON_DISK" ]; then set -- unshare --mount sh "$(dirname "$0")/on-disk.sh"; fi
+
 net=host$NUMBER
 # systemd-nspawn ends with 133 when the host reboots.
 status=133
 while [ $status = 133 ]; do
   status=0
   connect
-  systemd-nspawn --boot --directory=root --machine="$net" --hostname="$NAME" --register=no --keep-unit --resolv-conf=off \
+  "$@" systemd-nspawn --boot --directory=root --machine="$net" --hostname="$NAME" --register=no --keep-unit --resolv-conf=off \
     --capability=CAP_NET_ADMIN --system-call-filter='@keyring bpf' --link-journal=no \
     --network-namespace-path="/run/netns/$net" --bind-ro="$SHARED:/mnt" || status=$?
   ip link delete "$net"

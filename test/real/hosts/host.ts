@@ -9,6 +9,8 @@ const COMMAND_MS_MAX = 120_000
 /** The power cord of a host, and its port on the switch. */
 interface Cords {
   powerOn(address: string): Promise<Running>
+  /** Kills the host whose systemd has this process id. */
+  cut(systemd: number): Promise<void>
   setPort(state: 'up' | 'down'): Promise<unknown>
 }
 
@@ -116,11 +118,11 @@ export class Host {
     await this.#power?.ended
   }
 
-  /** Ends the host at once, so that no last packet leaves it. Its disk keeps what was written. */
+  /** Ends the host at once, so that no last packet leaves it. Only the folders in `onDisk` of its model lose unsynced writes. */
   async cutPower(): Promise<void> {
     this.enter()
     await this.pullCable()
-    if (this.#systemd !== undefined) process.kill(this.#systemd, 'SIGKILL')
+    if (this.#systemd !== undefined) await this.#cords.cut(this.#systemd)
     await this.#power?.ended
   }
 

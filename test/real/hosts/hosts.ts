@@ -1,12 +1,13 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { until } from '../../until.ts'
 import { runCommand, startCommand } from '../command.ts'
 import { unavailable } from '../docker/own-namespace.ts'
 import { debianRoot } from './debian-root.ts'
+import { dropWrites, releaseDisk } from './disk.ts'
 import { childrenOf, Host, PATH } from './host.ts'
 
 const LIFE_MS_MAX = 12 * 3_600_000
@@ -36,6 +37,8 @@ export function hostsUnavailable(): string | null {
 export interface HostModel {
   /** Folders whose files make up the disk; the first lies on top. */
   readonly layers: readonly string[]
+  /** Folders of the host that are on an ext4 disk instead of in memory. */
+  readonly onDisk?: readonly string[]
   /** The target of the default route. Nothing answers there. */
   readonly gateway?: string
   /** Variables for systemd-nspawn. */
@@ -57,9 +60,10 @@ const ROUTER = `table ip router {
   chain own { type filter hook input priority 0; iifname eth0 drop; }
 }`
 
-/** Debian hosts that run systemd, on a network that leads nowhere else. Their disks are in memory. */
+/** Debian hosts that run systemd, on a network that leads nowhere else. By default their disks are in memory. */
 export class Hosts {
   readonly #folder = mkdtempSync(join(tmpdir(), 'cst-hosts-'))
+  readonly #images = mkdtempSync(join(tmpdir(), 'cst-disks-'))
   readonly #groups = ownControlGroups().map((group) => join(group, basename(this.#folder)))
   readonly #switch: ChildProcess
   readonly #model: HostModel
@@ -95,6 +99,8 @@ export class Hosts {
     const number = ++this.#count
     // Each systemd needs control groups of its own, or it would stop the services of the other hosts.
     const groups = this.#groups.map((group) => join(group, String(number)))
+    const image = join(this.#images, String(number))
+    const { onDisk = [] } = model
     const env = {
       ...model.env,
       PATH,
@@ -105,9 +111,12 @@ export class Hosts {
       BRIDGE: place?.bridge ?? 'lan',
       SHARED: this.#shared,
       DISKS: this.#folder,
+      IMAGE: image,
+      ON_DISK: onDisk.join(' '),
     }
     const host = new Host(name, place?.address ?? `10.0.0.${number}`, {
       powerOn: async (address) => {
+        if (existsSync(image)) await releaseDisk(image)
         await removeGroups(groups)
         for (const group of groups) mkdirSync(group, { recursive: true })
         const script = ['sh', join(import.meta.dirname, 'boot.sh'), ...groups]
@@ -115,6 +124,17 @@ export class Hosts {
           env: { ...env, ADDRESS: address },
           timeoutMs: LIFE_MS_MAX,
         })
+      },
+      cut: async (systemd) => {
+        if (onDisk.length === 0) return void process.kill(systemd, 'SIGKILL')
+        // The disk must fail first, or unmounting would sync it. No program of the host may see that failure.
+        setFrozen(groups, true)
+        try {
+          await dropWrites(image, `/proc/${systemd}/root${onDisk[0]}`)
+        } finally {
+          process.kill(systemd, 'SIGKILL')
+          setFrozen(groups, false)
+        }
       },
       setPort: (state) => this.#onSwitch(`ip link set host${number} ${state}`),
     })
@@ -167,6 +187,8 @@ export class Hosts {
     if (this.#switch.exitCode === null && this.#switch.signalCode === null) await once(this.#switch, 'exit')
     await removeGroups(this.#groups)
     rmSync(this.#folder, { recursive: true })
+    for (const image of readdirSync(this.#images)) await releaseDisk(join(this.#images, image))
+    rmSync(this.#images, { recursive: true })
   }
 
   async #onSwitch(script: string): Promise<string> {
@@ -176,6 +198,11 @@ export class Hosts {
     if (code !== 0) throw new Error(`on the switch, ${script} ended with ${code}: ${err}`)
     return out
   }
+}
+
+function setFrozen(groups: readonly string[], isFrozen: boolean): void {
+  for (const file of groups.map((group) => join(group, 'cgroup.freeze')))
+    if (existsSync(file)) writeFileSync(file, isFrozen ? '1' : '0')
 }
 
 async function removeGroups(groups: readonly string[]): Promise<void> {
