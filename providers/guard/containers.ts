@@ -62,7 +62,7 @@ export class GuardContainers {
       const found = await container.inspect({ abortSignal }).catch(unlessStatus(404))
       if (found?.State.Paused) await container.unpause({ abortSignal })
       if (found?.State.Running) return
-      if (found === null) await create(client, definition, abortSignal)
+      if (found === null) await createFromEmptyImage(client, definition, abortSignal)
       await container.start({ abortSignal }).catch(unlessStatus(304))
     })
   }
@@ -97,7 +97,12 @@ export class GuardContainers {
   }
 }
 
-async function create(client: Docker, definition: GuardDefinition, abortSignal: AbortSignal): Promise<void> {
+/** Creates a container, and first the empty image if the engine lacks it. */
+export async function createFromEmptyImage(
+  client: Docker,
+  definition: Docker.ContainerCreateOptions,
+  abortSignal: AbortSignal,
+): Promise<void> {
   const attempt = () => client.createContainer({ ...definition, abortSignal })
   if ((await attempt().catch(unlessStatus(404))) !== null) return
   const tar = Readable.from([Buffer.alloc(EMPTY_TAR_BYTES)])

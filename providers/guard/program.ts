@@ -13,8 +13,11 @@ export interface GuardProgram {
   readonly revision: string
 }
 
-/** @param sources the root of the repository; by default above `agent/main.ts`, with which Node was started */
-export function ownProgram(sources?: string): GuardProgram {
+/**
+ * @param sources the root of the repository; by default above `agent/main.ts`, with which Node was started
+ * @param folder the sources that the container runs, with their `main.ts`
+ */
+export function ownProgram(sources?: string, folder = 'providers/guard'): GuardProgram {
   const { execPath, report } = process
   // Otherwise the report looks up the name of each peer.
   Object.assign(report, { excludeNetwork: true })
@@ -24,7 +27,7 @@ export function ownProgram(sources?: string): GuardProgram {
   const revision = `${size} ${ctimeMs}`
   if (isSea()) return { command: [execPath], paths: [execPath], libraries, revision }
   const root = sources ?? resolve(dirname(realpathSync(process.argv[1] ?? '.')), '..')
-  const command = [execPath, join(root, 'providers/guard/main.ts')]
-  const paths = [execPath, ...['package.json', 'runtime', 'providers/guard'].map((path) => join(root, path))]
+  const command = [execPath, join(root, folder, 'main.ts')]
+  const paths = [execPath, ...['package.json', 'runtime', folder].map((path) => join(root, path))]
   return { command, paths, libraries, revision }
 }

@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { GUARD_LABELS } from '../../../providers/guard/definition.ts'
+import { HELPER_LABELS } from '../../../providers/pools/definition.ts'
 import type { RealEngine } from './engine.ts'
 
 type Labels = Readonly<Record<string, string>> | undefined
@@ -57,7 +58,10 @@ export class HostProxy {
   }
 
   #isOwn(name: string, labels: Labels): boolean {
-    return name.startsWith(`/${this.#host}-`) || labels?.[GUARD_LABELS.node] === this.#host
+    return (
+      name.startsWith(`/${this.#host}-`) ||
+      [GUARD_LABELS.node, HELPER_LABELS.node].some((label) => labels?.[label] === this.#host)
+    )
   }
 
   #pass(incoming: IncomingMessage, outgoing: ServerResponse): void {

@@ -1,0 +1,212 @@
+import { existsSync } from 'node:fs'
+import { mkdir, rm } from 'node:fs/promises'
+import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import type Docker from 'dockerode'
+import type { Logger } from 'pino'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
+import { abortable, pause } from '../../runtime/wait.ts'
+import type { DockerEngine } from '../docker/engine/docker-engine.ts'
+import { ownContainerId } from '../docker/engine/own-container.ts'
+import { unlessStatus } from '../docker/engine/refusals.ts'
+import { createFromEmptyImage } from '../guard/containers.ts'
+import { type GuardProgram, ownProgram } from '../guard/program.ts'
+import { HELPER_LABELS, helperDefinition } from './definition.ts'
+import { PoolError } from './errors.ts'
+import { connectHelper, exchange, resultOf } from './exchange.ts'
+import type { HelperRequest } from './protocol.ts'
+
+export interface HostPoolsOptions {
+  readonly node: string
+  /** Returns `projects.data_dir`. */
+  readonly dataDir: () => string
+  /** A folder that the agent may write, and that the engine sees under the same path. */
+  readonly stateDir: string
+  /** The root of the repository, for a process that was not started with `agent/main.ts`. */
+  readonly sources?: string
+}
+
+export interface HostPoolsCollaborators {
+  readonly engine: Pick<DockerEngine, 'use' | 'connect'>
+  readonly log: Logger
+}
+
+const CHANGE_MS = 30_000
+const START_MS = 20_000
+const RETIRE_EVERY_MS = 30_000
+const STOP_MS = 3000
+const LIST: HelperRequest = { method: 'list', args: [] }
+
+/** Starts the helper container for a call, replaces one that is outdated or hangs, and removes it from a host without pools. */
+export class HelperContainer {
+  readonly #options: HostPoolsOptions
+  readonly #with: HostPoolsCollaborators
+  readonly #socketFolder: string
+  readonly #changes = new SerialQueue()
+  readonly #stopping = new AbortController()
+  #program: GuardProgram | null = null
+  /** The folder of pools for which the right helper is known to run. */
+  #servedRoot: string | null = null
+  #starting: Promise<void> | null = null
+  #retirement: NodeJS.Timeout | undefined
+  #openCalls = 0
+
+  constructor(options: HostPoolsOptions, collaborators: HostPoolsCollaborators) {
+    this.#options = options
+    this.#with = collaborators
+    this.#socketFolder = join(options.stateDir, 'pool-helper')
+  }
+
+  /** The folder of pools on the host. */
+  get root(): string {
+    return join(this.#options.dataDir(), '.pools')
+  }
+
+  /** Whether this or an earlier run of the agent has started a helper and has not removed it. */
+  get mayExist(): boolean {
+    return existsSync(this.#socketFolder)
+  }
+
+  /** As `exchange`, with a helper that is started if necessary. */
+  async *call(
+    request: HelperRequest,
+    signal: AbortSignal,
+    input?: AsyncIterable<Buffer>,
+  ): AsyncGenerator<Buffer, unknown> {
+    const ended = AbortSignal.any([signal, this.#stopping.signal])
+    ended.throwIfAborted()
+    this.#openCalls++
+    try {
+      return yield* exchange(await this.#connect(ended), request, ended, input)
+    } catch (error) {
+      if (error instanceof PoolError && error.code === 'POOL_AWAY') this.#servedRoot = null
+      throw error
+    } finally {
+      this.#openCalls--
+    }
+  }
+
+  /** Ends all calls. A helper that has pools stays, because it grows them. */
+  async stop(): Promise<void> {
+    this.#stopping.abort(new PoolError('POOL_AWAY', 'the agent is shutting down'))
+    clearInterval(this.#retirement)
+    await this.#retire(AbortSignal.timeout(STOP_MS))
+  }
+
+  async #connect(signal: AbortSignal): Promise<Socket> {
+    const known = this.#servedRoot === this.root ? await connectHelper(this.#socketFolder) : null
+    if (known !== null) return known
+    this.#starting ??= this.#changes
+      .run(() => this.#start(this.#stopping.signal))
+      .finally(() => {
+        this.#starting = null
+      })
+    await abortable(this.#starting, signal)
+    const socket = await connectHelper(this.#socketFolder)
+    if (socket === null) throw new PoolError('POOL_AWAY', 'the helper container for pools has ended')
+    return socket
+  }
+
+  async #start(signal: AbortSignal): Promise<void> {
+    await this.#checkEngine(signal)
+    const { root } = this
+    const { node, sources } = this.#options
+    const isFirst = !this.mayExist
+    // Whoever reaches the socket can write any file of the host.
+    await mkdir(this.#socketFolder, { recursive: true, mode: 0o700 })
+    this.#program ??= ownProgram(sources, 'providers/pools')
+    const definition = helperDefinition({
+      node,
+      root,
+      socketFolder: this.#socketFolder,
+      program: this.#program,
+    })
+    try {
+      await this.#removeExcept(definition.name, signal)
+      await this.#use(signal, async (client, abortSignal) => {
+        const container = client.getContainer(definition.name)
+        const found = await container.inspect({ abortSignal }).catch(unlessStatus(404))
+        if (found === null) await createFromEmptyImage(client, definition, abortSignal)
+        if (found?.State.Paused) await container.unpause({ abortSignal })
+        await container.start({ abortSignal }).catch(unlessStatus(304))
+      })
+      await this.#awaitAnswer(signal)
+    } catch (error) {
+      // The next call begins with a new container.
+      await this.#removeExcept(null, signal)
+      if (isFirst) await rm(this.#socketFolder, { recursive: true, force: true })
+      throw error
+    }
+    this.#servedRoot = root
+    this.#retirement ??= setInterval(() => void this.#retire(signal), RETIRE_EVERY_MS).unref()
+  }
+
+  async #checkEngine(signal: AbortSignal): Promise<void> {
+    if ((await this.#with.engine.connect(signal)).product === 'podman')
+      throw new PoolError('POOL_UNSUPPORTED', 'the engine is Podman; use a host with Docker')
+    const id = ownContainerId()
+    if (id === '') return
+    // An engine that does not know the agent's container runs inside it.
+    const own = await this.#use(signal, (client, abortSignal) =>
+      client.getContainer(id).inspect({ abortSignal }).catch(unlessStatus(404)),
+    )
+    if (own !== null)
+      throw new PoolError('POOL_UNSUPPORTED', 'the agent runs in a container; install it on the host itself')
+  }
+
+  async #awaitAnswer(signal: AbortSignal): Promise<void> {
+    const late = AbortSignal.timeout(START_MS)
+    while ((await this.#countPools(AbortSignal.any([signal, late]))) === null) {
+      signal.throwIfAborted()
+      if (late.aborted)
+        throw new PoolError(
+          'POOL_AWAY',
+          `the helper container for pools has not answered within ${START_MS / 1000} s`,
+        )
+      await pause(50, signal)
+    }
+  }
+
+  /** Returns null if the helper does not answer. */
+  async #countPools(signal: AbortSignal): Promise<number | null> {
+    const socket = await connectHelper(this.#socketFolder)
+    const names = socket && (await resultOf(exchange(socket, LIST, signal)).catch(() => null))
+    return Array.isArray(names) ? names.length : null
+  }
+
+  /** Removes the helper if it has neither pools nor work. Never rejects. */
+  #retire(signal: AbortSignal): Promise<void> {
+    const retire = async (): Promise<void> => {
+      if (this.#openCalls > 0 || (await this.#countPools(signal)) !== 0 || this.#openCalls > 0) return
+      this.#servedRoot = null
+      await this.#removeExcept(null, signal)
+      await rm(this.#socketFolder, { recursive: true, force: true })
+      clearInterval(this.#retirement)
+      this.#retirement = undefined
+    }
+    return this.#changes
+      .run(retire)
+      .catch((err) => this.#with.log.debug({ err }, 'the unused helper container for pools was not removed'))
+  }
+
+  #removeExcept(name: string | null, signal: AbortSignal): Promise<void> {
+    return this.#use(signal, async (client, abortSignal) => {
+      const helpers = await client.listContainers({
+        all: true,
+        filters: { label: [HELPER_LABELS.node] },
+        abortSignal,
+      })
+      const options = { force: true, abortSignal }
+      for (const { Id, Names, Labels } of helpers) {
+        const isOurs =
+          Labels[HELPER_LABELS.node] === this.#options.node || Labels[HELPER_LABELS.root] === this.root
+        if (isOurs && !Names.includes(`/${name}`))
+          await client.getContainer(Id).remove(options).catch(unlessStatus(404))
+      }
+    })
+  }
+
+  #use<T>(signal: AbortSignal, call: (client: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#with.engine.use(signal, call, CHANGE_MS)
+  }
+}

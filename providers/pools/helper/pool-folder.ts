@@ -1,0 +1,172 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { readdir, rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import { syncPath } from '../../../runtime/atomic-file.ts'
+import { onPath } from '../../../runtime/program.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { PoolError } from '../errors.ts'
+import { HELPER_PATHS } from '../invocation.ts'
+import { type PoolSupport, poolBytesFor } from '../pool.ts'
+import { checkedName, type HelperCall, POOL_NAME } from '../protocol.ts'
+import { hasDriver } from './devices.ts'
+import { canFreeze } from './freezer.ts'
+import { diskUsage, resolveOnHost } from './host-paths.ts'
+import { flush, logFailure } from './programs.ts'
+import { allocations, MIB, spareBytes } from './space.ts'
+import { PoolStorage } from './storage.ts'
+import { StoredPool } from './stored-pool.ts'
+import { isOnBtrfs } from './subvolumes.ts'
+
+const ROOT = HELPER_PATHS.pools
+/** Holds a pool while it is created or deleted. */
+const UNFINISHED = join(ROOT, '.unfinished')
+const PACKAGES = {
+  btrfs: 'btrfs-progs',
+  rsync: 'rsync',
+  findmnt: 'util-linux',
+  losetup: 'mount',
+  find: 'findutils',
+}
+
+interface OpenPool {
+  readonly storage: PoolStorage
+  readonly pool: StoredPool
+  readonly deletion: AbortController
+  readonly calls: Set<Promise<unknown>>
+}
+
+/** The helper's side of `Pools`. */
+export class PoolFolder {
+  readonly #hostRoot: string
+  readonly #open = new Map<string, OpenPool>()
+  readonly #changes = new SerialQueue()
+  readonly #unfinished = new PoolStorage(UNFINISHED)
+
+  /** @param hostRoot the path of the folder of pools on the host */
+  constructor(hostRoot: string) {
+    this.#hostRoot = hostRoot
+  }
+
+  /** Cleans up after a crash, and mounts all pools. */
+  async start(): Promise<void> {
+    await this.#changes.run(() => this.#unfinished.erase()).catch(logFailure)
+    for (const name of await this.list())
+      await this.withPool(name, new AbortController().signal, async () => {}).catch(logFailure)
+  }
+
+  /** Runs work on a mounted pool. Its signal also aborts when the pool is deleted. */
+  async withPool<T>(
+    name: string,
+    signal: AbortSignal,
+    work: (pool: StoredPool, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const open = this.#find(name)
+    if (open === null || open.deletion.signal.aborted)
+      throw new PoolError('POOL_MISSING', `the pool "${name}" does not exist on this host`)
+    const call = open.storage
+      .mount()
+      .then(() => work(open.pool, AbortSignal.any([signal, open.deletion.signal])))
+    open.calls.add(call)
+    return call.finally(() => open.calls.delete(call))
+  }
+
+  async support(): Promise<PoolSupport> {
+    const isNative = await isOnBtrfs(ROOT)
+    return { problem: await findProblem(isNative), freeBytes: spareBytes(), isNative }
+  }
+
+  async list(): Promise<string[]> {
+    return (await readdir(ROOT)).filter((name) => POOL_NAME.test(name) && this.#find(name) !== null).sort()
+  }
+
+  create({ signal }: HelperCall, name: string, dataBytes: number): Promise<void> {
+    return this.#changes.run(async () => {
+      signal.throwIfAborted()
+      if (this.#find(name) === null) await this.#create(name, Math.ceil(poolBytesFor(dataBytes) / MIB) * MIB)
+      await this.#find(name)?.storage.mount()
+    })
+  }
+
+  delete(_call: HelperCall, name: string): Promise<void> {
+    return this.#changes.run(async () => {
+      await this.#unfinished.erase()
+      const open = this.#find(name)
+      if (open === null) return
+      try {
+        open.deletion.abort()
+        await Promise.allSettled(open.calls)
+        await open.storage.unmount()
+        await rename(join(ROOT, name), UNFINISHED)
+      } finally {
+        this.#open.delete(name)
+      }
+      await syncPath(ROOT)
+      await this.#unfinished.erase()
+    })
+  }
+
+  async measure({ signal }: HelperCall, paths: readonly string[]): Promise<number> {
+    const resolved = await Promise.all(paths.map((path) => resolveOnHost(path)))
+    return diskUsage(
+      resolved.filter((path) => existsSync(path)),
+      signal,
+    )
+  }
+
+  async #create(name: string, bytes: number): Promise<void> {
+    const { problem } = await this.support()
+    if (problem !== null) throw new PoolError('POOL_UNSUPPORTED', problem)
+    await this.#unfinished.erase()
+    try {
+      await allocations.run(() => {
+        if (bytes <= spareBytes()) return this.#unfinished.format(bytes)
+        const lack = `the pool needs ${bytes / MIB} MiB, and the disk of ${this.#hostRoot} can spare ${spareBytes() / MIB} MiB`
+        throw new PoolError('POOL_NO_ROOM', `${lack}; free some room there`)
+      })
+      await flush(UNFINISHED)
+      const folder = join(ROOT, name)
+      // Docker creates this folder when a container binds a part of a deleted pool.
+      if (existsSync(folder)) await rename(folder, join(ROOT, `.stray-${name}-${Date.now()}`))
+      await rename(UNFINISHED, folder)
+      await syncPath(ROOT)
+    } finally {
+      await this.#unfinished.erase()
+    }
+  }
+
+  #find(name: string): OpenPool | null {
+    const known = this.#open.get(name)
+    const storage = known?.storage ?? new PoolStorage(join(ROOT, checkedName(name, POOL_NAME)))
+    if (!storage.exists) return null
+    const open = known ?? {
+      storage,
+      pool: new StoredPool(storage, this.#hostRoot),
+      deletion: new AbortController(),
+      calls: new Set(),
+    }
+    this.#open.set(name, open)
+    return open
+  }
+}
+
+/** The helper's view of the host receives what the host mounts, so it must follow the peer group of the folder of pools. */
+function doMountsReachHost(): boolean {
+  const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
+  const group = new RegExp(` ${ROOT} \\S+ shared:(\\d+)`).exec(mounts)?.[1]
+  return mounts.includes(` master:${group} `)
+}
+
+async function findProblem(isNative: boolean): Promise<string | null> {
+  const missing: string[] = []
+  for (const [program, name] of Object.entries(PACKAGES))
+    if ((await onPath(program)) === null) missing.push(name)
+  if (missing.length > 0)
+    return `a package is missing; install it, for example with \`apt install ${missing.join(' ')}\``
+  if (!(await hasDriver('btrfs')))
+    return 'the kernel lacks btrfs; try `modprobe btrfs`, or install a kernel that has it'
+  if (!isNative && !(await hasDriver('loop')))
+    return 'loop devices are not available; try `modprobe loop`, or put projects.data_dir on btrfs'
+  if (!doMountsReachHost())
+    return 'Docker does not pass mounts on to the host; use its storage driver overlay2, or put projects.data_dir on another disk'
+  return canFreeze() ? null : 'containers cannot be frozen; boot the host with cgroup v2'
+}

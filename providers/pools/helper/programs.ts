@@ -1,0 +1,66 @@
+import { spawn } from 'node:child_process'
+import type { Readable, Writable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { messageOf } from '../../../runtime/errors.ts'
+import { PoolError } from '../errors.ts'
+
+const COMPLAINT_LENGTH_MAX = 600
+
+interface ProgramOptions {
+  readonly signal?: AbortSignal
+  readonly cwd?: string
+  /** The exit codes besides 0 that are not failures. */
+  readonly tolerated?: readonly number[]
+}
+
+interface StartedProgram {
+  readonly stdin: Writable
+  readonly stdout: Readable
+  /** Resolves with the exit code. Even after an abort, it settles only when the program has ended. */
+  readonly ended: Promise<number>
+}
+
+/** Starts a program of the host. */
+export function start(
+  [program = '', ...args]: readonly string[],
+  options: ProgramOptions = {},
+): StartedProgram {
+  const { tolerated = [], ...rest } = options
+  const child = spawn(program, args, rest)
+  let complaint = ''
+  const note = (said: unknown): void => {
+    complaint = `${complaint}${said}`.slice(-COMPLAINT_LENGTH_MAX)
+  }
+  child.on('error', note)
+  child.stderr.on('data', note)
+  child.stdin.on('error', () => {})
+  const ended = new Promise<number>((resolve, reject) => {
+    child.once('close', (code, signal) => {
+      if (code !== null && [0, ...tolerated].includes(code)) return resolve(code)
+      const why = complaint.trim().replace(/\s*\n\s*/g, '; ') || `it ended with ${code ?? signal}`
+      const isFull = complaint.includes('No space left on device')
+      reject(new PoolError(isFull ? 'POOL_NO_ROOM' : 'POOL_FAILED', `${program} failed: ${why}`))
+    })
+  })
+  // Callers read the output first.
+  ended.catch(() => {})
+  return { stdin: child.stdin, stdout: child.stdout, ended }
+}
+
+/** Runs a program of the host, and returns its output. @throws PoolError */
+export async function run(command: readonly string[], options: ProgramOptions = {}): Promise<string> {
+  const { stdin, stdout, ended } = start(command, options)
+  stdin.end()
+  const [output] = await Promise.all([text(stdout), ended])
+  return output
+}
+
+/** Writes all changes of the file system that holds this path to its disk, including those made through mmap. */
+export async function flush(path: string): Promise<void> {
+  await run(['sync', '--file-system', path])
+}
+
+/** Writes a failure that has no caller to the log of the container. */
+export function logFailure(error: unknown): void {
+  process.stderr.write(`${new Date().toISOString()} ${messageOf(error)}\n`)
+}

@@ -1,0 +1,161 @@
+import { readFileSync, statfsSync, statSync } from 'node:fs'
+import { syncPath } from '../../../runtime/atomic-file.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { HELPER_PATHS } from '../invocation.ts'
+import type { PoolSpace } from '../pool.ts'
+import { deviceAt } from './devices.ts'
+import { logFailure, run } from './programs.ts'
+
+export const MIB = 2 ** 20
+/** An application can write a gigabyte per second into the page cache. */
+const CHECK_EVERY_MS = 100
+const FREE_BYTES_MIN = 768 * MIB
+const FULL_BELOW_BYTES = 128 * MIB
+const STEP_BYTES_MIN = 32 * MIB
+/** A pool keeps room for this many seconds of its recent writes, because a busy disk delays the next step. */
+const LEAD_SECONDS = 4
+const LEAD_BYTES_MAX = 4096 * MIB
+const RETRY_MS = 5000
+
+/** Pools take room from the disk one at a time, so that together they leave the reserve. */
+export const allocations = new SerialQueue()
+
+/** Returns the room that pools may still take. A reserve is left for Raft's log and the rest of the host. */
+export function spareBytes(): number {
+  const { bavail, blocks, bsize } = statfsSync(HELPER_PATHS.pools)
+  const reserve = Math.min(2048 * MIB, Math.max(256 * MIB, 0.05 * blocks * bsize))
+  return Math.max(0, Math.floor((bavail * bsize - reserve) / MIB) * MIB)
+}
+
+/** Gives a file this size, without holes: a full disk below a sparse image would turn its btrfs read-only. */
+export async function preallocate(image: string, bytes: number): Promise<void> {
+  await run(['fallocate', '--length', `${bytes}`, image])
+  await syncPath(image)
+}
+
+/** Returns the pressure on a pool that cannot have more free room than this. */
+export function pressureAt(freeBytes: number, wantedBytes = FREE_BYTES_MIN): PoolSpace['pressure'] {
+  if (freeBytes < FULL_BELOW_BYTES) return 'full'
+  return freeBytes < wantedBytes ? 'tight' : 'none'
+}
+
+interface Usage {
+  readonly sizeBytes: number
+  readonly usedBytes: number
+  readonly freeBytes: number
+  readonly wantedFreeBytes: number
+}
+
+interface MountedImage {
+  readonly image: string
+  readonly path: string
+  readonly device: string
+  readonly allocation: string
+}
+
+/** Grows the image of a mounted pool ahead of its writers. */
+export class ImageGrowth {
+  readonly #mounted: MountedImage
+  readonly #deviceId: number
+  readonly #timer: NodeJS.Timeout
+  /** The used bytes at the checks of the last second. */
+  readonly #recent: number[] = []
+  #growing: Promise<void> | null = null
+  #failedAt = Number.NEGATIVE_INFINITY
+  #refilledAt = Number.NEGATIVE_INFINITY
+
+  private constructor(mounted: MountedImage) {
+    this.#mounted = mounted
+    this.#deviceId = statSync(mounted.path).dev
+    this.#timer = setInterval(() => this.#check(), CHECK_EVERY_MS)
+  }
+
+  static async start(image: string, path: string): Promise<ImageGrowth> {
+    const found = await deviceAt(path)
+    // Without direct I/O the data are cached twice, but they are as safe. Some file systems lack it.
+    await run(['losetup', '--direct-io=on', found.device]).catch(logFailure)
+    return new ImageGrowth({ image, path, ...found })
+  }
+
+  async maintain(): Promise<PoolSpace> {
+    await this.#growIfNeeded(this.#usage())
+    const { sizeBytes, usedBytes, freeBytes, wantedFreeBytes } = this.#usage()
+    const spare = spareBytes()
+    const growthBytes = spare < STEP_BYTES_MIN || isRecent(this.#failedAt) ? 0 : spare
+    return { sizeBytes, usedBytes, pressure: pressureAt(freeBytes + growthBytes, wantedFreeBytes) }
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer)
+    await this.#growing
+  }
+
+  #check(): void {
+    try {
+      const usage = this.#usage()
+      if (this.#recent.push(usage.usedBytes) > 1000 / CHECK_EVERY_MS) this.#recent.shift()
+      void this.#growIfNeeded(usage)
+    } catch {
+      // Somebody has unmounted the pool. The next call mounts it again.
+    }
+  }
+
+  /** Unlike statfs alone, this counts data that are still in the page cache, and notices when only metadata lack room. */
+  #usage(): Usage {
+    const { path, allocation } = this.#mounted
+    if (statSync(path).dev !== this.#deviceId) throw new Error('the pool has been unmounted')
+    const read = (name: string): number => Number(readFileSync(`${allocation}/${name}`, 'latin1'))
+    const { blocks, bavail, bfree, bsize } = statfsSync(path)
+    const sizeBytes = blocks * bsize
+    const unwritten = read('data/bytes_may_use')
+    const forMetadata = sizeBytes - read('data/disk_total') - read('metadata/disk_used')
+    return {
+      sizeBytes,
+      usedBytes: sizeBytes - bfree * bsize + unwritten,
+      // Metadata need a small part of the room of data, but cannot use what btrfs has once assigned to data.
+      freeBytes: Math.max(0, Math.min(bavail * bsize - unwritten, 16 * forMetadata)),
+      wantedFreeBytes: Math.max(FREE_BYTES_MIN, sizeBytes / 4),
+    }
+  }
+
+  #growIfNeeded({ sizeBytes, usedBytes, freeBytes, wantedFreeBytes }: Usage): Promise<void> | null {
+    if (this.#growing !== null || isRecent(this.#failedAt)) return this.#growing
+    const lead = Math.min(LEAD_BYTES_MAX, LEAD_SECONDS * (usedBytes - (this.#recent[0] ?? usedBytes)))
+    const wanted = Math.max(wantedFreeBytes, lead)
+    const stepBytes = freeBytes < wanted ? Math.ceil((1.5 * wanted - freeBytes) / MIB) * MIB : 0
+    // fstrim punches holes into the image.
+    const needsRefill = this.#allocatedBytes() < sizeBytes && !isRecent(this.#refilledAt)
+    if (stepBytes === 0 && !needsRefill) return null
+    if (needsRefill) this.#refilledAt = performance.now()
+    this.#growing = this.#grow(sizeBytes, stepBytes, needsRefill)
+      .catch((error) => {
+        this.#failedAt = performance.now()
+        logFailure(error)
+      })
+      .finally(() => {
+        this.#growing = null
+      })
+    return this.#growing
+  }
+
+  async #grow(sizeBytes: number, stepBytes: number, needsRefill: boolean): Promise<void> {
+    const { image, path, device } = this.#mounted
+    const newBytes = await allocations.run(async () => {
+      const possible = Math.floor((this.#allocatedBytes() + spareBytes()) / MIB) * MIB - sizeBytes
+      const bytes = sizeBytes + (possible < STEP_BYTES_MIN ? 0 : Math.min(stepBytes, possible))
+      if (bytes > sizeBytes || needsRefill) await preallocate(image, bytes)
+      return bytes
+    })
+    if (newBytes === sizeBytes) return
+    await run(['losetup', '--set-capacity', device])
+    await run(['btrfs', 'filesystem', 'resize', `${newBytes}`, path])
+  }
+
+  #allocatedBytes(): number {
+    return statSync(this.#mounted.image).blocks * 512
+  }
+}
+
+function isRecent(time: number): boolean {
+  return performance.now() - time < RETRY_MS
+}

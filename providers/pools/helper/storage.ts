@@ -1,0 +1,120 @@
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { exists } from '../../../runtime/atomic-file.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import type { PoolSpace } from '../pool.ts'
+import { MOUNT_NAME } from '../protocol.ts'
+import { mountImage } from './devices.ts'
+import { diskUsage } from './host-paths.ts'
+import { logFailure, run } from './programs.ts'
+import { ImageGrowth, preallocate, pressureAt, spareBytes } from './space.ts'
+import { deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
+
+/** The target of the link `live` while there are no data for containers. Docker cannot create folders through a dangling link. */
+export const NO_LIVE = 'unavailable'
+const FOLDERS = ['snapshots', 'incoming', 'twin']
+const MEASURE_EVERY_MS = 300_000
+
+/** The folder of one pool, with its image or subvolume and its mount. */
+export class PoolStorage {
+  /** The mount point. */
+  readonly path: string
+  readonly #folder: string
+  readonly #image: string
+  readonly #subvolume: string
+  readonly #mounts = new SerialQueue()
+  #isPrepared = false
+  #growth: ImageGrowth | null = null
+  #measured = { bytes: 0, at: Number.NEGATIVE_INFINITY }
+
+  constructor(folder: string) {
+    this.#folder = folder
+    this.path = join(folder, MOUNT_NAME)
+    this.#image = join(folder, 'image')
+    this.#subvolume = join(folder, 'subvolume')
+  }
+
+  get exists(): boolean {
+    return existsSync(this.#image) || existsSync(this.#subvolume)
+  }
+
+  async format(bytes: number): Promise<void> {
+    await mkdir(this.path, { recursive: true, mode: 0o700 })
+    await symlink(NO_LIVE, join(this.path, 'live'))
+    if (await isOnBtrfs(this.#folder))
+      return void (await run(['btrfs', 'subvolume', 'create', this.#subvolume]))
+    await writeFile(this.#image, '', { mode: 0o600 })
+    await preallocate(this.#image, bytes)
+    await run(['mkfs.btrfs', '--quiet', '--nodiscard', this.#image])
+  }
+
+  /** Mounts the pool, unless it is mounted. */
+  mount(): Promise<void> {
+    return this.#mounts.run(async () => {
+      const isMounted = await isSubvolume(this.path)
+      if (isMounted && this.#isPrepared) return
+      this.#isPrepared = false
+      await this.#growth?.stop()
+      if (existsSync(this.#image)) {
+        if (!isMounted) await mountImage(this.#image, this.path)
+        this.#growth = await ImageGrowth.start(this.#image, this.path)
+      } else if (!isMounted) await this.#mountSubvolume()
+      for (const name of FOLDERS) await mkdir(join(this.path, name), { recursive: true })
+      if (!(await exists(join(this.path, 'live')))) await symlink(NO_LIVE, join(this.path, 'live'))
+      this.#isPrepared = true
+    })
+  }
+
+  unmount(): Promise<void> {
+    return this.#mounts.run(async () => {
+      this.#isPrepared = false
+      await this.#growth?.stop()
+      while (await isSubvolume(this.path)) await run(['umount', '--no-mtab', '--lazy', this.path])
+    })
+  }
+
+  /** Deletes the folder of a pool that is not mounted. */
+  async erase(): Promise<void> {
+    if (await isSubvolume(this.#subvolume)) {
+      for (const name of [...FOLDERS, '.']) await deleteSubvolumesIn(join(this.#subvolume, name))
+      await deleteSubvolume(this.#subvolume)
+    }
+    await rm(this.#folder, { recursive: true, force: true })
+  }
+
+  async maintain(): Promise<PoolSpace> {
+    if (this.#growth !== null) return this.#growth.maintain()
+    if (performance.now() - this.#measured.at > MEASURE_EVERY_MS) {
+      this.#measured.at = performance.now()
+      const measuring = this.#measure().catch(logFailure)
+      if (this.#measured.bytes === 0) await measuring
+    }
+    return { sizeBytes: null, usedBytes: this.#measured.bytes, pressure: pressureAt(spareBytes()) }
+  }
+
+  /** Without quotas, only a walk through the files tells the size of a subvolume. */
+  async #measure(): Promise<void> {
+    const snapshots = (await readdir(join(this.path, 'snapshots'))).sort(
+      new Intl.Collator('en', { numeric: true }).compare,
+    )
+    const candidates = ['live/', `snapshots/${snapshots.at(-1)}`].map((name) => join(this.path, name))
+    const bytes = await diskUsage(candidates.filter((path) => existsSync(path)).slice(0, 1))
+    this.#measured = { bytes, at: bytes === 0 ? Number.NEGATIVE_INFINITY : performance.now() }
+  }
+
+  /**
+   * `btrfs receive` finds parents only below a mount of a whole subvolume, and without `noatime` a read would count as a change.
+   * A bind gets its options only after it has propagated to the host, so they are set on a private bind that is then bound again.
+   */
+  async #mountSubvolume(): Promise<void> {
+    const staging = join('/dev/shm', this.#folder)
+    await mkdir(staging, { recursive: true })
+    await run(['mount', '--no-mtab', '--make-private', '-o', 'bind,noatime', this.#subvolume, staging])
+    try {
+      await run(['mount', '--no-mtab', '--bind', staging, this.path])
+    } finally {
+      await run(['umount', '--no-mtab', staging])
+    }
+  }
+}

@@ -1,0 +1,228 @@
+import { readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { exists, syncPath } from '../../../runtime/atomic-file.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { PoolError } from '../errors.ts'
+import type { PoolContents, PoolSpace } from '../pool.ts'
+import { checkedName, type FreezeTarget, type HelperCall, SNAPSHOT_NAME } from '../protocol.ts'
+import { Copier, type PathCopyOrder } from './copier.ts'
+import { whileFrozen } from './freezer.ts'
+import { createFolderIn, existsIn, readTextIn, writeTextIn } from './pool-paths.ts'
+import { flush, run } from './programs.ts'
+import { NO_LIVE, type PoolStorage } from './storage.ts'
+import { receiveSnapshot, sendSnapshot } from './streams.ts'
+import { commitDeletions, deleteSubvolume, isUnchangedSince, refuseNested } from './subvolumes.ts'
+
+/** Begins the name of a snapshot that the agent has not confirmed. A read-only subvolume cannot be moved in from another folder. */
+const DRAFT = '+'
+/** The agent has given up a draft that it has not confirmed after this time. */
+const DRAFT_MS_MAX = 60_000
+
+/** The helper's side of `Pool`, which describes most methods. The pool is mounted when they are called. */
+export class StoredPool {
+  readonly #storage: PoolStorage
+  readonly #path: string
+  readonly #snapshots: string
+  readonly #copier: Copier
+  readonly #changes = new SerialQueue()
+  readonly #receipts = new SerialQueue()
+  /** When each draft was finished, by its path. */
+  readonly #drafts = new Map<string, number>()
+  /** The paths of the subvolumes that may be visible before they are on the disk. */
+  readonly #unsynced = new Set<string>()
+
+  constructor(storage: PoolStorage, hostRoot: string) {
+    this.#storage = storage
+    this.#path = storage.path
+    this.#snapshots = join(storage.path, 'snapshots')
+    this.#copier = new Copier(storage.path, hostRoot)
+  }
+
+  async contents(): Promise<PoolContents> {
+    const namesIn = async (folder: string, pattern: RegExp): Promise<string[]> =>
+      (await readdir(folder)).filter((name) => pattern.test(name) && !this.#unsynced.has(join(folder, name)))
+    const live = (await namesIn(this.#path, /^live-\d+$/)).map((name) => Number(name.slice('live-'.length)))
+    return {
+      live: live.sort((a, b) => a - b),
+      snapshots: (await namesIn(this.#snapshots, SNAPSHOT_NAME)).sort(),
+    }
+  }
+
+  createLive(call: HelperCall, epoch: number, from: string | null): Promise<void> {
+    const live = this.#live(epoch)
+    const how = from === null ? ['create'] : ['snapshot', this.#snapshot(from)]
+    return this.#change(call, async () => {
+      if (await exists(live)) return this.#pointLiveAt(basename(live))
+      await this.#hiding(live, async () => {
+        await run(['btrfs', 'subvolume', ...how, live])
+        await this.#pointLiveAt(basename(live))
+      })
+    })
+  }
+
+  deleteLive(call: HelperCall, epoch: number): Promise<void> {
+    const live = this.#live(epoch)
+    return this.#change(call, async () => {
+      if (await exists(live)) await deleteSubvolume(live)
+      if ((await this.#liveTarget()) === basename(live)) await this.#pointLiveAt(NO_LIVE)
+      await commitDeletions(this.#path)
+    })
+  }
+
+  /** Tells whether a snapshot is needed. The flush also leaves little to write while containers are frozen. */
+  prepareSnapshot(
+    call: HelperCall,
+    epoch: number,
+    name: string,
+    unlessSameAs: string | null,
+  ): Promise<'exists' | 'unchanged' | 'changed'> {
+    const live = this.#live(epoch)
+    return this.#change(call, async () => {
+      await this.#deleteStaleDrafts()
+      await refuseNested(live)
+      await flush(this.#path)
+      if (await exists(this.#snapshot(name))) return 'exists'
+      return unlessSameAs !== null && (await isUnchangedSince(live, this.#snapshot(unlessSameAs)))
+        ? 'unchanged'
+        : 'changed'
+    })
+  }
+
+  /** Creates a snapshot that does not count yet, and returns for how many milliseconds the containers were frozen. */
+  draftSnapshot(
+    call: HelperCall,
+    epoch: number,
+    name: string,
+    targets: readonly FreezeTarget[],
+  ): Promise<number> {
+    const draft = this.#snapshot(name, DRAFT)
+    return this.#change(call, async () => {
+      this.#drafts.delete(draft)
+      await this.#deleteStaleDrafts()
+      const pauseMs = await whileFrozen(targets, () =>
+        run(['btrfs', 'subvolume', 'snapshot', '-r', this.#live(epoch), draft]),
+      )
+      this.#drafts.set(draft, performance.now())
+      return pauseMs
+    })
+  }
+
+  confirmSnapshot(call: HelperCall, name: string): Promise<void> {
+    const [draft, snapshot] = [this.#snapshot(name, DRAFT), this.#snapshot(name)]
+    return this.#change(call, () =>
+      this.#hiding(snapshot, async () => {
+        if (!this.#drafts.delete(draft)) throw new PoolError('POOL_AWAY', 'the snapshot was interrupted')
+        await rename(draft, snapshot)
+        await syncPath(this.#snapshots)
+      }),
+    )
+  }
+
+  deleteSnapshots(call: HelperCall, names: readonly string[]): Promise<void> {
+    return this.#change(call, async () => {
+      const paths = (await this.contents()).snapshots
+        .filter((name) => names.includes(name))
+        .map((name) => this.#snapshot(name))
+      if (paths.length === 0) return
+      // btrfs refuses a snapshot that is being sent, and deletes the others.
+      await run(['btrfs', 'subvolume', 'delete', ...paths]).finally(() => commitDeletions(this.#path))
+    })
+  }
+
+  async send(call: HelperCall, name: string, parent: string | null): Promise<void> {
+    await sendSnapshot(call, this.#snapshot(name), await this.#parent(parent))
+  }
+
+  receive(call: HelperCall, name: string, parent: string | null): Promise<void> {
+    const snapshot = this.#snapshot(name)
+    return this.#receipts.run(async () => {
+      if (await exists(snapshot)) {
+        for await (const _ of call.input) call.signal.throwIfAborted()
+        return
+      }
+      await this.#hiding(snapshot, async () =>
+        receiveSnapshot(call, this.#path, snapshot, await this.#parent(parent)),
+      )
+    })
+  }
+
+  maintain(): Promise<PoolSpace> {
+    return this.#storage.maintain()
+  }
+
+  async existing(_call: HelperCall, paths: readonly string[]): Promise<string[]> {
+    const found: string[] = []
+    for (const path of paths) if (await existsIn(this.#path, path)) found.push(path)
+    return found
+  }
+
+  createFolder(_call: HelperCall, path: string): Promise<void> {
+    return createFolderIn(this.#path, path)
+  }
+
+  readText(_call: HelperCall, path: string): Promise<string | null> {
+    return readTextIn(this.#path, path)
+  }
+
+  writeText(call: HelperCall, path: string, text: string): Promise<void> {
+    return this.#change(call, () => writeTextIn(this.#path, path, text))
+  }
+
+  copy(call: HelperCall, order: PathCopyOrder): Promise<void> {
+    return this.#copier.copy(call, order)
+  }
+
+  #change<T>({ signal }: HelperCall, work: () => Promise<T>): Promise<T> {
+    return this.#changes.run(() => {
+      signal.throwIfAborted()
+      return work()
+    })
+  }
+
+  async #hiding(path: string, create: () => Promise<void>): Promise<void> {
+    this.#unsynced.add(path)
+    await create().finally(() => this.#unsynced.delete(path))
+  }
+
+  async #deleteStaleDrafts(): Promise<void> {
+    for (const [path, at] of this.#drafts)
+      if (performance.now() - at > DRAFT_MS_MAX) this.#drafts.delete(path)
+    for (const name of await readdir(this.#snapshots)) {
+      const path = join(this.#snapshots, name)
+      if (name.startsWith(DRAFT) && !this.#drafts.has(path)) await deleteSubvolume(path)
+    }
+  }
+
+  #liveTarget(): Promise<string | null> {
+    return readlink(join(this.#path, 'live')).catch(() => null)
+  }
+
+  async #pointLiveAt(target: string): Promise<void> {
+    if ((await this.#liveTarget()) !== target) {
+      const next = join(this.#path, 'live.next')
+      await rm(next, { force: true })
+      await symlink(target, next)
+      await rename(next, join(this.#path, 'live'))
+    }
+    await flush(this.#path)
+  }
+
+  async #parent(name: string | null): Promise<string | null> {
+    if (name === null) return null
+    if (await exists(this.#snapshot(name))) return this.#snapshot(name)
+    throw new PoolError(
+      'POOL_BAD_INCREMENT',
+      `the snapshot "${name}", on which the increment builds, does not exist`,
+    )
+  }
+
+  #live(epoch: number): string {
+    if (!Number.isSafeInteger(epoch) || epoch < 0)
+      throw new PoolError('POOL_FAILED', `${epoch} is not a valid epoch`)
+    return join(this.#path, `live-${epoch}`)
+  }
+
+  #snapshot(name: string, prefix = ''): string {
+    return join(this.#snapshots, prefix + checkedName(name, SNAPSHOT_NAME))
+  }
+}

@@ -1,0 +1,145 @@
+import { join } from 'node:path'
+import { ByteReader } from '../../runtime/byte-reader.ts'
+import type { DockerEngine } from '../docker/engine/docker-engine.ts'
+import { containersOf, pathOfPlace } from './engine-view.ts'
+import { PoolError } from './errors.ts'
+import { resultOf } from './exchange.ts'
+import type { StoredPool } from './helper/stored-pool.ts'
+import type { HelperContainer } from './helper-container.ts'
+import type { CopyOrder, Pool, PoolContents, PoolSpace, SnapshotOrder } from './pool.ts'
+import { checkedName, type HelperArguments, type HelperResult, MOUNT_NAME, POOL_NAME } from './protocol.ts'
+
+const SNAPSHOT_TRIES = 3
+
+/** The agent's side of a pool. `StoredPool` is the helper's side. */
+export class HostPool implements Pool {
+  readonly #name: string
+  readonly #helper: HelperContainer
+  readonly #engine: Pick<DockerEngine, 'use'>
+
+  constructor(name: string, helper: HelperContainer, engine: Pick<DockerEngine, 'use'>) {
+    this.#name = checkedName(name, POOL_NAME)
+    this.#helper = helper
+    this.#engine = engine
+  }
+
+  get path(): string {
+    return join(this.#helper.root, this.#name, MOUNT_NAME)
+  }
+
+  contents(signal: AbortSignal): Promise<PoolContents> {
+    return this.#ask('contents', [], signal)
+  }
+
+  createLive(epoch: number, from: string | null, signal: AbortSignal): Promise<void> {
+    return this.#ask('createLive', [epoch, from], signal)
+  }
+
+  deleteLive(epoch: number, signal: AbortSignal): Promise<void> {
+    return this.#ask('deleteLive', [epoch], signal)
+  }
+
+  async writers(signal: AbortSignal): Promise<readonly string[]> {
+    const containers = await containersOf(this.#engine, this.path, null, signal)
+    return containers
+      .filter(({ State }) => State.Running)
+      .map(({ Name }) => Name.slice(1))
+      .sort()
+  }
+
+  async snapshot(
+    { epoch, name, label, unlessSameAs }: SnapshotOrder,
+    signal: AbortSignal,
+  ): Promise<number | null> {
+    let pauseMs = 0
+    for (let tries = 0; tries < SNAPSHOT_TRIES; tries++) {
+      const state = await this.#ask('prepareSnapshot', [epoch, name, unlessSameAs], signal)
+      if (state !== 'changed') return state === 'exists' ? 0 : null
+      const before = await containersOf(this.#engine, this.path, label, signal)
+      const targets = before
+        .filter(({ State }) => State.Pid > 0 && !State.Paused)
+        .map(({ Id, State }) => ({ id: Id, pid: State.Pid }))
+      pauseMs += await this.#ask('draftSnapshot', [epoch, name, targets], signal)
+      const after = await containersOf(this.#engine, this.path, label, signal)
+      const wereAllStill = after.every(({ Id, State }) => {
+        const earlier = before.find((container) => container.Id === Id)?.State
+        return (
+          State.Status === 'created' ||
+          (earlier?.StartedAt === State.StartedAt && earlier.Paused === State.Paused)
+        )
+      })
+      if (!wereAllStill) continue
+      await this.#ask('confirmSnapshot', [name], signal)
+      return pauseMs
+    }
+    throw new PoolError(
+      'POOL_FAILED',
+      `containers have started during each of ${SNAPSHOT_TRIES} snapshots in a row`,
+    )
+  }
+
+  deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void> {
+    return this.#ask('deleteSnapshots', [names], signal)
+  }
+
+  send(name: string, parent: string | null, signal: AbortSignal): AsyncIterable<Buffer> {
+    return this.#call('send', [name, parent], signal)
+  }
+
+  async receive(
+    name: string,
+    parent: string | null,
+    stream: AsyncIterable<Buffer>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await resultOf(this.#call('receive', [name, parent], signal, stream))
+  }
+
+  maintain(signal: AbortSignal): Promise<PoolSpace> {
+    return this.#ask('maintain', [], signal)
+  }
+
+  existing(paths: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+    return this.#ask('existing', [paths], signal)
+  }
+
+  createFolder(path: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('createFolder', [path], signal)
+  }
+
+  readText(path: string, signal: AbortSignal): Promise<string | null> {
+    return this.#ask('readText', [path], signal)
+  }
+
+  writeText(path: string, text: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('writeText', [path, text], signal)
+  }
+
+  async copy({ place, onProgress, ...order }: CopyOrder, signal: AbortSignal): Promise<void> {
+    const hostPath = await pathOfPlace(this.#engine, place, signal)
+    if (hostPath === null)
+      throw new PoolError('POOL_FAILED', `the volume "${Object.values(place)[0]}" does not exist`)
+    const progress = new ByteReader(this.#call('copy', [{ ...order, hostPath }], signal))
+    while (!(await progress.hasEnded())) {
+      const bytes = (await progress.read(8)).readDoubleBE()
+      onProgress?.(bytes)
+    }
+  }
+
+  #call<Method extends keyof StoredPool>(
+    method: Method,
+    args: HelperArguments<StoredPool[Method]>,
+    signal: AbortSignal,
+    input?: AsyncIterable<Buffer>,
+  ): AsyncGenerator<Buffer, unknown> {
+    return this.#helper.call({ pool: this.#name, method, args }, signal, input)
+  }
+
+  #ask<Method extends keyof StoredPool>(
+    method: Method,
+    args: HelperArguments<StoredPool[Method]>,
+    signal: AbortSignal,
+  ): Promise<HelperResult<StoredPool[Method]>> {
+    return resultOf(this.#call(method, args, signal)) as Promise<HelperResult<StoredPool[Method]>>
+  }
+}

@@ -1,0 +1,100 @@
+/*
+ * The agent has no privileges, so one helper container per host does the work on pools: our own program (main.ts and helper/) in an
+ * empty image, with the host's btrfs-progs, util-linux and rsync. It has no network, and serves a Unix socket in a folder that only
+ * the agent can enter. The agent asks the engine about containers and volumes; the helper knows only paths and processes.
+ *
+ *   DATA_DIR/.pools/NAME/      only root can enter it; a rename creates or deletes the pool
+ *     image | subvolume        a preallocated file for a loop device, or a subvolume if the host's disk is btrfs
+ *     btrfs/                   `Pool.path`, where that is mounted; the mount outlives the helper
+ *       live-EPOCH, live       the writable subvolumes, and the link through which containers bind one
+ *       snapshots/NAME         complete and on the disk; a name with a leading + is not yet confirmed
+ *       incoming/, twin/       used while a stream is received, and emptied before the next one
+ *
+ * While the pool is not mounted or has no writable subvolume, `live` is a dangling link. Docker then refuses to start a container
+ * instead of giving it an empty folder.
+ *
+ * A snapshot takes three calls. The helper flushes the pool and tells whether it has changed. It freezes the containers that the
+ * agent names, creates the snapshot and thaws them. The agent confirms the snapshot if no other container has started meanwhile.
+ *
+ * The engine restarts the helper, which then mounts all pools and grows them, also while the agent is down. The agent replaces the
+ * helper after an upgrade, and removes it from a host without pools.
+ */
+
+import { readdir } from 'node:fs/promises'
+import { refusalIn } from '../docker/engine/refusals.ts'
+import { pathOfPlace } from './engine-view.ts'
+import { PoolError } from './errors.ts'
+import { resultOf } from './exchange.ts'
+import type { PoolFolder } from './helper/pool-folder.ts'
+import { HelperContainer, type HostPoolsCollaborators, type HostPoolsOptions } from './helper-container.ts'
+import { HostPool } from './host-pool.ts'
+import type { HostPlace, Pool, PoolSupport, Pools } from './pool.ts'
+import { type HelperArguments, type HelperResult, POOL_NAME } from './protocol.ts'
+
+/** The pools of this host. `support` and `measure` also start the helper, which then stays for up to 30 s. */
+export class HostPools implements Pools {
+  readonly #helper: HelperContainer
+  readonly #engine: HostPoolsCollaborators['engine']
+
+  constructor(options: HostPoolsOptions, collaborators: HostPoolsCollaborators) {
+    this.#helper = new HelperContainer(options, collaborators)
+    this.#engine = collaborators.engine
+  }
+
+  async support(signal: AbortSignal): Promise<PoolSupport> {
+    const lacking = (problem: string): PoolSupport => ({ problem, freeBytes: 0, isNative: false })
+    try {
+      return await this.#ask('support', [], signal)
+    } catch (error) {
+      if (error instanceof PoolError && error.code === 'POOL_UNSUPPORTED') return lacking(error.message)
+      const refusal = refusalIn(error)
+      if (refusal === null) throw error
+      return lacking(
+        `Docker does not start the helper container for pools (${refusal.message}); it must run as root on this host, with shared mounts (mount --make-rshared /)`,
+      )
+    }
+  }
+
+  async list(signal: AbortSignal): Promise<readonly string[]> {
+    return (await this.#mayHavePools()) ? this.#ask('list', [], signal) : []
+  }
+
+  get(name: string): Pool {
+    return new HostPool(name, this.#helper, this.#engine)
+  }
+
+  create(name: string, dataBytes: number, signal: AbortSignal): Promise<void> {
+    return this.#ask('create', [name, dataBytes], signal)
+  }
+
+  async delete(name: string, signal: AbortSignal): Promise<void> {
+    if (await this.#mayHavePools()) await this.#ask('delete', [name], signal)
+  }
+
+  async measure(places: readonly HostPlace[], signal: AbortSignal): Promise<number> {
+    const found = await Promise.all(places.map((place) => pathOfPlace(this.#engine, place, signal)))
+    const paths = found.filter((path) => path !== null)
+    return paths.length === 0 ? 0 : this.#ask('measure', [paths], signal)
+  }
+
+  /** Ends all calls. The pools stay mounted. */
+  stop(): Promise<void> {
+    return this.#helper.stop()
+  }
+
+  /** Neither sign is enough alone: the agent's state may have been deleted, and its sandbox may hide the folder of pools. */
+  async #mayHavePools(): Promise<boolean> {
+    return (
+      this.#helper.mayExist ||
+      (await readdir(this.#helper.root).catch(() => [])).some((name) => POOL_NAME.test(name))
+    )
+  }
+
+  #ask<Method extends keyof PoolFolder>(
+    method: Method,
+    args: HelperArguments<PoolFolder[Method]>,
+    signal: AbortSignal,
+  ): Promise<HelperResult<PoolFolder[Method]>> {
+    return resultOf(this.#helper.call({ method, args }, signal)) as Promise<HelperResult<PoolFolder[Method]>>
+  }
+}

@@ -1,0 +1,23 @@
+// @long: run by `npm run test:long`
+
+import { BUSYBOX } from './docker/image.ts'
+import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+
+const reason = unavailable([
+  'dockerd',
+  'containerd',
+  'runc',
+  'btrfs',
+  'rsync',
+  'mkfs.ext4',
+  'python3',
+  BUSYBOX,
+])
+if (reason !== null) {
+  const { default: t } = await import('tap')
+  t.test('pools on a real Docker engine', { skip: reason }, () => {})
+} else if (isInOwnNamespace()) {
+  await import('./pools/scenarios.ts')
+} else {
+  process.exitCode = await enterOwnNamespace()
+}
