@@ -21,7 +21,8 @@ import { secretChanged } from './versions.ts'
  */
 const PASSES_MAX = 5
 
-const DECISIONS = [
+const DECISIONS = [place, advanceMove, advanceRollout, secretChanged, improve]
+const DECISIONS_WITH_STANDBY = [
   recordEpoch,
   chooseStandby,
   place,
@@ -62,7 +63,8 @@ function decide(project: Project, cluster: SchedulerView): Project {
   let next = project
   for (let pass = 0; pass < PASSES_MAX; pass++) {
     const before = next
-    for (const decision of DECISIONS) next = assign(decision(next, cluster), cluster)
+    for (const decision of next.standby === undefined ? DECISIONS : DECISIONS_WITH_STANDBY)
+      next = assign(decision(next, cluster), cluster)
     if (isDeepStrictEqual(next, before)) break
   }
   return next
