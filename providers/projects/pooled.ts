@@ -10,6 +10,11 @@ export function isPooled(project: Project): project is PooledProject {
   return epochOf(project) > 0
 }
 
+/** Tells whether hosts may have pools of a project, in use or not. */
+export function hasPools({ standby, retiredPools }: Project): boolean {
+  return standby !== undefined || retiredPools !== undefined
+}
+
 /** Returns the number of the current epoch; 0 if the data are in no pool. */
 export function epochOf({ standby }: Pick<Project, 'standby'>): number {
   return standby?.epochs.at(-1)?.number ?? 0

@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { modeOf } from '../mode.ts'
+import { hasPools, isPooled } from '../pooled.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import type { RunnerData } from '../runner/collaborators.ts'
 import type { DataItem, FileOwner, Version } from '../version.ts'
@@ -22,6 +23,7 @@ import {
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
 import { homeOf, settle, usedMark } from './settle.ts'
+import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
 
 /** Where an item lies, and what to do if nothing is there. */
@@ -35,8 +37,10 @@ interface Choice {
 /** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
 export class LocalData implements RunnerData {
   readonly #host: DataHost
+  readonly #standbys: () => Pick<Standbys, 'open' | 'remove'>
 
-  constructor(host: DataHost) {
+  constructor(host: DataHost, standbys: () => Pick<Standbys, 'open' | 'remove'>) {
+    this.#standbys = standbys
     this.#host = host
   }
 
@@ -44,14 +48,27 @@ export class LocalData implements RunnerData {
     return itemsOf(this.#host.storage, version, signal)
   }
 
-  async open(project: Project, version: Version, signal: AbortSignal): Promise<DataLocations> {
+  async open(
+    project: Project,
+    version: Version,
+    signal: AbortSignal,
+    isUnderLease = false,
+  ): Promise<DataLocations> {
     const all = await this.itemsOf(version, signal)
     const home = homeOf(project, this.#host.node)
     const items = all.filter(({ key, scope }) => scope !== 'disposable' || key.startsWith('folder:'))
     if (home !== undefined) await this.#demandNoLoss(project, version, all, home, signal)
     else if (items.some(({ scope }) => scope === 'local')) this.#demandNoHomeElsewhere(project)
-    if (items.length === 0) return {}
-    return this.#host.marks.alone(project.name, () => this.#open(project, items, home, signal))
+    const local = items.filter(({ scope }) => scope === 'local')
+    const pooled = isPooled(project)
+      ? await this.#standbys().open({ project, version: version.number, items: local, isUnderLease, signal })
+      : {}
+    const others = items.filter(({ key }) => !(key in pooled))
+    if (others.length === 0) return pooled
+    return {
+      ...pooled,
+      ...(await this.#host.marks.alone(project.name, () => this.#open(project, others, home, signal))),
+    }
   }
 
   writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void> {
@@ -64,6 +81,7 @@ export class LocalData implements RunnerData {
 
   async remove(project: Project, signal: AbortSignal): Promise<void> {
     if (project.wanted !== 'removed-with-data') return
+    if (hasPools(project)) await this.#standbys().remove(project, signal)
     await this.#host.marks.alone(project.name, () => removeData(this.#host, project, signal))
   }
 

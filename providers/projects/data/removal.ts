@@ -1,4 +1,5 @@
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
+import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
 import { holds, splitKey, usualPlace } from './places.ts'
@@ -25,9 +26,12 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
   )
   const isForeign = (key: string) =>
     splitKey(key).kind === 'path' || used?.foreign.includes(key) || foreign.some((item) => item.key === key)
-  const known = [homeOf(project, host.node), used, ...left, ...copies].flatMap((each) =>
-    Object.entries(each?.places ?? {}),
-  )
+  const known = [
+    isPooled(project) ? undefined : homeOf(project, host.node),
+    used,
+    ...left,
+    ...copies,
+  ].flatMap((each) => Object.entries(each?.places ?? {}))
   // Compose has made these as the files say, so no mark has them.
   const ofCompose = items.filter(
     ({ scope, volume }) => volume && (scope === 'disposable' || volume.hasDriver),

@@ -1,15 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../../consensus/client.ts'
+import type { RecordMap } from '../../../consensus/records/record-map.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { CopyReport } from '../report.ts'
+import type { PoolReport } from '../standby.ts'
 import type { ProjectStore } from '../store.ts'
 
 interface ReportingCollaborators {
   /** By project; null to delete its report. */
-  readonly reports: () => ReadonlyMap<string, CopyReport | null>
-  readonly store: Pick<ProjectStore, 'reports' | 'prefixes' | 'onChange'>
+  readonly reports: () => ReadonlyMap<string, CopyReport | PoolReport | null>
+  readonly store: Pick<ProjectStore, 'reports' | 'pools' | 'prefixes' | 'onChange'>
   readonly client: Pick<ConsensusClient, 'propose'>
   readonly timers: Timers
   readonly log: Logger
@@ -28,29 +30,31 @@ const TEXT_PAUSE_MS = 1_000
  */
 export function reportingOf(
   node: string,
+  kind: 'reports' | 'pools',
   { reports, store, client, timers, log }: ReportingCollaborators,
 ): Loop {
+  const records = store[kind] as RecordMap<CopyReport | PoolReport>
   let writtenMs = Number.NEGATIVE_INFINITY
   const step = async (signal: AbortSignal): Promise<number> => {
     let nextMs = Number.POSITIVE_INFINITY
     for (const project of reports().keys()) {
       const name = `${project}/${node}`
-      const [report, stored = null] = [reports().get(project), store.reports.values.get(name)]
+      const [report, stored = null] = [reports().get(project), records.values.get(name)]
       if (report === undefined || isDeepStrictEqual(JSON.parse(JSON.stringify(report)), stored)) continue
       const restMs = writtenMs + TEXT_PAUSE_MS - timers.now()
       if (restMs > 0 && isDeepStrictEqual({ ...report, text: '' }, { ...stored, text: '' })) {
         nextMs = restMs
         continue
       }
-      if (report !== null) await store.reports.at(name).write(report, { signal })
+      if (report !== null) await records.at(name).write(report, { signal })
       else
         await client.propose(
-          { type: 'kv.txn', operations: [{ verb: 'delete', key: store.prefixes.reports + name }] },
+          { type: 'kv.txn', operations: [{ verb: 'delete', key: store.prefixes[kind] + name }] },
           { signal },
         )
       writtenMs = timers.now()
       // Otherwise the next step could compare with the report before this one.
-      await store.reports.refresh('default', { signal })
+      await records.refresh('default', { signal })
     }
     return nextMs
   }

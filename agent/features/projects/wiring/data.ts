@@ -60,10 +60,11 @@ export function setUpData(host: Host<ProjectsOptions>, store: ProjectStore): Pro
       hosts.filter((member) => !answers.has(member)).map((member) => member.name),
     )
   }
+  const own = engine && ownDataModule().setUpOwnData(host, store, engine, REPORT)
   return {
-    local: engine === undefined ? null : ownDataModule().setUpOwnData(host, store, engine, REPORT),
+    local: own?.local ?? null,
     pools: new ClusterPools(host),
-    ownPools: () => new Map(),
+    ownPools: () => own?.ownPools() ?? new Map(),
     survey,
   }
 }

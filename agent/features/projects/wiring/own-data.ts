@@ -1,3 +1,4 @@
+import type { Member } from '../../../../discovery/membership/types.ts'
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { type SurveyQuestion, surveyHost } from '../../../../providers/projects/data/host-survey.ts'
@@ -6,40 +7,109 @@ import { DataMarks } from '../../../../providers/projects/data/marks.ts'
 import { Mover } from '../../../../providers/projects/data/move/mover.ts'
 import { MoveSource } from '../../../../providers/projects/data/move/source.ts'
 import { PURPOSE } from '../../../../providers/projects/data/move/wire.ts'
+import type { HostDialer } from '../../../../providers/projects/data/standby/receiver.ts'
+import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { Storage } from '../../../../providers/projects/data/storage.ts'
+import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
+import { hasPools } from '../../../../providers/projects/pooled.ts'
 import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import type { OwnPools } from './own-pools.ts'
+import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
 
-/** Has this host answer the surveys of the report `report`, and take part in moves. */
+const ownPoolsModule = onFirstUse<typeof import('./own-pools.ts')>(import.meta, './own-pools.ts')
+
+/** Names the protocol of the standby's rounds. An incompatible one gets another name. */
+const ROUNDS_PURPOSE = 'project-pool/1'
+
+export interface OwnData {
+  readonly local: RunnerData
+  /** Returns the status of this host's pools by project. */
+  ownPools(): ReadonlyMap<string, PoolStatus>
+}
+
+/** Has this host answer the surveys of the report `report`, take part in moves, and keep standby copies. */
 export function setUpOwnData(
   host: Host<ProjectsOptions>,
   store: ProjectStore,
   engine: DockerEngine,
   report: string,
-): RunnerData {
+): OwnData {
   const { node, log } = host
   const dataDir = () => host.options().dataDir
   const storage = new Storage(engine, node)
   const own: DataHost = { node, log, dataDir, storage, marks: new DataMarks(storage, dataDir) }
+  let started: OwnPools | null = null
+  const pools = (): OwnPools =>
+    (started ??= ownPoolsModule().startOwnPools(host, {
+      store,
+      engine,
+      data: own,
+      connect: dialerOf(host, ROUNDS_PURPOSE),
+    }))
+  const standbys = () => pools().standbys
+  const startIfNeeded = (): void => {
+    if (started === null && store.projects.values.values().some(hasPools)) pools()
+  }
+  let unsubscribe = (): void => {}
+  host.run('the standby copies', {
+    start: async () => {
+      unsubscribe = store.onChange(startIfNeeded)
+      startIfNeeded()
+    },
+    stop: async () => {
+      unsubscribe()
+      await started?.stop()
+      started = null
+    },
+  })
+
+  const survey = async (question: SurveyQuestion, signal: AbortSignal): Promise<HostSurvey> =>
+    pools().withPools(await surveyHost(own, question, signal), question.name, signal)
   host.reports.offer(report, (question, _from, signal) =>
-    surveyHost(own, question as SurveyQuestion, signal).catch((err) => {
+    survey(question as SurveyQuestion, signal).catch((err) => {
       log.warn({ err }, 'this host cannot tell which data it has of a project')
       throw err
     }),
   )
-  const peerOf = (name: string) =>
-    host.membership
-      .members()
-      .find((member) => member.name === name && ['alive', 'suspect'].includes(member.status))?.id ?? null
-  const source = new MoveSource(own, { store, nameOf: (peer) => host.membership.get(peer)?.name ?? null })
+  host.reports.offer(POOLS_REPORT, (question, _from, signal) =>
+    pools().answer(question as PoolQuestion, signal),
+  )
+
+  const nameOf = (peer: string): string | null => host.membership.get(peer)?.name ?? null
+  const source = new MoveSource(own, { store, nameOf })
   host.mesh.sockets.accept(PURPOSE, (from, socket) => void source.serve(from, socket))
-  const connect = async (name: string, signal: AbortSignal) => {
-    const peer = peerOf(name)
-    if (peer === null) throw new Error(`${name} is away`)
-    return (await host.mesh.sockets.open(peer, PURPOSE, signal)).socket
+  host.mesh.sockets.accept(
+    ROUNDS_PURPOSE,
+    (from, socket) => void standbys().serve(nameOf(from) ?? '', socket),
+  )
+  host.run('moves of data', new Mover(own, { store, standbys, connect: dialerOf(host, PURPOSE) }))
+  return {
+    local: new LocalData(own, standbys),
+    ownPools: () =>
+      new Map(
+        started?.standbys.keepers
+          .entries()
+          .flatMap(([name, { status }]) => (status ? [[name, status] as const] : [])),
+      ),
   }
-  host.run('moves of data', new Mover(own, { store, connect }))
-  return new LocalData(own)
+}
+
+function dialerOf({ membership, mesh }: Host, purpose: string): HostDialer {
+  return async (name, signal) => {
+    const peer = membership
+      .members()
+      .find((member) => member.name === name && ['alive', 'suspect'].includes(member.status))
+    if (peer === undefined) throw new Error(`${name} is away`)
+    const { socket } = await mesh.sockets.open(peer.id, purpose, signal)
+    // A host without power closes no socket, and a hanging round would hold up the next ones after its return.
+    const endIfFailed = ({ id, status }: Member): void => {
+      if (id === peer.id && status === 'failed') socket.destroy(new Error(`${name} is away`))
+    }
+    if (purpose === ROUNDS_PURPOSE) socket.once('close', membership.onChange(endIfFailed))
+    return socket
+  }
 }

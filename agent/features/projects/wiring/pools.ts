@@ -10,7 +10,7 @@ import type { Host } from '../../../contract/host.ts'
 export type PoolQuestion =
   | { readonly kind: 'support' }
   | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
-  | { readonly kind: 'status'; readonly project: string }
+  | { readonly kind: 'status' | 'epoch'; readonly project: string }
   | { readonly kind: 'delete'; readonly project: string; readonly snapshot: string }
 
 /** Whether the hosts could have a pool for some data. */
@@ -70,6 +70,11 @@ export class ClusterPools {
     return this.#ask<PoolStatus | null>(node, { kind: 'status', project }, STATUS_MS, signal).catch(
       () => null,
     )
+  }
+
+  /** Returns the latest epoch of which a host has data of a project; null if the host does not tell. */
+  epochOn(project: string, node: string, signal: AbortSignal): Promise<number | null> {
+    return this.#ask<number | null>(node, { kind: 'epoch', project }, STATUS_MS, signal).catch(() => null)
   }
 
   /** Deletes a snapshot on one host. @throws ProjectError if the host is away, or needs that snapshot for the next copy */

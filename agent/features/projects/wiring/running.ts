@@ -68,7 +68,13 @@ export function setUpRunning(
     },
   )
   views.projectSecrets = (container) => runner.secretsOf(container)
-  const reporting = reportingOf(node, { reports: () => runner.reports, store, client, timers, log })
+  const reporting = reportingOf(node, 'reports', {
+    reports: () => runner.reports,
+    store,
+    client,
+    timers,
+    log,
+  })
   let platform: string | null = null
   // Without its engine a host can neither start nor restart a container, so others must take its copies.
   const announce = (): void => {

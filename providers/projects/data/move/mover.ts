@@ -3,15 +3,18 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { pause } from '../../../../runtime/wait.ts'
+import type { PooledProject } from '../../pooled.ts'
 import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
 import { settle } from '../settle.ts'
+import type { Standbys } from '../standby/standbys.ts'
 import { type MoveProgress, MoveTarget, type TargetCollaborators } from './target.ts'
 import { isLasting } from './wire.ts'
 
 interface MoverCollaborators extends Pick<TargetCollaborators, 'connect'> {
   readonly store: Pick<ProjectStore, 'projects' | 'moves' | 'refresh' | 'onChange'>
+  readonly standbys: () => Pick<Standbys, 'stepsOf'>
 }
 
 /** In milliseconds. */
@@ -163,7 +166,9 @@ export class Mover {
   ): Promise<MoveProgress> {
     let failedAtMs: number | undefined
     for (let attempt = 1; ; attempt++) {
-      const target = new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)
+      const target = move.kind
+        ? this.#with.standbys().stepsOf(move.kind, { project: project as PooledProject, move, tell, signal })
+        : new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)
       try {
         return await (step === 'preparing' ? target.check() : target.copy())
       } catch (err) {

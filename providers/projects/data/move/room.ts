@@ -3,7 +3,7 @@ import type { DataPlace } from '../../project.ts'
 import type { DataHost } from '../data-host.ts'
 import { roomAt } from '../file-systems.ts'
 import { placeText } from '../places.ts'
-import { refusal } from './source.ts'
+import { refusal } from './parts.ts'
 
 /** What a move leaves free. The log of Raft may lie on the same disk. */
 const RESERVE_BYTES = 128 * 2 ** 20

@@ -2,21 +2,14 @@ import type { Socket } from 'node:net'
 import { posix } from 'node:path'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
-import { unlessStatus } from '../../../docker/engine/refusals.ts'
-import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import { ProjectError } from '../../errors.ts'
-import { type DataPlace, LABELS, type Move, type Project } from '../../project.ts'
-import { pathBelow } from '../../spec/mounts.ts'
+import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
-import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
-import { itemsOf } from '../items.ts'
-import { holds, placeText, splitKey } from '../places.ts'
-import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
-import { homeOf, settle } from '../settle.ts'
+import { placeText, splitKey } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
+import { demandRest, partsOf, refusal } from './parts.ts'
 import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 
 interface SourceCollaborators {
@@ -77,9 +70,9 @@ export class MoveSource {
     // Looking takes a container for each path, and the project is stopped meanwhile. Each attempt begins with `list`.
     const known = this.#listed.get(project.name)
     const isKnown = known?.id === move.id && request.kind !== 'list' && request.kind !== 'measure'
-    const parts = isKnown ? known.parts : await this.#partsOf(project, move, signal)
+    const parts = isKnown ? known.parts : await partsOf(this.#host, project, move, signal)
     if (request.kind === 'list') this.#listed.set(project.name, { id: move.id, parts })
-    await this.#demandRest(project.name, parts, request.kind === 'measure', signal)
+    await demandRest(this.#host, project.name, parts, request.kind === 'measure', signal)
     if (request.kind === 'measure') return this.#measured(parts, signal)
     if (request.kind === 'list') return parts
     if (request.kind === 'leave') {
@@ -114,72 +107,6 @@ export class MoveSource {
     return { project, move }
   }
 
-  /** The local data, which must all be here. Those that the version no longer uses go along, since a rollback may want them. */
-  async #partsOf(project: Project, move: Move, signal: AbortSignal): Promise<readonly MovedItem[]> {
-    const host = this.#host
-    const { name } = project
-    const all = await host.marks.alone(name, () => settle(host, project, signal))
-    const marks = { ...all, left: all.left.filter(({ id, isFinal }) => isFinal || id !== move.id) }
-    const version =
-      project.versions.find(({ number }) => number === project.current) ?? project.versions.at(-1)
-    // Without its images, every anonymous volume may be in use.
-    const exact = version && (await itemsOf(host.storage, version, signal).catch(unlessStatus(404)))
-    const items = exact ?? version?.shape.data ?? []
-    const local = items.filter(({ scope }) => scope === 'local')
-    const ofDriver = local.find(({ volume }) => volume?.hasDriver)
-    if (ofDriver !== undefined)
-      throw refusal(
-        `${itemText(ofDriver.key)} has a driver or driver_opts, so it cannot be copied. If all hosts reach its data, list it in x-constellation.shared`,
-      )
-    // The record learns of a new place a moment after this host has made it.
-    const recent = Object.entries(marks.used?.places ?? {}).filter(([key]) =>
-      local.some((item) => item.key === key),
-    )
-    const parts: MovedItem[] = []
-    for (const [key, place] of new Map([
-      ...recent,
-      ...Object.entries(homeOf(project, host.node)?.places ?? {}),
-    ])) {
-      const item = items.find((each) => each.key === key)
-      if (item !== undefined && item.scope !== 'local') continue
-      const isUsed = item !== undefined || (!exact && key.startsWith('anonymous:'))
-      if (!isUsed && (key.startsWith('path:') || !(await host.storage.has(place, signal)))) continue
-      demandCurrent(host, name, place, marks)
-      if ('path' in place) demandMounted(host, name, place.path, marks)
-      await demandPresent(host, project, { key, scope: 'local' }, place, marks, signal)
-      const isFile =
-        key.startsWith('path:') && 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
-      parts.push({ key, place, isFile, bytes: 0, within: null })
-    }
-    return parts.map((part) => ({ ...part, within: outerOf(part, parts) }))
-  }
-
-  /** Nothing may write to the data. Before the project has stopped, only the containers of others count. */
-  async #demandRest(
-    name: string,
-    parts: readonly MovedItem[],
-    mayRun: boolean,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { storage, node } = this.#host
-    const running = await storage.call(signal, (docker, abortSignal) =>
-      docker.listContainers({ abortSignal }),
-    )
-    for (const { Names, Labels, Mounts } of running) {
-      const container = `the container ${JSON.stringify(Names[0]?.slice(1))} on ${node}`
-      if (Labels[LABELS.project] === name || Labels[COMPOSE_LABELS.project] === name) {
-        if (mayRun) continue
-        throw new ProjectError('PRJ_FAILED', `${container} still runs`)
-      }
-      const written = Mounts.filter(({ RW }) => RW).map(
-        ({ Type, Name = '', Source }): DataPlace => (Type === 'volume' ? { volume: Name } : { path: Source }),
-      )
-      const part = parts.find(({ place }) => written.some((each) => holds(place, each)))
-      if (part !== undefined)
-        throw refusal(`${container} can write to ${placeText(part.place)}. Stop it first`)
-    }
-  }
-
   async #measured(parts: readonly MovedItem[], signal: AbortSignal): Promise<readonly MovedItem[]> {
     const until = performance.now() + MEASURE_MS
     const count = async (tar: AsyncIterable<Buffer>): Promise<number> => {
@@ -204,19 +131,6 @@ export function topOf({ key, isFile }: MovedItem): string {
   return isFile ? posix.basename(splitKey(key).rest) : TOP
 }
 
-/** The outermost other part of the same kind that holds this one. A volume that has had several keys travels under the first. */
-function outerOf({ key, place }: MovedItem, parts: readonly MovedItem[]): MovedItem['within'] {
-  const first = 'volume' in place ? parts.find((each) => holds(each.place, place)) : undefined
-  if (first !== undefined && first.key !== key) return { key: first.key, subpath: '' }
-  const ways = parts.flatMap((outer) => {
-    const isAlike = splitKey(outer.key).kind === splitKey(key).kind
-    const subpath =
-      isAlike && 'path' in place && 'path' in outer.place && pathBelow(outer.place.path, place.path)
-    return subpath ? [{ key: outer.key, subpath }] : []
-  })
-  return ways.toSorted((a, b) => b.subpath.length - a.subpath.length)[0] ?? null
-}
-
 /** @throws ProjectError `PRJ_REFUSED` if the engine of this host cannot copy data; DockerError */
 export async function demandDocker(
   host: DataHost,
@@ -230,8 +144,4 @@ export async function demandDocker(
       ? 'Choose another host'
       : `Stop the project, copy its data yourself, and run: sudo constellation projects move ${project} ${to} --existing`
   throw refusal(`${host.node} runs Podman, and data can be moved only between hosts with Docker. ${remedy}`)
-}
-
-export function refusal(message: string): ProjectError {
-  return new ProjectError('PRJ_REFUSED', message)
 }

@@ -14,12 +14,21 @@ import { leftBehindText, placeText, usualPlace, volumeLabels } from '../places.t
 import { demandMounted } from '../presence.ts'
 import { deleteCopy, settle } from '../settle.ts'
 import { digestOf } from '../tar.ts'
+import { refusal } from './parts.ts'
 import { demandRoom } from './room.ts'
-import { demandDocker, refusal, topOf } from './source.ts'
+import { demandDocker, topOf } from './source.ts'
 import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 
 /** What the target says; the id of the move is added to it. */
 export type MoveProgress = Omit<MoveReport, 'id'>
+
+/** One attempt of the target at the steps of a move. */
+export interface MoveSteps {
+  /** The step `preparing`, in which the project still runs. */
+  check(): Promise<MoveProgress>
+  /** The step `copying`. */
+  copy(): Promise<MoveProgress>
+}
 
 export interface TargetCollaborators {
   /** Opens a socket to a host, by its name. */
@@ -40,7 +49,7 @@ const ROOM_CHECK_BYTES = 64 * 2 ** 20
  * One attempt of the host that a project moves to. It writes only to places that it has found free and noted in a mark, so the next
  * attempt may delete them and start over. Methods throw ProjectError, DockerError, or the error of a socket.
  */
-export class MoveTarget {
+export class MoveTarget implements MoveSteps {
   readonly #host: DataHost
   readonly #with: TargetCollaborators
   readonly #project: Project

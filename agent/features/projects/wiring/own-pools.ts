@@ -1,0 +1,87 @@
+import { join } from 'node:path'
+import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
+import { HostPools } from '../../../../providers/pools/host-pools.ts'
+import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
+import { withPools } from '../../../../providers/projects/data/standby/found-pools.ts'
+import type { PoolHost } from '../../../../providers/projects/data/standby/project-pool.ts'
+import type { HostDialer } from '../../../../providers/projects/data/standby/receiver.ts'
+import { Standbys } from '../../../../providers/projects/data/standby/standbys.ts'
+import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
+import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { bootIdOf } from '../../../../runtime/boot-id.ts'
+import type { Host } from '../../../contract/host.ts'
+import { ClusterPools, type PoolQuestion } from './pools.ts'
+
+/** The pools of this host, at work. */
+export interface OwnPools {
+  readonly standbys: Standbys
+  answer(question: PoolQuestion, signal: AbortSignal): unknown
+  withPools(survey: HostSurvey, project: string, signal: AbortSignal): Promise<HostSurvey>
+  stop(): Promise<void>
+}
+
+interface OwnPoolsCollaborators {
+  readonly store: ProjectStore
+  readonly engine: DockerEngine
+  readonly data: DataHost
+  readonly connect: HostDialer
+}
+
+/** An agent has found the living members within this time after its start. */
+const JOINING_SECONDS = 20
+
+/** Starts to keep this host's pools as the records say. */
+export function startOwnPools(host: Host, { store, engine, data, connect }: OwnPoolsCollaborators): OwnPools {
+  const { node, client, clock, log } = host
+  const folder = host.config().dataDir
+  const pools = new HostPools(
+    { node, dataDir: data.dataDir, stateDir: join(folder, 'pools') },
+    { engine, log },
+  )
+  const bootId = bootIdOf(process.env)
+  const own: PoolHost = {
+    ...data,
+    pools,
+    stateDir: join(folder, 'standby'),
+    now: () => ({ bootId, uptimeMs: Number(process.hrtime.bigint() / 1_000_000n), wallMs: clock.wall() }),
+  }
+  const others = new ClusterPools(host)
+  const standbys: Standbys = new Standbys(own, {
+    ...{ store, connect },
+    epochOn: (name, project, signal) => others.epochOn(project, name, signal),
+    isJoining: () => process.uptime() < JOINING_SECONDS,
+    onChange: () => reporting.wake(),
+  })
+  const reporting = reportingOf(node, 'pools', {
+    reports: () => standbys.reports,
+    store,
+    client,
+    timers: clock,
+    log,
+  })
+  standbys.start()
+  reporting.start()
+  return {
+    standbys,
+    answer(question, signal) {
+      switch (question.kind) {
+        case 'support':
+          return pools.support(signal)
+        case 'measure':
+          return pools.measure(question.places, signal)
+        case 'status':
+          return standbys.keepers.get(question.project)?.status
+        case 'epoch':
+          return standbys.keepers.get(question.project)?.report?.newestEpoch
+        case 'delete':
+          return standbys.deleteSnapshot(question.project, question.snapshot, signal)
+      }
+    },
+    withPools: (survey, project, signal) => withPools(survey, own, project, signal),
+    async stop() {
+      await Promise.all([reporting.stop(), standbys.stop()])
+      await pools.stop()
+    },
+  }
+}

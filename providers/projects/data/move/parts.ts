@@ -1,0 +1,95 @@
+import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { ProjectError } from '../../errors.ts'
+import { type DataPlace, LABELS, type Move, type Project } from '../../project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import { itemText } from '../changes.ts'
+import type { DataHost } from '../data-host.ts'
+import { itemsOf } from '../items.ts'
+import { holds, placeText, splitKey } from '../places.ts'
+import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
+import { homeOf, settle } from '../settle.ts'
+import type { MovedItem } from './wire.ts'
+
+/** The local data, which must all be here. Those that the version no longer uses go along, since a rollback may want them. */
+export async function partsOf(
+  host: DataHost,
+  project: Project,
+  move: Move,
+  signal: AbortSignal,
+): Promise<readonly MovedItem[]> {
+  const { name } = project
+  const all = await host.marks.alone(name, () => settle(host, project, signal))
+  const marks = { ...all, left: all.left.filter(({ id, isFinal }) => isFinal || id !== move.id) }
+  const version = project.versions.find(({ number }) => number === project.current) ?? project.versions.at(-1)
+  // Without its images, every anonymous volume may be in use.
+  const exact = version && (await itemsOf(host.storage, version, signal).catch(unlessStatus(404)))
+  const items = exact ?? version?.shape.data ?? []
+  const local = items.filter(({ scope }) => scope === 'local')
+  const ofDriver = local.find(({ volume }) => volume?.hasDriver)
+  if (ofDriver !== undefined)
+    throw refusal(
+      `${itemText(ofDriver.key)} has a driver or driver_opts, so it cannot be copied. If all hosts reach its data, list it in x-constellation.shared`,
+    )
+  // The record learns of a new place a moment after this host has made it.
+  const recent = Object.entries(marks.used?.places ?? {}).filter(([key]) =>
+    local.some((item) => item.key === key),
+  )
+  const parts: MovedItem[] = []
+  for (const [key, place] of new Map([
+    ...recent,
+    ...Object.entries(homeOf(project, host.node)?.places ?? {}),
+  ])) {
+    const item = items.find((each) => each.key === key)
+    if (item !== undefined && item.scope !== 'local') continue
+    const isUsed = item !== undefined || (!exact && key.startsWith('anonymous:'))
+    if (!isUsed && (key.startsWith('path:') || !(await host.storage.has(place, signal)))) continue
+    demandCurrent(host, name, place, marks)
+    if ('path' in place) demandMounted(host, name, place.path, marks)
+    await demandPresent(host, project, { key, scope: 'local' }, place, marks, signal)
+    const isFile =
+      key.startsWith('path:') && 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
+    parts.push({ key, place, isFile, bytes: 0, within: null })
+  }
+  return parts.map((part) => ({ ...part, within: outerOf(part, parts) }))
+}
+
+/** Nothing may write to the data. Before the project has stopped, only the containers of others count. */
+export async function demandRest(
+  { storage, node }: DataHost,
+  name: string,
+  parts: readonly MovedItem[],
+  mayRun: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const running = await storage.call(signal, (docker, abortSignal) => docker.listContainers({ abortSignal }))
+  for (const { Names, Labels, Mounts } of running) {
+    const container = `the container ${JSON.stringify(Names[0]?.slice(1))} on ${node}`
+    if (Labels[LABELS.project] === name || Labels[COMPOSE_LABELS.project] === name) {
+      if (mayRun) continue
+      throw new ProjectError('PRJ_FAILED', `${container} still runs`)
+    }
+    const written = Mounts.filter(({ RW }) => RW).map(
+      ({ Type, Name = '', Source }): DataPlace => (Type === 'volume' ? { volume: Name } : { path: Source }),
+    )
+    const part = parts.find(({ place }) => written.some((each) => holds(place, each)))
+    if (part !== undefined) throw refusal(`${container} can write to ${placeText(part.place)}. Stop it first`)
+  }
+}
+
+/** The outermost other part of the same kind that holds this one. A volume that has had several keys travels under the first. */
+function outerOf({ key, place }: MovedItem, parts: readonly MovedItem[]): MovedItem['within'] {
+  const first = 'volume' in place ? parts.find((each) => holds(each.place, place)) : undefined
+  if (first !== undefined && first.key !== key) return { key: first.key, subpath: '' }
+  const ways = parts.flatMap((outer) => {
+    const isAlike = splitKey(outer.key).kind === splitKey(key).kind
+    const subpath =
+      isAlike && 'path' in place && 'path' in outer.place && pathBelow(outer.place.path, place.path)
+    return subpath ? [{ key: outer.key, subpath }] : []
+  })
+  return ways.toSorted((a, b) => b.subpath.length - a.subpath.length)[0] ?? null
+}
+
+export function refusal(message: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', message)
+}

@@ -1,0 +1,141 @@
+import { posix } from 'node:path'
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
+import { compareText, sizeText } from '../../../../runtime/text.ts'
+import type { CopyOrder } from '../../../pools/pool.ts'
+import type { DataPlace } from '../../project.ts'
+import { itemText } from '../changes.ts'
+import { syncDisks } from '../file-systems.ts'
+import { demandRest, partsOf, refusal } from '../move/parts.ts'
+import { demandRoom } from '../move/room.ts'
+import type { MoveSteps } from '../move/target.ts'
+import { type DataLocations, leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
+import { demandMounted } from '../presence.ts'
+import { pathInPool, readIndex, writeIndex } from './layout.ts'
+import { offering, type PoolMoveAttempt, progressOf } from './switch-target.ts'
+
+/* Copies a project's data into its pool or out of it: first while the project runs, and then what has changed once it has stopped. */
+
+interface ItemCopy extends Pick<CopyOrder, 'place' | 'path'> {
+  readonly key: string
+}
+
+/** The subvolume of epoch 0. */
+const STAGING = 'live-0'
+
+/** Copies the volumes and folders into the pool. The originals stay, and are marked as outdated. */
+export function adoption(attempt: PoolMoveAttempt): MoveSteps {
+  const { keeper, project, move, signal } = attempt
+  const { pool } = keeper
+  const { host } = pool
+  const pass = async (isFinal: boolean): Promise<DataLocations> => {
+    const parts = await partsOf(host, project, move, signal)
+    await demandRest(host, project.name, parts, !isFinal, signal)
+    const copies = parts
+      .filter(({ within }) => within === null)
+      .map(({ key, place }) => ({ key, place, path: posix.join(STAGING, pathInPool(key)) }))
+    await pool.alone(signal, async () => {
+      if (pool.newestEpoch > 0) throw refusal(`the pool on ${host.node} has newer data already`)
+      if (!pool.exists)
+        await host.pools.create(
+          pool.name,
+          await host.pools.measure(
+            copies.map(({ place }) => place),
+            signal,
+          ),
+          signal,
+        )
+      await pool.files.createLive(0, null, signal)
+    })
+    await copyAll(attempt, copies, { direction: 'in', isFinal })
+    const paths = parts.map(({ key, within }) => [
+      key,
+      posix.join(pathInPool(within?.key ?? key), within?.subpath ?? ''),
+    ])
+    await writeIndex(pool, STAGING, Object.fromEntries(paths), signal)
+    return Object.fromEntries(copies.map(({ key, place }) => [key, place]))
+  }
+  return {
+    check: () => pass(false).then(() => progressOf('checked', 'most of the data are in the pool')),
+    async copy() {
+      const places = await pass(true)
+      const snapshot = await pool.alone(signal, () => pool.present(project, 0, signal))
+      const mark = { id: move.id, at: new Date().toISOString(), to: move.to, places, isFinal: false }
+      await host.marks.alone(project.name, () =>
+        host.marks.write(project.name, `left-${move.id}`, mark, signal),
+      )
+      await syncDisks(signal)
+      return offering(attempt, leftBehindText(host.node, places), snapshot)
+    },
+  }
+}
+
+/** Copies the data out of the pool into new volumes and folders. Their mark has them deleted if the move fails. */
+export function release(attempt: PoolMoveAttempt): MoveSteps {
+  const { keeper, project, move, signal } = attempt
+  const { pool } = keeper
+  const { marks, storage, dataDir } = pool.host
+  const { name } = project
+  const mark = async (places: DataLocations, isEqual: boolean): Promise<void> => {
+    await marks.alone(name, async () => {
+      if (isEqual)
+        await marks.reuse(name, (await marks.read(name, signal)).left, Object.values(places), signal)
+      await marks.write(name, `copy-${move.id}`, { id: move.id, places, isEqual }, signal)
+    })
+    await syncDisks(signal)
+  }
+  const pass = async (isFinal: boolean): Promise<DataLocations> => {
+    await pool.alone(signal, () => pool.activate(project, signal))
+    if (isFinal) await pool.requireNoWriter(signal)
+    const index = Object.entries(await readIndex(pool, 'live', signal))
+    // A volume that has had several keys stays one volume.
+    const placeOf = (path: string): DataPlace =>
+      usualPlace(name, { key: index.find((each) => each[1] === path)?.[0] ?? '' }, dataDir(), move.id)
+    const copies = index.map(([key, path]) => ({ key, place: placeOf(path), path: posix.join('live', path) }))
+    const places = Object.fromEntries(copies.map(({ key, place }) => [key, place]))
+    const earlier = (await marks.read(name, signal)).copies.find(({ id }) => id === move.id)
+    // An equal copy is never touched again: its report may be on its way, and the project about to start on it.
+    if (earlier?.isEqual) return places
+    if (earlier === undefined) await demandFree(attempt, copies).then(() => mark(places, false))
+    for (const { key, place } of copies)
+      if ('volume' in place) await storage.create(place, volumeLabels(name, key), signal)
+    await copyAll(attempt, copies, { direction: 'out', isFinal })
+    if (isFinal) await mark(places, true)
+    return places
+  }
+  return {
+    check: () => pass(false).then(() => progressOf('checked', 'most of the data are out of the pool')),
+    copy: async () => ({ ...progressOf('equal', 'it has no standby any more'), places: await pass(true) }),
+  }
+}
+
+async function demandFree(
+  { keeper: { pool }, project, signal }: PoolMoveAttempt,
+  copies: readonly ItemCopy[],
+): Promise<void> {
+  const { host, files } = pool
+  const marks = await host.marks.read(project.name, signal)
+  const needs = []
+  for (const { place, path } of copies) {
+    needs.push({ place, bytes: await host.pools.measure([{ path: posix.join(files.path, path) }], signal) })
+    if ('volume' in place) continue
+    demandMounted(host, project.name, place.path, marks)
+    if (['missing', 'empty'].includes(await host.storage.look(place.path, signal))) continue
+    throw refusal(
+      `${placeText(place)} on ${host.node} is not empty, and is not overwritten. Put it aside there: sudo mv ${shellQuote(place.path)} ${shellQuote(`${place.path}.old`)}`,
+    )
+  }
+  await demandRoom(host, needs, signal)
+}
+
+async function copyAll(
+  { keeper, tell, signal }: PoolMoveAttempt,
+  copies: readonly ItemCopy[],
+  how: Pick<CopyOrder, 'direction' | 'isFinal'>,
+): Promise<void> {
+  // A folder goes before the folders within it, which its copy would otherwise delete.
+  for (const { key, place, path } of copies.toSorted((a, b) => compareText(a.path, b.path))) {
+    const onProgress = (bytes: number): void =>
+      tell(progressOf('copying', `copying ${itemText(key)}: ${sizeText(bytes)} so far`, bytes))
+    await keeper.pool.files.copy({ ...how, place, path, onProgress }, signal)
+  }
+}

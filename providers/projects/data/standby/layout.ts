@@ -1,0 +1,141 @@
+import { posix } from 'node:path'
+import type { DataPlace } from '../../project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import type { DataItem } from '../../version.ts'
+import { itemText } from '../changes.ts'
+import { type DataLocations, placeText, splitKey, usualPlace, volumeLabels } from '../places.ts'
+import { demandCurrent, demandMounted, noData } from '../presence.ts'
+import { POOL_LABEL, type ProjectPool } from './project-pool.ts'
+
+/** The path of each data item within a subvolume, by its key. The index is a file of the subvolume, so each snapshot has its own. */
+export type PoolIndex = Readonly<Record<string, string>>
+
+const INDEX_FILE = 'items.json'
+
+/** Returns the path of a new item within a subvolume. Folders keep their tree, so that a bind within another has the same files. */
+export function pathInPool(key: string): string {
+  const place = usualPlace('', { key }, 'folders')
+  if ('volume' in place) return posix.join('volumes', place.volume.slice(1))
+  return splitKey(key).kind === 'path' ? posix.join('paths', place.path) : place.path
+}
+
+/** @param subvolume such as `live` or `snapshots/NAME` */
+export async function readIndex(
+  pool: ProjectPool,
+  subvolume: string,
+  signal: AbortSignal,
+): Promise<PoolIndex> {
+  return JSON.parse((await pool.files.readText(posix.join(subvolume, INDEX_FILE), signal)) ?? '{}')
+}
+
+export function writeIndex(
+  pool: ProjectPool,
+  subvolume: string,
+  index: PoolIndex,
+  signal: AbortSignal,
+): Promise<void> {
+  return pool.files.writeText(
+    posix.join(subvolume, INDEX_FILE),
+    `${JSON.stringify(index, null, 2)}\n`,
+    signal,
+  )
+}
+
+/** Returns what containers mount for each item. A volume stays a volume, because only that is filled from the image. */
+export function placesIn(pool: ProjectPool, project: string, index: PoolIndex): DataLocations {
+  const placeOf = (key: string, path: string): DataPlace => {
+    const usual = usualPlace(project, { key }, '', pool.name.split('.').at(-1))
+    return 'volume' in usual ? usual : { path: onHost(pool, path) }
+  }
+  return Object.fromEntries(Object.entries(index).map(([key, path]) => [key, placeOf(key, path)]))
+}
+
+/**
+ * Adds new items to the active subvolume, binds their volumes, and returns their locations. Call it within `ProjectPool.alone`.
+ * @throws ProjectError `PRJ_NO_DATA` if an item is missing; PoolError, DockerError
+ */
+export async function openItems(
+  pool: ProjectPool,
+  project: string,
+  items: readonly DataItem[],
+  signal: AbortSignal,
+): Promise<DataLocations> {
+  const index = { ...(await readIndex(pool, 'live', signal)) }
+  const wanted = Object.fromEntries(items.map(({ key }) => [key, index[key] ?? pathInPool(key)]))
+  const existing = await pool.files.existing(
+    Object.values(wanted).map((path) => `live/${path}`),
+    signal,
+  )
+  for (const [key, path] of Object.entries(wanted)) {
+    if (key in index && !existing.includes(`live/${path}`))
+      throw noData(
+        `${itemText(key)} is missing from the pool on ${pool.host.node}. \`constellation projects snapshots ${project}\` lists what can be restored`,
+      )
+    if (key in index) continue
+    await addItem(pool, project, key, index, signal)
+    index[key] = path
+    await writeIndex(pool, 'live', index, signal)
+  }
+  const places = placesIn(pool, project, wanted)
+  for (const [key, place] of Object.entries(places))
+    if ('volume' in place)
+      await bindVolume(
+        pool,
+        place.volume,
+        onHost(pool, wanted[key] ?? ''),
+        volumeLabels(project, key),
+        signal,
+      )
+  return places
+}
+
+/** A new absolute bind begins with what the host has at that path. All other items begin empty. */
+async function addItem(
+  pool: ProjectPool,
+  project: string,
+  key: string,
+  index: PoolIndex,
+  signal: AbortSignal,
+): Promise<void> {
+  const { host, files } = pool
+  const [{ kind, rest }, path] = [splitKey(key), pathInPool(key)]
+  const others = Object.values(index)
+  if (kind !== 'path' || others.some((other) => pathBelow(other, path) !== null))
+    return files.createFolder(`live/${path}`, signal)
+  if (others.some((other) => pathBelow(path, other) !== null))
+    throw noData(
+      `${itemText(key)} contains a path that is in the pool already, and would overwrite its data; bind the folders one by one`,
+    )
+  const marks = await host.marks.read(project, signal)
+  const place = { path: rest }
+  demandMounted(host, project, rest, marks)
+  if (!(await host.storage.has(place, signal))) return files.createFolder(`live/${path}`, signal)
+  demandCurrent(host, project, place, marks)
+  await files.copy({ direction: 'in', place, path: `live/${path}`, isFinal: true }, signal)
+}
+
+/** With these options a start fails while the pool is not mounted, instead of finding an empty folder. */
+async function bindVolume(
+  { host, name }: ProjectPool,
+  Name: string,
+  device: string,
+  labels: Record<string, string>,
+  signal: AbortSignal,
+): Promise<void> {
+  const found = await host.storage.volume(Name, signal)
+  if (found?.Options?.device === device) return
+  if (found !== null)
+    throw noData(
+      `${placeText({ volume: Name })} on ${host.node} is not bound to the pool; save what it holds, and remove it`,
+    )
+  const volume = {
+    Name,
+    DriverOpts: { type: 'none', o: 'bind', device },
+    Labels: { ...labels, [POOL_LABEL]: name },
+  }
+  await host.storage.call(signal, (docker, abortSignal) => docker.createVolume({ ...volume, abortSignal }))
+}
+
+function onHost({ files }: ProjectPool, path: string): string {
+  return posix.join(files.path, 'live', path)
+}

@@ -1,0 +1,81 @@
+import { PoolError } from '../../../pools/errors.ts'
+import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
+import { NotYet } from '../../runner/errors.ts'
+import { snapshotsIn } from '../../snapshots.ts'
+import type { ProjectStore } from '../../store.ts'
+import type { DataItem } from '../../version.ts'
+import type { DataLocations } from '../places.ts'
+import { openItems } from './layout.ts'
+import type { ProjectPool } from './project-pool.ts'
+
+/** A start of containers on the data in a pool. */
+export interface PoolOpening {
+  /** The record as the runner has it, which may be from before a reboot. */
+  readonly project: PooledProject
+  readonly version: number
+  readonly items: readonly DataItem[]
+  readonly isUnderLease: boolean
+  readonly signal: AbortSignal
+}
+
+/** Those who know whether another host has taken over. */
+export interface TakeoverWitnesses {
+  readonly store: Pick<ProjectStore, 'projects' | 'refresh'>
+  /** Returns the latest epoch of which a host has data; null if the host does not answer. */
+  readonly epochOn: (node: string, project: string, signal: AbortSignal) => Promise<number | null>
+  /** Tells whether the agent has only just started, so that living hosts may not be connected yet. */
+  readonly isJoining: () => boolean
+}
+
+const CONFIRM_MS = 3_000
+
+/**
+ * Checks that this host is still the holder. The lease does not show that, because a successor gives it back when it is disarmed.
+ * Without the lease a project must start even if nobody answers, so the check is only a second line behind the user's word.
+ * @throws NotYet
+ */
+export async function requireStillHolder(
+  { project, isUnderLease, signal }: PoolOpening,
+  { store, epochOn, isJoining }: TakeoverWitnesses,
+): Promise<void> {
+  const { name, standby } = project
+  if (isUnderLease) {
+    await store.refresh({ signal, timeoutMs: CONFIRM_MS }).catch((cause) => {
+      throw new NotYet('no leader confirms that this host still has the current data', { cause })
+    })
+    const latest = store.projects.values.get(name) ?? project
+    if (epochOf(latest) !== epochOf(project))
+      throw new NotYet(`the project has gone on on ${dataHolderOf(latest)}`)
+  } else if (standby.node !== null) {
+    const epoch = await epochOn(standby.node, name, signal)
+    if (epoch === null && isJoining())
+      throw new NotYet(`it asks ${standby.node} whether that host has taken over`)
+    if ((epoch ?? 0) > epochOf(project)) throw new NotYet(`${standby.node} has newer data`)
+  }
+}
+
+/** Returns the locations of the items. A new version first gets a snapshot. @throws ProjectError, PoolError, DockerError, NotYet */
+export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise<DataLocations> {
+  const { project, version, items, signal } = opening
+  try {
+    return await pool.alone(signal, async () => {
+      await pool.activate(project, signal)
+      if (lacksDeploySnapshot(pool, opening)) await pool.preserve(project, 'deploy', version, signal)
+      return openItems(pool, project.name, items, signal)
+    })
+  } catch (error) {
+    throw error instanceof PoolError && error.code === 'POOL_AWAY' ? new NotYet(error.message) : error
+  }
+}
+
+function lacksDeploySnapshot(
+  { snapshots }: ProjectPool,
+  { project: { rollout, standby }, version }: PoolOpening,
+): boolean {
+  if (rollout?.to !== version || (rollout.from === null && snapshots.length === 0)) return false
+  // After a takeover during the rollout, the data may be those that the new version has migrated.
+  const base = snapshotsIn([standby.epochs.at(-1)?.base ?? ''])
+  return ![...base, ...snapshots.filter(({ kind }) => kind === 'deploy')].some(
+    (each) => each.version === version && each.atMs > standby.inheritedUntilMs,
+  )
+}

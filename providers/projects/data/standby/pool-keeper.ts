@@ -1,0 +1,210 @@
+/*
+ * The standby copies of one host. `../../standby.ts` describes the model.
+ *
+ * `standbys.ts` has a `PoolKeeper` for each project with a standby, and connects it to the runner, the moves and other hosts.
+ * - `project-pool.ts` begins and ends epochs and creates snapshots, `layout.ts` maps data items to folders, and `pruning.ts` chooses
+ *   the snapshots to delete.
+ * - In a round `receiver.ts` asks and `sender.ts` answers. `sync-state.ts` remembers the result.
+ * - `switch-target.ts` and `conversion.ts` take the target's steps of a move.
+ */
+import { messageOf } from '../../../../runtime/errors.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { shorten } from '../../../../runtime/text.ts'
+import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { isRemoved } from '../../record.ts'
+import { LAG_MS, type PoolReport, ROUND_MS } from '../../standby.ts'
+import type { ProjectPool } from './project-pool.ts'
+import { prunableIn } from './pruning.ts'
+import { type HostDialer, SnapshotReceiver } from './receiver.ts'
+import type { PoolStatus } from './status.ts'
+
+interface PoolKeeperCollaborators {
+  readonly connect: HostDialer
+  /** Tells whether the project's standby has reported a current copy. */
+  readonly hasCurrentStandby: (project: PooledProject) => boolean
+  /** `report` may have changed. */
+  readonly onChange: () => void
+}
+
+const RETRY_MS = 1_000
+/** A shorter failure, as while the other host has not heard of a new epoch yet, is not reported. */
+const PATIENCE_MS = 10_000
+/** The text of a problem may contain sizes, and each change of it is replicated to every node. */
+const PROBLEM_KEPT_MS = 60_000
+/** The interval of the holder's own snapshots while no standby asks for any. */
+const HISTORY_MS = 60_000
+
+/** Does what the record asks of this host's pool: as the holder, as a replica, or as a host that was one of those. */
+export class PoolKeeper {
+  readonly pool: ProjectPool
+  readonly receiver: SnapshotReceiver
+  readonly #with: PoolKeeperCollaborators
+  readonly #loop: Loop
+  #project: Project
+  #attempt = new AbortController()
+  #failingSinceMs: number | null = null
+  #problem: { readonly text: string; readonly atMs: number } | null = null
+  #historyAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
+    this.pool = pool
+    this.receiver = new SnapshotReceiver(pool, collaborators.connect)
+    this.#project = project
+    this.#with = collaborators
+    this.#loop = new Loop(
+      { retryMs: () => (this.#problem === null ? RETRY_MS : ROUND_MS) },
+      { step: (signal) => this.#step(signal), failed: (error) => this.#failed(error) },
+    )
+    this.#loop.start()
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop()
+  }
+
+  get project(): Project {
+    return this.#project
+  }
+
+  /** Accepts a newer record. If this host has another part in it, a transfer in progress is aborted. */
+  take(project: Project): void {
+    const partIn = (each: Project): string =>
+      [
+        epochOf(each),
+        dataHolderOf(each),
+        replicasOf(each).includes(this.pool.host.node),
+        isRemoved(each),
+        each.current === null,
+      ].join()
+    const isNew = partIn(project) !== partIn(this.#project)
+    this.#project = project
+    if (!isNew) return
+    this.#failingSinceMs = null
+    this.#problem = null
+    this.#attempt.abort()
+    this.#loop.wake()
+  }
+
+  /** Null if this host has nothing to say about the pool, and undefined until it knows. */
+  get report(): PoolReport | null | undefined {
+    const { pool, project } = this
+    const problem = this.#problem?.text ?? null
+    if (!pool.exists && problem === null) return pool.exists === null ? undefined : null
+    const isCurrent = (this.certainAgeMs ?? Number.POSITIVE_INFINITY) < LAG_MS
+    return {
+      project: project.name,
+      node: pool.host.node,
+      pool: pool.name,
+      newestEpoch: pool.newestEpoch,
+      liveEpoch: pool.live.at(-1) ?? 0,
+      currentEpoch: isCurrent ? epochOf(project) : null,
+      copiedAtMs: isCurrent ? null : this.#copiedAtMs,
+      problem,
+      unsent: pool.unsent,
+      isTight: (pool.space?.pressure ?? 'none') !== 'none',
+    }
+  }
+
+  get status(): PoolStatus | null {
+    const { exists, files, snapshots, space, pauseMs, host } = this.pool
+    const copiedAtMs = this.#copiedAtMs
+    const ageMs = this.certainAgeMs ?? (copiedAtMs === null ? null : host.now().wallMs - copiedAtMs)
+    if (!exists) return null
+    return {
+      ...{ path: files.path, snapshots, space },
+      ageMs: ageMs === null ? null : Math.max(0, Math.round(ageMs)),
+      receivedBytes: this.receiver.receivedBytes,
+      pauseMs: this.#isHolder ? pauseMs : null,
+    }
+  }
+
+  /** The age of this host's copy of the current epoch; null unless it was confirmed since the host has booted. */
+  get certainAgeMs(): number | null {
+    const { sync } = this.pool
+    return this.pool.find(sync.confirmed?.snapshot) ? sync.certainAgeMs(epochOf(this.#project)) : null
+  }
+
+  get #isHolder(): boolean {
+    return dataHolderOf(this.#project) === this.pool.host.node
+  }
+
+  get #copiedAtMs(): number | null {
+    const [copy, { confirmed }] = [this.pool.bestCopy(this.#project), this.pool.sync]
+    if (copy === undefined || this.#isHolder) return null
+    return confirmed?.snapshot === copy.name ? Math.floor(confirmed.wallMs) : copy.atMs
+  }
+
+  async #step(stopping: AbortSignal): Promise<number> {
+    const { host } = this.pool
+    const begunMs = host.now().uptimeMs
+    this.#attempt = new AbortController()
+    const signal = AbortSignal.any([stopping, this.#attempt.signal])
+    try {
+      await this.pool.alone(signal, () => this.#tend(signal))
+      const project = this.#project
+      // Before a version has been healthy the data may be empty or half initialised, which is nothing to take over from.
+      if (
+        isPooled(project) &&
+        replicasOf(project).includes(host.node) &&
+        project.current !== null &&
+        !isRemoved(project)
+      ) {
+        await this.receiver.pull(project, false, signal)
+        this.#with.onChange()
+        if (this.#project.move === null) await this.receiver.pullLabelled(project, signal)
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error
+    }
+    this.#failingSinceMs = null
+    this.#problem = null
+    this.#with.onChange()
+    return this.pool.exists ? Math.max(0, begunMs + ROUND_MS - host.now().uptimeMs) : Number.POSITIVE_INFINITY
+  }
+
+  async #tend(signal: AbortSignal): Promise<void> {
+    const { pool, project } = this
+    if (!isPooled(project) || isRemoved(project) || pool.newestEpoch > epochOf(project)) return
+    if (pool.exists) pool.space = await pool.files.maintain(signal)
+    // A move may have named any snapshot as the base of the next epoch.
+    const { move } = this.#project
+    const isPrunable =
+      move === null ||
+      (move.step === 'preparing' && move.kind !== 'restore' && pool.space?.pressure !== 'full')
+    signal.throwIfAborted()
+    if (isPrunable) await pool.deleteSnapshots(prunableIn(pool, project), signal)
+    if (this.#isHolder) return this.#hold(project, signal)
+    await pool.retire(project, signal)
+    const isNeeded = replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || move !== null
+    if (!isNeeded && this.#with.hasCurrentStandby(project)) await pool.delete(signal)
+  }
+
+  async #hold(project: PooledProject, signal: AbortSignal): Promise<void> {
+    const { pool } = this
+    await pool.activate(project, signal)
+    const { uptimeMs, wallMs } = pool.host.now()
+    const isDue =
+      Math.min(uptimeMs - this.#historyAtMs, Math.abs(wallMs - (pool.snapshots.at(-1)?.atMs ?? 0))) >=
+      HISTORY_MS
+    if (!isDue || project.current === null || project.move !== null || pool.space?.pressure !== 'none') return
+    this.#historyAtMs = uptimeMs
+    await pool.present(project, epochOf(project), signal)
+  }
+
+  #failed(err: unknown): void {
+    const { now, log } = this.pool.host
+    const [atMs, text] = [now().uptimeMs, shorten(messageOf(err), 500)]
+    this.#failingSinceMs ??= atMs
+    const isNews =
+      this.#problem === null
+        ? atMs - this.#failingSinceMs >= PATIENCE_MS
+        : text !== this.#problem.text && atMs - this.#problem.atMs >= PROBLEM_KEPT_MS
+    log[isNews ? 'warn' : 'debug'](
+      { err, project: this.#project.name },
+      'the standby copy of a project cannot be kept up to date',
+    )
+    if (isNews) this.#problem = { text, atMs }
+    this.#with.onChange()
+  }
+}

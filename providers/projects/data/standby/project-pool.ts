@@ -1,0 +1,218 @@
+import { join } from 'node:path'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import { PoolError } from '../../../pools/errors.ts'
+import type { Pool, PoolSpace, Pools } from '../../../pools/pool.ts'
+import { ProjectError } from '../../errors.ts'
+import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
+import { LABELS, type Project } from '../../project.ts'
+import { copiesOf } from '../../record.ts'
+import { type DataSnapshot, type DataSnapshotKind, snapshotName, snapshotsIn } from '../../snapshots.ts'
+import type { DataHost } from '../data-host.ts'
+import { noData } from '../presence.ts'
+import { type HostMoment, SyncState } from './sync-state.ts'
+
+/** What the code that manages standby copies needs of this host. */
+export interface PoolHost extends DataHost {
+  readonly pools: Pools
+  /** A folder of the agent. */
+  readonly stateDir: string
+  readonly now: () => HostMoment
+}
+
+/** The label of the volumes that are bound to a pool. Its value is the name of the pool. */
+export const POOL_LABEL = 'io.constellation.pool'
+
+/**
+ * The pool of a project on this host, with its epochs and snapshots. Its fields are as of the last `alone`, and the methods that change
+ * the pool must be called within `alone`. They throw ProjectError, PoolError or DockerError.
+ */
+export class ProjectPool {
+  readonly name: string
+  readonly host: PoolHost
+  readonly files: Pool
+  readonly sync: SyncState
+  /** Null until the pool has been looked for. */
+  exists: boolean | null = null
+  /** The epochs that have a writable subvolume. */
+  live: readonly number[] = []
+  snapshots: readonly DataSnapshot[] = []
+  space: PoolSpace | null = null
+  pauseMs: number | null = null
+  readonly #queue = new SerialQueue()
+
+  constructor(name: string, host: PoolHost) {
+    this.name = name
+    this.host = host
+    this.files = host.pools.get(name)
+    this.sync = new SyncState(join(host.stateDir, `${name}.json`), host)
+    void this.#queue.run(() => this.sync.load())
+  }
+
+  /** The latest epoch of which the pool has data; 0 if it has none. */
+  get newestEpoch(): number {
+    return Math.max(0, ...this.live, this.snapshots.at(-1)?.epoch ?? 0)
+  }
+
+  get unsent(): readonly string[] {
+    return this.snapshots.flatMap(({ kind, name }) => (kind === 'unsent' ? [name] : []))
+  }
+
+  find(name: string | null | undefined): DataSnapshot | undefined {
+    return this.snapshots.find((each) => each.name === name)
+  }
+
+  /** Returns the snapshot from which this host would take over. */
+  bestCopy(project: Pick<Project, 'standby'>): DataSnapshot | undefined {
+    const newest = this.snapshots.findLast(({ kind }) => kind !== 'unsent')
+    if ((newest?.epoch ?? 0) >= epochOf(project)) return newest
+    // Later snapshots of an earlier epoch have writes that the project has left behind.
+    return this.find(project.standby?.epochs.at(-1)?.base) ?? newest
+  }
+
+  /** Reads the contents of the pool, and then runs `work` while no other such work runs. */
+  alone<T>(signal: AbortSignal, work: () => T | Promise<T>): Promise<T> {
+    return this.#queue.run(async () => {
+      await this.#read(signal)
+      return work()
+    })
+  }
+
+  /** Makes sure that the holder has the subvolume of the record's epoch. @throws ProjectError `PRJ_NO_DATA` if it cannot have it */
+  async activate(project: PooledProject, signal: AbortSignal): Promise<void> {
+    const { node, pools } = this.host
+    const epoch = project.standby.epochs.at(-1)
+    const way = `\`constellation projects takeover ${project.name}\``
+    if (epoch === undefined || dataHolderOf(project) !== node)
+      throw noData(`the data are on ${dataHolderOf(project)}, not on ${node}`)
+    if (this.newestEpoch > epoch.number)
+      throw noData(
+        `the project has gone on since ${node} held its data. To go on with the newer data: ${way}`,
+      )
+    if (
+      !this.live.includes(epoch.number) &&
+      (epoch.isCreated || (epoch.base !== null && !this.find(epoch.base)))
+    )
+      throw noData(
+        `the data are missing from ${JSON.stringify(this.files.path)} on ${node}. Mount their disk, or go on with the standby's copy: ${way}`,
+      )
+    if (!this.exists) await pools.create(this.name, 0, signal)
+    await this.retire(project, signal)
+    await this.files.createLive(epoch.number, epoch.base, signal)
+    if (!this.live.includes(epoch.number)) await this.#read(signal)
+  }
+
+  /** Deletes the subvolumes of epochs that have ended on this host. Writes that no other host has are kept as a snapshot. */
+  async retire(project: PooledProject, signal: AbortSignal): Promise<void> {
+    const { node, log } = this.host
+    const lastEnded = epochOf(project) - Number(dataHolderOf(project) === node)
+    for (const epoch of this.live.filter((each) => each <= lastEnded)) {
+      await this.requireNoWriter(signal)
+      const kept = this.snapshots.findLast((each) => each.epoch === epoch && each.kind === 'unsent')?.name
+      const unlessSameAs = kept ?? project.standby.epochs.find(({ number }) => number > epoch)?.last ?? null
+      const unsent =
+        epoch === 0 ? null : await this.#snapshot(project, { epoch, kind: 'unsent', unlessSameAs }, signal)
+      if (unsent !== null)
+        log.warn(
+          { project: project.name, snapshot: unsent },
+          'writes that this host had not sent are kept as a snapshot',
+        )
+      await this.files.deleteLive(epoch, signal)
+      await this.#read(signal)
+    }
+  }
+
+  /** Returns the name of a snapshot that is equal to the data of an epoch now. It creates one only if the data have changed. */
+  async present(project: Project, epoch: number, signal: AbortSignal): Promise<string> {
+    const last =
+      this.snapshots.findLast((each) => each.epoch === epoch && each.kind !== 'unsent')?.name ?? null
+    return (
+      (await this.#snapshot(project, { epoch, kind: 'copy', unlessSameAs: last }, signal)) ?? (last as string)
+    )
+  }
+
+  /** Creates a snapshot that the history keeps for its kind, and returns its name. */
+  async preserve(
+    project: Project,
+    kind: DataSnapshotKind,
+    version: number,
+    signal: AbortSignal,
+  ): Promise<string> {
+    return (await this.#snapshot(
+      project,
+      { epoch: epochOf(project), kind, version, unlessSameAs: null },
+      signal,
+    )) as string
+  }
+
+  /** @throws ProjectError `PRJ_FAILED` while a container can write to the pool */
+  async requireNoWriter(signal: AbortSignal): Promise<void> {
+    const [writer] = await this.files.writers(signal)
+    if (writer !== undefined)
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `the container ${JSON.stringify(writer)} on ${this.host.node} can still write to the data; stop it`,
+      )
+  }
+
+  async deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void> {
+    if (names.length === 0) return
+    await this.files.deleteSnapshots(names, signal)
+    await this.#read(signal)
+  }
+
+  /** Deletes the pool with all its data, and the volumes that are bound to it. */
+  async delete(signal: AbortSignal): Promise<void> {
+    const { storage, pools, log } = this.host
+    if (!this.exists) return
+    await this.requireNoWriter(signal)
+    const filters = { label: [`${POOL_LABEL}=${this.name}`] }
+    const { Volumes } = await storage.call(signal, (docker, abortSignal) =>
+      docker.listVolumes({ filters, abortSignal }),
+    )
+    for (const { Name } of Volumes ?? []) await storage.deleteVolume(Name, signal)
+    await this.sync.delete()
+    await pools.delete(this.name, signal)
+    log.info({ pool: this.name }, 'a pool was deleted')
+    await this.#read(signal)
+  }
+
+  async #snapshot(
+    project: Project,
+    order: Pick<DataSnapshot, 'epoch' | 'kind'> & {
+      readonly version?: number
+      readonly unlessSameAs: string | null
+    },
+    signal: AbortSignal,
+  ): Promise<string | null> {
+    const {
+      epoch,
+      kind,
+      unlessSameAs,
+      version = copiesOf(project)[0]?.version ?? project.current ?? 0,
+    } = order
+    const atMs = Math.max(
+      Math.floor(this.host.now().wallMs),
+      (this.snapshots.findLast((each) => each.epoch === epoch)?.atMs ?? 0) + 1,
+    )
+    const name = snapshotName({ epoch, atMs, version, kind })
+    const pauseMs = await this.files.snapshot(
+      { epoch, name, unlessSameAs, label: `${LABELS.project}=${project.name}` },
+      signal,
+    )
+    if (pauseMs === null) return null
+    this.pauseMs = pauseMs
+    await this.#read(signal)
+    return name
+  }
+
+  async #read(signal: AbortSignal): Promise<void> {
+    const isListed = this.exists || (await this.host.pools.list(signal)).includes(this.name)
+    const unlessMissing = (error: unknown) =>
+      error instanceof PoolError && error.code === 'POOL_MISSING' ? null : Promise.reject(error)
+    const contents = isListed ? await this.files.contents(signal).catch(unlessMissing) : null
+    this.exists = contents !== null
+    this.live = contents?.live ?? []
+    this.snapshots = snapshotsIn(contents?.snapshots ?? [])
+    if (contents === null) this.space = null
+  }
+}

@@ -1,0 +1,45 @@
+import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../pooled.ts'
+import { historyIn } from '../../snapshots.ts'
+import type { ProjectPool } from './project-pool.ts'
+
+/** Returns the names of the snapshots that a takeover, the next increment or the start of the epoch needs on this host. */
+export function neededIn(pool: ProjectPool, project: PooledProject): ReadonlySet<string | null | undefined> {
+  const { sync, host, space } = pool
+  const epoch = project.standby.epochs.at(-1)
+  const origin = [epoch?.base, epoch?.last]
+  if (dataHolderOf(project) !== host.node)
+    return new Set([
+      pool.bestCopy(project)?.name,
+      sync.confirmed?.snapshot,
+      ...(sync.confirmed?.epoch === epoch?.number ? [] : origin),
+    ])
+  const unborn = epoch?.isCreated ? [] : origin
+  // The application comes last: rather than let its writes fail, the holder sends a full copy later.
+  if (space?.pressure === 'full') return new Set(unborn)
+  const bases = replicasOf(project).flatMap((replica) => {
+    const base = sync.baseOf(replica)
+    return [...(base?.snapshots ?? []), ...(base?.epoch === epochOf(project) ? [] : origin)]
+  })
+  return new Set([...unborn, ...bases, pool.snapshots.at(-1)?.name])
+}
+
+/**
+ * Returns the names of the snapshots to delete now. A pool that cannot grow loses the older half of its periodic history in each call,
+ * and then that of its other snapshots but the last. A full pool loses all its history.
+ */
+export function prunableIn(pool: ProjectPool, project: PooledProject): readonly string[] {
+  const needed = neededIn(pool, project)
+  const history = historyIn(pool.snapshots, pool.host.now().wallMs)
+  const spare = pool.snapshots.filter(({ name, kind }) => kind !== 'unsent' && !needed.has(name))
+  const kept = spare.filter((each) => history.includes(each))
+  const periodic = kept.filter(({ kind }) => kind === 'copy')
+  const sacrificed = {
+    none: [],
+    tight:
+      periodic.length > 0
+        ? periodic.slice(0, Math.ceil(periodic.length / 2))
+        : kept.slice(0, Math.floor(kept.length / 2)),
+    full: kept,
+  }[pool.space?.pressure ?? 'none']
+  return [...spare.filter((each) => !kept.includes(each)), ...sacrificed].map(({ name }) => name)
+}

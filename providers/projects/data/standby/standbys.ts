@@ -1,0 +1,191 @@
+import type { Socket } from 'node:net'
+import { fieldsOf } from '../../../../runtime/json.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { ProjectError } from '../../errors.ts'
+import { epochOf, isPooled, type PooledProject } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import type { PoolMoveKind, PoolReport } from '../../standby.ts'
+import type { ProjectStore } from '../../store.ts'
+import { refusal } from '../move/parts.ts'
+import type { MoveSteps } from '../move/target.ts'
+import { Wire } from '../move/wire.ts'
+import type { DataLocations } from '../places.ts'
+import { adoption, release } from './conversion.ts'
+import { poolsOf } from './found-pools.ts'
+import { openPool, type PoolOpening, requireStillHolder, type TakeoverWitnesses } from './opening.ts'
+import { PoolKeeper } from './pool-keeper.ts'
+import { type PoolHost, ProjectPool } from './project-pool.ts'
+import { neededIn } from './pruning.ts'
+import type { HostDialer } from './receiver.ts'
+import { type SnapshotRequest, sendSnapshot } from './sender.ts'
+import { type PoolMoveAttempt, restore, switchover, takeover } from './switch-target.ts'
+
+interface StandbysCollaborators extends TakeoverWitnesses {
+  readonly store: Pick<ProjectStore, 'projects' | 'pools' | 'refresh' | 'onChange'>
+  readonly connect: HostDialer
+  /** `reports` may have changed. */
+  readonly onChange: () => void
+}
+
+const STEPS: Readonly<Record<PoolMoveKind, (attempt: PoolMoveAttempt) => MoveSteps>> = {
+  ...{ adoption, release, switchover, takeover, restore },
+  'forced-takeover': takeover,
+}
+/** A copy begins to lag without any event, as while a transfer hangs. */
+const LOOK_MS = 2_000
+const SWEEP_RETRY_MS = 30_000
+
+/** The pools of all projects on this host. */
+export class Standbys {
+  /** By the name of the project. */
+  readonly keepers = new Map<string, PoolKeeper>()
+  readonly #host: PoolHost
+  readonly #with: StandbysCollaborators
+  readonly #following: Loop
+  readonly #sweeping: Loop
+  /** The retired pools that this run of the agent has dealt with. */
+  readonly #swept = new Set<string>()
+  /** Until a leader has confirmed the records, they may be old ones that this node replays. */
+  #isConfirmed = false
+
+  constructor(host: PoolHost, collaborators: StandbysCollaborators) {
+    this.#host = host
+    this.#with = collaborators
+    const failed = (err: unknown): void => host.log.debug({ err }, 'the pools cannot follow the records yet')
+    const watch = (wake: () => void) => [collaborators.store.onChange(wake)]
+    this.#following = new Loop({ retryMs: 500 }, { step: (signal) => this.#follow(signal), failed, watch })
+    this.#sweeping = new Loop(
+      { retryMs: SWEEP_RETRY_MS },
+      { step: (signal) => this.#sweep(signal), failed, watch },
+    )
+  }
+
+  start(): void {
+    this.#following.start()
+  }
+
+  async stop(): Promise<void> {
+    await this.#following.stop()
+    await Promise.all([this.#sweeping.stop(), ...this.keepers.values().map((keeper) => keeper.stop())])
+    this.keepers.clear()
+    this.#isConfirmed = false
+  }
+
+  /** This host's reports by project. Null deletes the stored report, and a missing entry leaves it unchanged. */
+  get reports(): ReadonlyMap<string, PoolReport | null> {
+    const reports = new Map<string, PoolReport | null>()
+    for (const { name, standby, retiredPools } of this.#isConfirmed
+      ? this.#with.store.projects.values.values()
+      : []) {
+      const report = standby === undefined ? retiredPools && null : this.keepers.get(name)?.report
+      if (report !== undefined) reports.set(name, report)
+    }
+    return reports
+  }
+
+  /** Checks the data before a start, and returns their locations. @throws ProjectError, PoolError, DockerError, NotYet */
+  async open(opening: PoolOpening): Promise<DataLocations> {
+    await requireStillHolder(opening, this.#with)
+    return openPool(this.#keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
+  }
+
+  /** Returns the steps that this host takes as the target of a move of a pool. */
+  stepsOf(kind: PoolMoveKind, attempt: Omit<PoolMoveAttempt, 'keeper'>): MoveSteps {
+    return STEPS[kind]({ ...attempt, keeper: this.#keeperOf(attempt.project) })
+  }
+
+  /** Deletes the pools of a project that is removed with its data. @throws ProjectError, PoolError, DockerError */
+  async remove({ name }: Project, signal: AbortSignal): Promise<void> {
+    await this.keepers.get(name)?.stop()
+    for (const pool of await poolsOf(this.#host, name, signal))
+      await pool.alone(signal, () => pool.delete(signal))
+  }
+
+  /** Deletes a snapshot for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
+  async deleteSnapshot(name: string, snapshot: string, signal: AbortSignal): Promise<void> {
+    const keeper = this.keepers.get(name)
+    await keeper?.pool.alone(signal, async () => {
+      const { pool, project } = keeper
+      if (!pool.find(snapshot)) return
+      if (!isPooled(project) || project.move !== null || neededIn(pool, project).has(snapshot))
+        throw refusal('that snapshot is needed for the next copy or for a move; try again later')
+      await pool.deleteSnapshots([snapshot], signal)
+    })
+    this.#with.onChange()
+  }
+
+  /** Answers the one request of a replica's socket. Never rejects. */
+  async serve(replica: string, socket: Socket): Promise<void> {
+    const wire = new Wire(socket)
+    const closed = new AbortController()
+    socket.once('close', () => closed.abort())
+    try {
+      const request = fieldsOf(await wire.readJson()) as unknown as SnapshotRequest
+      const { pool, project } = this.keepers.get(request.project) ?? {}
+      if (pool === undefined || project === undefined || !isPooled(project))
+        throw new ProjectError('PRJ_FAILED', `${this.#host.node} has not opened the pool yet`)
+      await sendSnapshot(pool, project, { replica, request, wire }, closed.signal)
+    } catch (error) {
+      await wire.writeError(error).catch(() => {})
+    } finally {
+      socket.end()
+    }
+  }
+
+  /** A holder that boots without a quorum gets its keeper from the runner's saved record. */
+  #keeperOf(project: PooledProject): PoolKeeper {
+    const { name, standby } = project
+    const known = this.keepers.get(name)
+    if (known?.pool.name === standby.pool) return known
+    void known?.stop()
+    const hasCurrentStandby = (each: PooledProject): boolean => {
+      const report = this.#with.store.pools.values.get(`${name}/${each.standby.node}`)
+      return report?.pool === standby.pool && report.currentEpoch === epochOf(each)
+    }
+    const keeper = new PoolKeeper(new ProjectPool(standby.pool, this.#host), project, {
+      ...this.#with,
+      hasCurrentStandby,
+    })
+    this.keepers.set(name, keeper)
+    return keeper
+  }
+
+  async #follow(signal: AbortSignal): Promise<number> {
+    const { store, onChange } = this.#with
+    if (!this.#isConfirmed) await store.refresh({ signal })
+    this.#isConfirmed = true
+    this.#sweeping.start()
+    for (const project of store.projects.values.values())
+      if (project.standby !== undefined) this.#keeperOf(project as PooledProject).take(project)
+    for (const [name, keeper] of this.keepers) {
+      if (store.projects.values.get(name)?.standby !== undefined) continue
+      this.keepers.delete(name)
+      await keeper.stop()
+    }
+    onChange()
+    return this.keepers.values().some(({ pool }) => pool.exists !== false)
+      ? LOOK_MS
+      : Number.POSITIVE_INFINITY
+  }
+
+  /** Deletes the pools that projects have given up, except those with writes that no other host has had. */
+  async #sweep(signal: AbortSignal): Promise<number> {
+    const idle = [...this.#with.store.projects.values.values()].filter(({ move }) => move === null)
+    for (const { pool: name, epoch } of idle.flatMap(({ retiredPools = [] }) => retiredPools)) {
+      if (this.#swept.has(name)) continue
+      const pool = new ProjectPool(name, this.#host)
+      await pool.alone(signal, async () => {
+        const isUnique =
+          pool.newestEpoch > epoch || pool.unsent.length > 0 || pool.live.some((each) => each !== epoch)
+        if (isUnique)
+          this.#host.log.warn(
+            { pool: name, path: pool.files.path },
+            'a pool that is no longer used stays, because it has unsent writes',
+          )
+        else await pool.delete(signal)
+      })
+      this.#swept.add(name)
+    }
+    return Number.POSITIVE_INFINITY
+  }
+}

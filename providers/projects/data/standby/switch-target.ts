@@ -1,0 +1,127 @@
+import { sizeText } from '../../../../runtime/text.ts'
+import { lasting } from '../../../../runtime/words.ts'
+import { epochOf, type PooledProject } from '../../pooled.ts'
+import type { Move } from '../../project.ts'
+import { TAKEOVER_AGE_MS_MAX } from '../../standby.ts'
+import { refusal } from '../move/parts.ts'
+import type { MoveProgress, MoveSteps } from '../move/target.ts'
+import { placesIn, readIndex } from './layout.ts'
+import type { PoolKeeper } from './pool-keeper.ts'
+
+/** One attempt of the target at a step of a move. */
+export interface PoolMoveAttempt {
+  readonly keeper: PoolKeeper
+  readonly project: PooledProject
+  readonly move: Move
+  readonly tell: (progress: MoveProgress) => void
+  readonly signal: AbortSignal
+}
+
+/** A switchover stops the project once a round is this short, since the last round takes about as long. */
+const SHORT_ROUND_MS = 3_000
+const ROUNDS_MAX = 5
+const PROGRESS_MS = 1_000
+
+/** Returns a report about a move without an epoch. */
+export function progressOf(state: MoveProgress['state'], text: string, bytes = 0): MoveProgress {
+  return { state, text, bytes, places: {} }
+}
+
+/** Returns the report by which the target offers to begin the next epoch from a snapshot. */
+export async function offering(
+  { keeper: { pool }, project, signal }: PoolMoveAttempt,
+  text: string,
+  base: string,
+  last = base,
+): Promise<MoveProgress> {
+  const places = placesIn(pool, project.name, await readIndex(pool, `snapshots/${base}`, signal))
+  return { ...progressOf('equal', text), places, epoch: { number: pool.newestEpoch + 1, base, last } }
+}
+
+/** Pulls until little is left to copy, and once more after the holder has stopped. */
+export function switchover(attempt: PoolMoveAttempt): MoveSteps {
+  const { keeper, project, tell, signal } = attempt
+  const { receiver, pool } = keeper
+  const catchUp = async (): Promise<MoveProgress> => {
+    for (let round = 0, tookMs = Infinity; round < ROUNDS_MAX && tookMs > SHORT_ROUND_MS; round++) {
+      const begunMs = pool.host.now().uptimeMs
+      await receiver.pull(project, false, signal)
+      while (await receiver.pullLabelled(project, signal));
+      tookMs = pool.host.now().uptimeMs - begunMs
+    }
+    return progressOf('checked', `${pool.host.node} has a current copy`)
+  }
+  const tellBytes = (bytes = receiver.receivedBytes): void => {
+    if (bytes !== null) tell(progressOf('copying', `copying while it runs: ${sizeText(bytes)} so far`, bytes))
+  }
+  return {
+    check: () => {
+      const timer = setInterval(() => tellBytes(), PROGRESS_MS)
+      return catchUp().finally(() => clearInterval(timer))
+    },
+    copy: async () => offering(attempt, 'no write was lost', await receiver.pull(project, true, signal)),
+  }
+}
+
+/** Offers the best copy that this host has. Unless a user has asked for the takeover, that copy must be recent. */
+export function takeover(attempt: PoolMoveAttempt): MoveSteps {
+  const { keeper, project, move, signal } = attempt
+  const { pool } = keeper
+  const { node } = pool.host
+  const offer = async (): Promise<MoveProgress> => {
+    // After a restore of the cluster this host may have been the real holder.
+    if (
+      move.kind === 'forced-takeover' &&
+      pool.newestEpoch > epochOf(project) &&
+      pool.live.includes(pool.newestEpoch)
+    ) {
+      await pool.requireNoWriter(signal)
+      return offering(
+        attempt,
+        'it goes on with its own newer data',
+        await pool.present(project, pool.newestEpoch, signal),
+      )
+    }
+    const copy = pool.bestCopy(project)
+    if (copy === undefined) throw refusal(`${node} has no copy`)
+    const [age, certainMs] = [lasting(keeper.status?.ageMs ?? 0), keeper.certainAgeMs]
+    if (move.kind === 'takeover' && certainMs === null)
+      throw refusal(
+        `${node} cannot tell how much its copy lacks, as after a power cut of both hosts; the copy is ${age} old`,
+      )
+    if (move.kind === 'takeover' && (certainMs ?? 0) > TAKEOVER_AGE_MS_MAX)
+      throw refusal(`the copy on ${node} is ${age} old`)
+    return offering(attempt, `it has taken over from ${move.from} with a copy that was ${age} old`, copy.name)
+  }
+  return { check: async () => progressOf('checked', ''), copy: () => pool.alone(signal, offer) }
+}
+
+/** Keeps the present as a snapshot, and offers an older snapshot. */
+export function restore(attempt: PoolMoveAttempt): MoveSteps {
+  const { keeper, project, move, signal } = attempt
+  const { pool } = keeper
+  const wanted = (): string => {
+    const found = pool.find(move.snapshot)
+    if (found === undefined) throw refusal(`${pool.host.node} no longer has the snapshot ${move.snapshot}`)
+    return found.name
+  }
+  const offer = async (): Promise<MoveProgress> => {
+    const base = wanted()
+    await pool.requireNoWriter(signal)
+    if (!pool.live.includes(epochOf(project))) return offering(attempt, `it has the data of ${base}`, base)
+    // A rollback is a new version, and the present is what a later `rollback --with-data` would go back to.
+    const last = await (move.forVersion === undefined
+      ? pool.preserve(project, 'replaced', project.current ?? 0, signal)
+      : pool.preserve(project, 'deploy', move.forVersion, signal))
+    return offering(
+      attempt,
+      `it has the data of ${base}, and the replaced data are the snapshot ${last}`,
+      base,
+      last,
+    )
+  }
+  return {
+    check: () => pool.alone(signal, () => progressOf('checked', wanted())),
+    copy: () => pool.alone(signal, offer),
+  }
+}

@@ -1,0 +1,92 @@
+import { rm } from 'node:fs/promises'
+import type { Logger } from 'pino'
+import { KeptFile } from '../../../../runtime/kept-file.ts'
+
+/** A moment on the clocks of this host. */
+export interface HostMoment {
+  /** Null where boots cannot be told apart. */
+  readonly bootId: string | null
+  /** Milliseconds on a clock that runs on across restarts of the agent, and is never set. */
+  readonly uptimeMs: number
+  /** Milliseconds since 1970. */
+  readonly wallMs: number
+}
+
+/** A snapshot on the standby's disk that was equal to the holder's data at some moment. */
+export interface ConfirmedCopy extends HostMoment {
+  readonly epoch: number
+  readonly snapshot: string
+}
+
+/** The snapshots that a replica has or is receiving. Its next increment needs one of them as the parent. */
+interface ReplicaBase {
+  readonly epoch: number
+  readonly snapshots: readonly string[]
+}
+
+interface SyncFacts {
+  readonly confirmed: ConfirmedCopy | null
+  /** On the holder, by the name of the replica. */
+  readonly bases: Readonly<Record<string, ReplicaBase>>
+}
+
+/**
+ * What the last rounds have established. It changes every few seconds, so its file is not synced. Losing it is safe: the standby then
+ * declines an automatic takeover, and the holder sends a larger increment.
+ */
+export class SyncState {
+  readonly #file: KeptFile
+  readonly #now: () => HostMoment
+  #facts: SyncFacts = { confirmed: null, bases: {} }
+  /** The copy that this run of the agent has confirmed. */
+  #own: ConfirmedCopy | null = null
+
+  constructor(path: string, { now, log }: { readonly now: () => HostMoment; readonly log: Logger }) {
+    this.#file = new KeptFile({ path, throttleMs: 0 }, { log })
+    this.#now = now
+  }
+
+  async load(): Promise<void> {
+    const take = (text: string): void => {
+      this.#facts = { ...this.#facts, ...JSON.parse(text) }
+    }
+    await this.#file.load(take, 'the age of a standby copy is unknown until the next copy')
+  }
+
+  get confirmed(): ConfirmedCopy | null {
+    return this.#facts.confirmed
+  }
+
+  /** Returns the age of the copy of an epoch in milliseconds; null unless this host has confirmed one since it has booted. */
+  certainAgeMs(epoch: number): number | null {
+    const [{ confirmed }, now] = [this.#facts, this.#now()]
+    const isSameBoot = confirmed === this.#own || (now.bootId !== null && confirmed?.bootId === now.bootId)
+    if (confirmed?.epoch !== epoch || !isSameBoot) return null
+    // Only the wall clock counts the time in which the host was suspended.
+    return Math.max(now.uptimeMs - confirmed.uptimeMs, now.wallMs - confirmed.wallMs)
+  }
+
+  confirm(confirmed: ConfirmedCopy): void {
+    this.#own = confirmed
+    this.#change({ confirmed })
+  }
+
+  baseOf(replica: string): ReplicaBase | undefined {
+    return this.#facts.bases[replica]
+  }
+
+  setBase(replica: string, base: ReplicaBase): void {
+    this.#change({ bases: { ...this.#facts.bases, [replica]: base } })
+  }
+
+  async delete(): Promise<void> {
+    this.#facts = { confirmed: null, bases: {} }
+    await this.#file.flush().catch(() => {})
+    await rm(this.#file.path, { force: true })
+  }
+
+  #change(fields: Partial<SyncFacts>): void {
+    this.#facts = { ...this.#facts, ...fields }
+    this.#file.refresh(() => JSON.stringify(this.#facts))
+  }
+}
