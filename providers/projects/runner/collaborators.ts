@@ -93,6 +93,8 @@ export interface RunnerCollaborators {
   readonly engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
   /** Returns null until Compose has been found on this host. */
   readonly compose: () => Compose | null
+  /** Whether the engine and Compose accept `start_interval` in a health check. */
+  readonly hasStartInterval: () => boolean
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   readonly subnets: Pick<Subnets, 'create'>
   readonly images: Images

@@ -244,6 +244,7 @@ export class Bench {
         stop: (id, ...rest) => step('stop', [id]).then(() => engine.stop(id, ...rest)),
       },
       compose: () => this.#compose,
+      hasStartInterval: () => false,
       mounts: { folderOf: () => '', open: async () => {}, require: async () => {} },
       store: {
         bundle: (id) => this.bundles.get(id) ?? null,

@@ -16,6 +16,7 @@ import {
   composeAt,
   findCompose,
 } from '../../../../providers/projects/runner/plan/compose-program.ts'
+import { supportsStartInterval } from '../../../../providers/projects/runner/plan/start-interval.ts'
 import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
 import { Runner } from '../../../../providers/projects/runner/runner.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
@@ -49,6 +50,7 @@ export function setUpRunning(
   if (!settings?.projects || containers === undefined || fence === undefined) return null
   const { engine, source } = containers
   let compose: Compose | null = null
+  let hasStartInterval = false
   const mounts = createMounts(host, engine, () => runner.sources)
   const subnets = new Subnets(engine)
   watchAddressRoom(host, source, subnets)
@@ -58,6 +60,7 @@ export function setUpRunning(
     {
       ...{ engine, store, subnets, images, data, mounts, fence, timers, log },
       compose: () => compose,
+      hasStartInterval: () => hasStartInterval,
       traffic: createTraffic(host),
       onSecretsKnown: (project) => source.remask(project),
       isServedElsewhere: (project) => isServedElsewhere(host, store, project),
@@ -86,7 +89,8 @@ export function setUpRunning(
     const program = await findCompose(signal)
     if (program === null) return COMPOSE_SEARCH_MS
     compose = composeAt(program, settings.socket)
-    const { Os, Arch } = await engine.use(signal, (docker) => docker.version())
+    const { Os, Arch, ApiVersion } = await engine.use(signal, (docker) => docker.version())
+    hasStartInterval = supportsStartInterval(ApiVersion, program.version)
     platform = `${Os}/${Arch}`
     announce()
     return Number.POSITIVE_INFINITY

@@ -56,6 +56,13 @@ export interface ModelService {
     readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number }
   }
   readonly depends_on?: Readonly<Record<string, { readonly condition?: string; readonly restart?: boolean }>>
+  readonly healthcheck?: {
+    readonly test?: readonly string[]
+    readonly disable?: boolean
+    readonly interval?: string
+    readonly start_period?: string
+    readonly start_interval?: string
+  }
   readonly environment?: Readonly<Record<string, string | null>>
   readonly labels?: Readonly<Record<string, string>>
   readonly volumes?: readonly ModelMount[]

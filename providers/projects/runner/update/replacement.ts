@@ -6,6 +6,7 @@ import type { CopyContext } from '../copy-context.ts'
 import { inTheWay } from '../decisions.ts'
 import { creationOf, type HostBindings, inputsOf } from '../plan/creation.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import { type ImageCheck, withStartInterval } from '../plan/start-interval.ts'
 import { awaitKept, prove } from './trial.ts'
 
 /** The containers that one service of one version is to have. */
@@ -162,7 +163,8 @@ export class Replacement {
 
   async #create(all: readonly ProjectContainer[], signal: AbortSignal): Promise<ProjectContainer[]> {
     const { name, containers, versions } = this.#context
-    const { plan, service, bindings } = this.#goal
+    const { plan, bindings } = this.#goal
+    const service = await this.#withEarlyChecks(signal)
     const scale = this.#othersIn(all).length + service.replicas
     await versions.create(async () => {
       await this.#context.with.subnets.create(
@@ -175,6 +177,21 @@ export class Replacement {
       return creationOf(plan, service, bindings, { scale, networks })
     }, signal)
     return containers.list(signal)
+  }
+
+  /**
+   * Returns the service, with early health checks if its data come from a snapshot. On empty data, an early check could pass against
+   * the temporary server with which a database image initialises itself.
+   */
+  async #withEarlyChecks(signal: AbortSignal): Promise<ServicePlan> {
+    const { service } = this.#goal
+    const { engine, hasStartInterval } = this.#context.with
+    if (this.#context.project.standby?.epochs.at(-1)?.base == null || !hasStartInterval()) return service
+    const { Config } = await engine.use(signal, (client, abortSignal) =>
+      client.getImage(service.definition.image ?? '').inspect({ abortSignal } as object),
+    )
+    const check = (Config as { Healthcheck?: ImageCheck } | null)?.Healthcheck ?? {}
+    return { ...service, definition: withStartInterval(service.definition, check) }
   }
 
   async #makeRoom(

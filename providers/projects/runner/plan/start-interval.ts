@@ -1,0 +1,46 @@
+/* Docker runs the first health check only after a whole interval. In a takeover or a move, each such wait is downtime. */
+import { formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
+import { DEFAULT_CHECK } from '../../health-limit.ts'
+import type { ModelService } from './model.ts'
+
+/** The HEALTHCHECK of an image, as the engine reports it. Times are in nanoseconds, and 0 means unset. */
+export interface ImageCheck {
+  readonly Test?: readonly string[]
+  readonly Interval?: number
+  readonly StartPeriod?: number
+  readonly StartInterval?: number
+}
+
+const START_INTERVAL_MS = 500
+
+/** Tells whether an engine with this API version (Docker 25) and this release of Compose both accept `start_interval`. */
+export function supportsStartInterval(apiVersion: string, composeVersion: string): boolean {
+  const isAtLeast = (version: string, major: number, minor: number): boolean => {
+    const [first = 0, second = 0] = version.split('.').map(Number)
+    return first > major || (first === major && second >= minor)
+  }
+  return isAtLeast(apiVersion, 1, 44) && isAtLeast(composeVersion, 2, 24)
+}
+
+/**
+ * Returns a service whose health check runs twice a second until it first passes, unless the file or the image sets `start_interval`.
+ * Docker does that only in a start period. A check without one gets a period of one interval, so no failure counts earlier than before.
+ */
+export function withStartInterval(service: ModelService, image: ImageCheck): ModelService {
+  const { healthcheck: check = {} } = service
+  const [kind = 'NONE'] = check.test ?? image.Test ?? []
+  if (check.disable || kind === 'NONE' || msOf(check.start_interval, image.StartInterval) > 0) return service
+  const intervalMs = msOf(check.interval, image.Interval) || DEFAULT_CHECK.intervalMs
+  if (intervalMs <= START_INTERVAL_MS) return service
+  const periodMs = Math.max(msOf(check.start_period, image.StartPeriod), intervalMs)
+  const times = {
+    start_period: formatGoDuration(periodMs),
+    start_interval: formatGoDuration(START_INTERVAL_MS),
+  }
+  return { ...service, healthcheck: { ...check, ...times } }
+}
+
+/** As in Docker, a time that the file leaves out or sets to 0 comes from the image. */
+function msOf(written = '0s', imageNs = 0): number {
+  return parseGoDuration(written) || imageNs / 1e6
+}
