@@ -8,15 +8,17 @@ export const LEVEL = {
   features: 2,
   /** It tells its level, and keeps out the nodes that are below the level of the cluster. */
   levels: 3,
+  /** It knows projects with a standby. An older scheduler or host would treat their pools as ordinary volumes. */
+  standby: 4,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 
 /** The level of this release. */
-export const OWN_LEVEL: Level = LEVEL.levels
+export const OWN_LEVEL: Level = LEVEL.standby
 
 /** The first release of each level. */
-const RELEASES: Readonly<Record<Level, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' }
+const RELEASES: Readonly<Record<Level, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' }
 
 /** The keys that may be written only at a level, by prefix, the highest level first. */
 export const KEY_LEVELS: readonly (readonly [prefix: string, level: Level])[] = [

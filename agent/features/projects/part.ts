@@ -35,6 +35,8 @@ export function setUp(host: Host<ProjectsOptions>): void {
     pin: images.pin,
     volumesOf: images.volumesOf,
     survey: data.survey,
+    pools: data.pools,
+    ownCopyOf: (name) => runner?.copyOf(name),
   })
   setUpExec(host, context, runner)
   setUpLogs(host, store)

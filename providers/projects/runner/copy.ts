@@ -155,6 +155,11 @@ export class Copy {
     return work.catch((error) => this.#explain(ending.signal.reason ?? error))
   }
 
+  /** Whether `waiveLease` is in force. */
+  get isLeaseWaived(): boolean {
+    return this.#context.saved.now.isLeaseWaived === true
+  }
+
   /**
    * Lets the holder of an armed project run it without the lease, until this host has the lease again or hears of a takeover. The user
    * vouches that the standby does not run it.

@@ -3,6 +3,7 @@ import type { HostSelector, Placement, Strategy } from '../../../../providers/pr
 import type { Bundle } from '../../../../providers/projects/version.ts'
 import { SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { nullable } from '../../../http/base/schemas.ts'
+import { DryRun, SnapshotId, StandbyDetail, StandbyRequest, SurvivalPlan } from './standby-answers.ts'
 
 /* The bodies of requests and answers below /api/v1/projects and /api/v1/secrets. No answer holds a file, a variable or a secret. */
 
@@ -96,6 +97,7 @@ const DEPLOY_OPTIONS = {
     Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
   ),
   strategy: Type.Optional(StrategySchema),
+  standby: Type.Optional(StandbyRequest),
   healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
   dryRun: Type.Optional(flag('Only answer the plan')),
   confirmation: Type.Optional(Confirmation),
@@ -179,6 +181,7 @@ export const DeployPlan = Type.Object({
       text: text('Where it is or will be, and whether it ties the project to that host'),
     }),
   ),
+  survival: Type.Optional(SurvivalPlan),
   adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
   secrets: Names,
   sources: Type.Optional(
@@ -260,6 +263,12 @@ export const ProjectDetail = Type.Object({
       from: Type.String(),
       to: Type.String(),
       step: Type.Enum(['preparing', 'stopping', 'copying', 'starting']),
+      kind: Type.Optional(
+        Type.Enum(['adoption', 'release', 'switchover', 'takeover', 'forced-takeover', 'restore'], {
+          description: 'What it does with the pool of a project that has a standby',
+        }),
+      ),
+      snapshot: Type.Optional(SnapshotId),
       text: text('What the target says'),
       bytes: Type.Number(),
       since: Time,
@@ -282,6 +291,7 @@ export const ProjectDetail = Type.Object({
       places: Type.Array(Type.Object({ node: Type.String(), place: text('A volume or a path') })),
     }),
   ),
+  standby: Type.Optional(StandbyDetail),
   follows: Type.Optional(
     Type.Object({
       source: Type.String(),
@@ -339,7 +349,15 @@ export const DeployRefusal = Type.Object({
 })
 export type DeployRefusal = Static<typeof DeployRefusal>
 
-export const ProjectRollbackRequest = Type.Object({ to: Type.Optional(VersionNumber) }, exactly)
+export const ProjectRollbackRequest = Type.Object(
+  {
+    to: Type.Optional(VersionNumber),
+    withData: Type.Optional(flag('Also restore the data as that version has left them')),
+    snapshot: Type.Optional(text('With withData: refuse unless this is the snapshot, as a dry run has said')),
+    dryRun: DryRun,
+  },
+  exactly,
+)
 export type ProjectRollbackRequest = Static<typeof ProjectRollbackRequest>
 
 export const ScaleRequest = Type.Object(

@@ -5,8 +5,8 @@ import { type Static, type TSchema, Type } from 'typebox'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { liveVersions, mountedBy, versionOf } from '../../../../providers/projects/record.ts'
-import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { MoveOrder } from '../../../../providers/projects/schedule/move-command.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest } from '../../../http/base/errors.ts'
@@ -17,9 +17,10 @@ import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { commit, refresh } from '../deploy/records.ts'
 import { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from './answers.ts'
-import type { ProjectsContext } from './context.ts'
+import type { ProjectsContext, RecordChange } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering, refuseIf } from './requests.ts'
+import { DataRestoreRequest, TakeoverRequest } from './standby-answers.ts'
 
 const moveCommandModule = onFirstUse<
   typeof import('../../../../providers/projects/schedule/move-command.ts')
@@ -40,9 +41,7 @@ const changesModule = onFirstUse<typeof import('../../../../providers/projects/d
   import.meta,
   '../../../../providers/projects/data/changes.ts',
 )
-
-/** Makes the new record. It is called again after a lost race. */
-type Command = (project: Project, cluster: Cluster) => Project
+const standbyChanges = () => import('./standby-changes.ts')
 
 const NOTHING = Type.Object({}, { additionalProperties: false })
 const RESPONSES = {
@@ -51,7 +50,7 @@ const RESPONSES = {
     json: ProjectDetail,
   },
   400: 'The request is wrong',
-  404: 'There is no such project or version',
+  404: 'There is no such project, version or snapshot',
   409: 'A rollout or a move is under way, or data are out of reach',
   422: 'It cannot be done; the text says why',
 }
@@ -62,7 +61,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     verb: string,
     summary: string,
     body: Schema,
-    commandFor: (body: Static<Schema>, reply: FastifyReply) => Command | Promise<Command>,
+    commandFor: (body: Static<Schema>, reply: FastifyReply) => RecordChange | Promise<RecordChange>,
   ): void =>
     routes.add({
       method: ['POST'],
@@ -71,26 +70,40 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
       summary,
       ...((body as TSchema) !== NOTHING && { body }),
       responses: RESPONSES,
-      answer: answering(async (request, reply) =>
-        change(context, reply, await commandFor(await bodyOf(request, body), reply)),
-      ),
+      answer: answering(async (request, reply) => {
+        const given = await bodyOf(request, body)
+        return change(context, reply, await commandFor(given, reply), fieldsOf(given).dryRun === true)
+      }),
     })
   add(
     'rollback',
     'End a rollout, or deploy an earlier version with the present secrets.',
     ProjectRollbackRequest,
-    ({ to }, { request }) =>
-      (project, cluster) => {
-        const next = requireRunnable(
-          context,
-          project,
-          deployModule().rolledBack(project, { to, by: authorOf(request) }, cluster),
-        )
+    async (body, reply) => {
+      const rolledBack: RecordChange = body.withData
+        ? await (await standbyChanges()).rollbackWithData(context, body, reply)
+        : (project, cluster) =>
+            deployModule().rolledBack(project, { to: body.to, by: authorOf(reply.request) }, cluster)
+      return (project, cluster) => {
+        const next = requireRunnable(context, project, rolledBack(project, cluster))
         return followingModule().heldAt(
           next,
           next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),
         )
-      },
+      }
+    },
+  )
+  add(
+    'takeover',
+    'Have the standby take over with the copy that it has.',
+    TakeoverRequest,
+    async () => (await standbyChanges()).takeover,
+  )
+  add(
+    'restore',
+    'Restore a snapshot of the data, and keep the present data as another.',
+    DataRestoreRequest,
+    async (body, reply) => (await standbyChanges()).restore(context, body, reply),
   )
   add(
     'promote',
@@ -140,13 +153,14 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
 export async function change(
   context: ProjectsContext,
   reply: FastifyReply,
-  command: Command,
+  command: RecordChange,
+  isDryRun = false,
 ): Promise<ProjectDetail> {
   const name = nameIn(reply.request)
   const decide = () => {
     const old = projectAt(context, name)
     const project = command(old, context.clusterOf())
-    return isDeepStrictEqual(project, old) ? { answer: old } : { answer: project, project }
+    return isDryRun || isDeepStrictEqual(project, old) ? { answer: project } : { answer: project, project }
   }
   return detailOf(context, await commit(context, name, decide, operationCall(reply)))
 }

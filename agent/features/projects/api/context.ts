@@ -1,10 +1,13 @@
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
+import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
 
 /** What stands behind the routes of projects. */
@@ -17,6 +20,9 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
     shape: ProjectShape,
     options: { readonly signal: AbortSignal; readonly folder?: string },
   ): Promise<DataSurvey>
+  readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
+  /** Returns what this host runs or prepares of a project. */
+  ownCopyOf(name: string): Pick<Copy, 'waiveLease' | 'isLeaseWaived'> | undefined
   /** The names of the nodes that run projects, or did so when they last ran. */
   projectHosts(): readonly string[]
   /** Where labels may send Traefik; undefined if this node serves no routes. */
@@ -31,3 +37,6 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   reachesUnpublished(): boolean
   readonly levels: Pick<Host['levels'], 'refusal' | 'require'>
 }
+
+/** Makes the new record. It is called again after a lost race. */
+export type RecordChange = (project: Project, cluster: Cluster) => Project

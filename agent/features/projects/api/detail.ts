@@ -1,4 +1,5 @@
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { liveVersions } from '../../../../providers/projects/record.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
@@ -22,15 +23,28 @@ const LAST_KNOWN = 'not known without a quorum; the last report was: '
 const NO_QUORUM = 'it stops without a quorum, and this node has none; it may run on hosts that have one'
 
 /** As `summaryOf`. The last report of a copy may outlast it, because its host cannot write another without a quorum. */
-export function shownSummary(project: Project, cluster: Cluster, mayBeStale: boolean): ProjectStatus {
+export function shownSummary(
+  project: Project,
+  cluster: Cluster,
+  mayBeStale: boolean,
+  isLeaseWaived = false,
+): ProjectStatus {
   const summary = summaryOf(project, cluster)
   if (!mayBeStale || project.wanted !== 'running') return summary
   if (!modeOf(project).isGuarded) return { ...summary, text: `${LAST_KNOWN}${summary.text}` }
+  if (isLeaseWaived)
+    return {
+      ...summary,
+      text: `it was started with --without-quorum; its state is ${LAST_KNOWN}${summary.text}`,
+    }
+  const way = isPooled(project)
+    ? `. If the other hosts are off, run \`sudo constellation projects start ${project.name} --without-quorum\` on ${dataHolderOf(project)}`
+    : ''
   const copies = summary.copies.map(
     (copy): CopySummary =>
       copy.assignment.version === null ? copy : { ...copy, state: 'unreachable', text: NO_QUORUM },
   )
-  return { ...summary, state: 'down', text: NO_QUORUM, ready: 0, copies }
+  return { ...summary, state: 'down', text: NO_QUORUM + way, ready: 0, copies }
 }
 
 /** A project in one line of a list. */
@@ -47,8 +61,9 @@ export function projectDetail(
   project: Project,
   cluster: Cluster,
   mayBeStale: boolean,
+  isLeaseWaived = false,
 ): Omit<ProjectDetail, 'urls' | 'mayBeStale'> {
-  const summary = shownSummary(project, cluster, mayBeStale)
+  const summary = shownSummary(project, cluster, mayBeStale, isLeaseWaived)
   const { rollout, move, versions, current } = project
   const moving = cluster.moveOf(project.name)
   const progress = moving?.id === move?.id ? moving : null
@@ -66,6 +81,8 @@ export function projectDetail(
     },
     move: move && {
       ...{ id: move.id, from: move.from, to: move.to, step: move.step },
+      ...(move.kind && { kind: move.kind }),
+      ...(move.snapshot && { snapshot: move.snapshot }),
       text: progress?.text ?? '',
       bytes: progress?.bytes ?? 0,
       since: time(move.sinceMs),

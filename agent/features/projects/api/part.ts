@@ -19,7 +19,7 @@ const ROUTES_REPORT = 'project-routes'
 export function setUpApi(
   host: Host,
   store: ProjectStore,
-  parts: Pick<ProjectsContext, 'clusterOf' | 'pin' | 'volumesOf' | 'survey'>,
+  parts: Pick<ProjectsContext, 'clusterOf' | 'pin' | 'volumesOf' | 'survey' | 'pools' | 'ownCopyOf'>,
 ): ProjectsContext {
   const { client, secrets, keys, levels } = host
   const docker = () => optionsOf(host.config(), DOCKER_SETTINGS)

@@ -53,7 +53,15 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const cluster = context.clusterOf()
       const projects = cluster.projects.map((project) =>
-        detailModule().projectSummary(project, detailModule().shownSummary(project, cluster, mayBeStale)),
+        detailModule().projectSummary(
+          project,
+          detailModule().shownSummary(
+            project,
+            cluster,
+            mayBeStale,
+            context.ownCopyOf(project.name)?.isLeaseWaived,
+          ),
+        ),
       )
       const hosts = cluster.nodes.filter(({ status }) => status === 'up').map(({ name }) => name)
       return { projects: projects.sort(byName), hosts: hosts.sort(), mayBeStale }
@@ -115,9 +123,18 @@ export async function detailOf(
   project: Project,
   mayBeStale = false,
 ): Promise<ProjectDetail> {
-  const detail = detailModule().projectDetail(project, context.clusterOf(), mayBeStale)
+  const detail = detailModule().projectDetail(
+    project,
+    context.clusterOf(),
+    mayBeStale,
+    context.ownCopyOf(project.name)?.isLeaseWaived,
+  )
+  const standby =
+    project.standby &&
+    (await (await import('./standby-detail.ts')).standbyDetail(context, project, mayBeStale))
   return {
     ...detail,
+    ...(standby && { standby }),
     ...detailModule().sourcesDetail(project, context.sources),
     urls: await context.urlsOf(project.name),
     mayBeStale,
@@ -158,7 +175,9 @@ export async function deploy(
     request,
     sources.map((source) => ['files:read', source]),
   )
-  if (body.dryRun !== true) await requireLevel(context, inquiry, leaderCall(reply))
+  // A level keeps older agents out for good, so a refused deploy must not raise it.
+  if (body.dryRun !== true && planOf(context, inquiry, authorOf(request)).answer.refusals.length === 0)
+    await requireLevel(context, inquiry, leaderCall(reply))
   const decide = () => {
     const decision = planOf(context, inquiry, authorOf(request))
     const { answer: plan, project = context.store.projects.values.get(name) } = decision

@@ -4,11 +4,13 @@ import type { ProjectsContext } from './context.ts'
 import { addFollowRoutes } from './follow-routes.ts'
 import { addProjectRoutes } from './project-routes.ts'
 import { addSecretRoutes } from './secret-routes.ts'
+import { addStandbyRoutes } from './standby-routes.ts'
 
 /** /api/v1/projects, without the logs, and /api/v1/secrets. */
 export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addProjectRoutes(routes, context)
   addChangeRoutes(routes, context)
+  addStandbyRoutes(routes, context)
   addFollowRoutes(routes, context)
   addSecretRoutes(routes, context, () => context.clusterOf().nowMs)
 }

@@ -6,6 +6,7 @@ import type { CliIo } from '../../../cli/io.ts'
 import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
+import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
@@ -14,25 +15,28 @@ export interface ScaleOptions extends ProjectWatchOptions {
   readonly cpu?: number
 }
 
-export interface MoveOptions extends ProjectWatchOptions {
-  readonly from?: string
-  readonly empty?: boolean
-  readonly existing?: boolean
+/** The options of a command that asks before it acts. */
+export interface AskingOptions extends ProjectWatchOptions {
   readonly yes?: boolean
 }
 
-export interface ProjectRemoveOptions extends ProjectWatchOptions {
+export interface MoveOptions extends AskingOptions {
+  readonly from?: string
+  readonly empty?: boolean
+  readonly existing?: boolean
+}
+
+export interface ProjectRemoveOptions extends AskingOptions {
   readonly volumes?: boolean
-  readonly yes?: boolean
 }
 
 /** Posts a command about a project, and watches what follows. */
 export async function runChange(
   io: CliIo,
   name: string,
-  verb: 'rollback' | 'promote' | 'scale' | 'move' | 'stop' | 'start',
+  verb: 'rollback' | 'promote' | 'scale' | 'move' | 'stop' | 'start' | 'restore',
   options: ProjectWatchOptions,
-  json?: ProjectRollbackRequest | ScaleRequest | MoveRequest,
+  json?: ProjectRollbackRequest | ScaleRequest | MoveRequest | DataRestoreRequest,
 ): Promise<void> {
   const api = await connect(options, io)
   const project = await call<ProjectDetail>(api, pathOf(name, verb), { method: 'POST', json })
@@ -95,7 +99,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const api = await connect(options, io)
   // Afterwards no record says where they are.
   const data = await dataLines(api, name, volumes ? 'Deletes' : 'Keeps')
-  const warning = `This deletes the data of ${name} for good, also older copies that moves have left on its hosts.`
+  const warning = `This deletes the data of ${name} for good, also its snapshots, its standby copy and older copies that moves have left on its hosts.`
   const lines = volumes && data.length > 0 ? [warning, ...data] : data
   if (volumes && options.yes !== true) await confirm(io, name, [warning, ...data])
   const query = { volumes: volumes && 'true' }
@@ -114,6 +118,17 @@ async function dataLines(api: ApiClient, name: string, label: string): Promise<r
     label,
     items.flatMap(({ places }) => places.map(({ node, place }) => [node, place])),
   )
+}
+
+/** Shows a warning, and asks for the project's name unless `--yes` is given. @throws CliError if the user does not agree */
+export async function warnAndConfirm(
+  io: CliIo,
+  name: string,
+  { yes }: AskingOptions,
+  lines: readonly string[],
+): Promise<void> {
+  if (yes === true) io.note(lines)
+  else await confirm(io, name, lines)
 }
 
 /** @throws CliError unless the person at the terminal types the name */

@@ -4,7 +4,7 @@ import { duration, nonEmpty, repeated } from '../../../cli/argument-values.ts'
 import { clientCommand } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { DeployOptions } from './deploy.ts'
-import { copies, hosts, percent, projectName } from './values.ts'
+import { absolutePaths, copies, hosts, percent, projectName } from './values.ts'
 
 export const JSON_OPTION = ['--json', 'print the result as JSON'] as const
 export const DETACH_OPTION = ['-d, --detach', 'only ask for it, and do not watch'] as const
@@ -19,9 +19,10 @@ export const EXIT_CODES = 'Exit code 0 when it is done, 1 if it failed, 75 if it
 export function deployCommand(io: CliIo): Command {
   return clientCommand(
     'deploy',
-    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. Options for hosts, copies and health stay in force for later deploys. ${EXIT_CODES}`,
+    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. Options for hosts, copies, standby and health stay in force for later deploys. ${EXIT_CODES}`,
     [
       'sudo constellation deploy ./shop --copies 2',
+      'sudo constellation deploy ./gitea --standby',
       'sudo constellation deploy ./shop --dry-run',
       'sudo constellation deploy ./shop --canary 10',
       'sudo constellation deploy ./worker --on meta.zone=attic --copies 2..5 --cpu 70',
@@ -51,6 +52,20 @@ export function deployCommand(io: CliIo): Command {
     .option(...CPU_OPTION)
     .option('--once', 'never run two copies at the same time, even if that means none for a while')
     .option('--no-once', 'take that back')
+    .option('--standby', 'keep a copy of the local data on a second host, which takes over if the first dies')
+    .option('--no-standby', 'go back to ordinary volumes, and delete the copy and all snapshots')
+    .option('--standby-on <node>', 'as --standby, on this host; any lets the cluster choose again', nonEmpty)
+    .option(
+      '--standby-include <path>',
+      'also copy this absolute bind mount, whose path on the host is then no longer written; repeatable',
+      absolutePaths,
+    )
+    .addOption(
+      new Option(
+        '--takeover <mode>',
+        'with a standby: auto (at first) stops the project without a quorum, manual waits for `projects takeover`',
+      ).choices(['auto', 'manual']),
+    )
     .option('--failback', 'bring a copy back to a preferred host when that returns')
     .option('--no-failback', 'take that back')
     .addOption(

@@ -13,6 +13,7 @@ import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } fr
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
+import { thenStandby } from './standby-goal.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
 export interface DeployOptions extends ProjectWatchOptions {
@@ -26,6 +27,10 @@ export interface DeployOptions extends ProjectWatchOptions {
   readonly cpu?: number
   readonly once?: boolean
   readonly failback?: boolean
+  readonly standby?: boolean
+  readonly standbyOn?: string
+  readonly standbyInclude?: string[]
+  readonly takeover?: 'auto' | 'manual'
   readonly canary?: number
   readonly keepOld?: boolean
   /** Milliseconds. */
@@ -59,7 +64,12 @@ export async function runDeploy(io: CliIo, path: string, options: DeployOptions)
   const { project } = await put({ ...request, ...(plan.confirmation && { confirmation: plan.confirmation }) })
   if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
   if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
-  await watchChange(io, api, project, goalAfter(project), options, { plan })
+  const { survival } = plan
+  const goal =
+    survival && (survival.isChanged || (request.standby && project.standby))
+      ? thenStandby(goalAfter(project), project, options.standby !== false)
+      : goalAfter(project)
+  await watchChange(io, api, project, goal, options, { plan })
 }
 
 async function requestOf(
@@ -87,12 +97,16 @@ async function requestOf(
   )
   io.note(warnings.map((warning) => `warning: ${warning}`))
   const { on, copies, cpu, once: isOnce, failback: failsBack } = options
+  const { standby: isWanted, standbyOn, takeover, standbyInclude: includes } = options
+  const standby = given({ isWanted, on: standbyOn, takeover, includes })
   const request: DeployRequest = {
     bundle: { ...bundle, logins },
     folder,
     filledFolders: [...filledFolders],
     placement: given({ on, copies, cpu, isOnce, failsBack }),
     strategy: strategyOf(options),
+    // An older agent refuses a request with this field.
+    ...(Object.keys(standby).length > 0 && { standby }),
     ...given({ healthyWithinMs: options.healthyWithin }),
   }
   return {

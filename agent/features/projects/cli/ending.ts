@@ -36,6 +36,20 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
     ...lastLines.slice(0, 1).map(({ service, node }) => `The last lines of "${service}" on ${node}:`),
     ...lastLines.map((line) => `  ${plainText(line.text)}`),
     isFailureText(text) ? text.replace('v', 'V') : `Failed: ${text}`,
+    ...dataAdvice(first, project),
+  ]
+}
+
+/** The automatic rollback leaves the data as the failed version has changed them. */
+function dataAdvice(
+  { rollout, move, standby }: ProjectDetail,
+  last: ProjectDetail | null,
+): readonly string[] {
+  if (rollout?.from == null || move !== null || !standby?.epoch || last?.summary.version !== rollout.from)
+    return []
+  return [
+    `If version ${rollout.to} has changed the data, as a migration does, restore them with:`,
+    `  constellation projects rollback ${last.summary.name} --with-data`,
   ]
 }
 

@@ -88,7 +88,8 @@ export function secretGoal(newest: number): WatchGoal {
   }
 }
 
-function moveGoal(id: string): WatchGoal {
+/** The end of a move. */
+export function moveGoal(id: string): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const outcome = project.outcomes.findLast(({ of }) => of === id)

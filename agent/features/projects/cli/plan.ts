@@ -31,6 +31,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
       'Data',
       plan.data.map(({ key, text }) => [dataName(key), text]),
     ),
+    ...section('Survives', plan.survival?.lines ?? []),
     ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
     ...section(
       'Sources',

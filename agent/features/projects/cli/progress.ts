@@ -1,3 +1,4 @@
+import { POOL_MOVE_NAMES } from '../../../../providers/projects/standby.ts'
 import { sized } from '../../../../runtime/words.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import { shortDigests } from './words.ts'
@@ -23,15 +24,19 @@ export class ProgressPrinter {
   }
 
   news(project: ProjectDetail, nowMs: number): readonly string[] {
-    const { copies, move } = project
+    const { copies, move, standby } = project
+    const isCopying =
+      move?.step === 'copying' || (move?.kind !== undefined && move.step === 'preparing' && move.text !== '')
     this.#width = Math.max(this.#width, ...copies.map(({ node }) => node.length))
     const step = stepText(project)
     const hosts = copies
       .filter(({ role, state }) => role !== 'spare' || state === 'failed')
       .map(({ node, text }) => ({ node, text }))
-      .filter(({ node }) => move?.step !== 'copying' || node !== move.to)
-    if (move?.step === 'copying')
+      .filter(({ node }) => !isCopying || node !== move.to)
+    if (isCopying && (move.text || !move.kind))
       hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
+    if (move === null && standby?.state === 'filling' && standby.node && standby.receivedBytes)
+      hosts.push({ node: standby.node, text: `has received ${sized(standby.receivedBytes)}` })
     return [
       ...(this.#isNews('', step, nowMs) ? [step] : []),
       ...hosts
@@ -52,17 +57,17 @@ export class ProgressPrinter {
   }
 }
 
-function stepText({ rollout, move }: ProjectDetail): string {
+function stepText({ rollout, move, standby }: ProjectDetail): string {
   if (move !== null) {
     const steps = {
-      preparing: `Preparing ${move.to}`,
+      preparing: `Preparing ${move.kind ? `${POOL_MOVE_NAMES[move.kind]} on ` : ''}${move.to}`,
       stopping: `Stopping on ${move.from}`,
-      copying: `Copying the data from ${move.from} to ${move.to}`,
+      copying: copyingText(move),
       starting: `Starting on ${move.to}`,
     }
     return steps[move.step]
   }
-  if (rollout === null) return ''
+  if (rollout === null) return standby?.state === 'filling' ? `Standby: ${standby.text}` : ''
   const { from, to, step, reason } = rollout
   const steps = {
     preparing: `Preparing version ${to}`,
@@ -71,4 +76,21 @@ function stepText({ rollout, move }: ProjectDetail): string {
     'rolling-back': `${from === null ? `Taking back version ${to}` : `Going back to version ${from}`}${reason ? `: ${reason}` : ''}`,
   }
   return steps[step]
+}
+
+function copyingText({ kind, from, to }: NonNullable<ProjectDetail['move']>): string {
+  if (kind === undefined) return `Copying the data from ${from} to ${to}`
+  switch (kind) {
+    case 'adoption':
+      return `Copying the data into the pool on ${to}`
+    case 'release':
+      return `Copying the data out of the pool on ${to}`
+    case 'switchover':
+      return `Sending the last writes from ${from} to ${to}`
+    case 'takeover':
+    case 'forced-takeover':
+      return `Taking over with the copy on ${to}`
+    case 'restore':
+      return `Restoring the snapshot on ${to}`
+  }
 }

@@ -4,15 +4,15 @@ import { nonEmpty } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { about } from './about.ts'
-import type { MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
-import { CPU_OPTION, DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy-command.ts'
+import { about, changing, YES_OPTION } from './about.ts'
+import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
+import { CPU_OPTION, JSON_OPTION } from './deploy-command.ts'
 import { execCommand, restartCommand, runCommand } from './exec-commands.ts'
 import type { LogsOptions } from './logs.ts'
+import { restoreCommand, snapshotsCommand, takeoverCommand } from './standby-commands.ts'
 import { copies, projectName, whole } from './values.ts'
 import type { ProjectWatchOptions } from './watch.ts'
 
-const YES_OPTION = ['-y, --yes', 'do not ask first'] as const
 const changes = () => import('./changes.ts')
 
 /** `constellation projects`: what `deploy` has started. */
@@ -29,6 +29,9 @@ export function projectsCommand(io: CliIo): Command {
   group.addCommand(list)
   for (const build of [
     ...verbs,
+    takeoverCommand,
+    snapshotsCommand,
+    restoreCommand,
     execCommand,
     runCommand,
     restartCommand,
@@ -39,13 +42,6 @@ export function projectsCommand(io: CliIo): Command {
   ])
     group.addCommand(build(io))
   return withNameFirst(group, list, 'project')
-}
-
-/** One that changes the project, and watches until that is done. */
-function changing(verb: string, description: string, ...examples: readonly string[]): Command {
-  return about(verb, `${description} ${EXIT_CODES}`, ...examples)
-    .option(...DETACH_OPTION)
-    .option(...JSON_OPTION)
 }
 
 function listCommand(io: CliIo): Command {
@@ -94,10 +90,15 @@ function rollbackCommand(io: CliIo): Command {
     'Go back to an earlier version. An update that is under way or waits is given up. Otherwise the old files and images become a new version; data, secrets and mounted sources stay as they are. A followed source deploys again with its next change of the project.',
     'shop',
     'shop 3',
+    'gitea --with-data',
   )
     .argument('[version]', 'one that `history` lists (default: the one before)', whole(1, 999_999_999))
-    .action(async (name: string, to: number | undefined, options: ProjectWatchOptions) =>
-      (await changes()).runRollback(io, name, to, options),
+    .option('--with-data', 'with a standby: also restore the data as that version has left them')
+    .option(...YES_OPTION)
+    .action(async (name: string, to: number | undefined, options: AskingOptions & { withData?: boolean }) =>
+      options.withData
+        ? (await import('./snapshots.ts')).runDataRollback(io, name, to, options)
+        : (await changes()).runRollback(io, name, to, options),
     )
 }
 
@@ -123,7 +124,7 @@ function scaleCommand(io: CliIo): Command {
 function moveCommand(io: CliIo): Command {
   return changing(
     'move',
-    'Move a copy to another host. With local data it stops, they are copied and compared, and it starts there; the old host keeps its data.',
+    'Move a copy to another host. With local data it stops, they are copied and compared, and it starts there; the old host keeps its data. With a standby it stops only to send the last writes, and the old host becomes the standby.',
     'wiki n2',
     'shop n3 --from n1',
     'wiki n2 --existing',
@@ -152,10 +153,14 @@ function stopCommand(io: CliIo): Command {
 }
 
 function startCommand(io: CliIo): Command {
-  return changing('start', 'Start a project that was stopped.', 'shop').action(
-    async (name: string, options: ProjectWatchOptions) =>
-      (await changes()).runChange(io, name, 'start', options),
-  )
+  return changing('start', 'Start a project that was stopped.', 'shop', 'gitea --without-quorum')
+    .option('--without-quorum', 'with a standby: run it on this host although the other hosts are off')
+    .option(...YES_OPTION)
+    .action(async (name: string, options: AskingOptions & { withoutQuorum?: boolean }) =>
+      options.withoutQuorum
+        ? (await import('./takeover.ts')).runWithoutQuorum(io, name, options)
+        : (await changes()).runChange(io, name, 'start', options),
+    )
 }
 
 function unfollowCommand(io: CliIo): Command {

@@ -1,5 +1,7 @@
 import { dataName } from '../../../../providers/projects/version.ts'
 import { withoutVersion } from '../../../../providers/projects/wording.ts'
+import { sizeText } from '../../../../runtime/text.ts'
+import { lasting } from '../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { printPossiblyStale } from '../../../cli/no-leader.ts'
@@ -67,6 +69,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ]),
     ...section('State', [`${summary.state}: ${summary.text}`]),
     ...section('Wanted', [placementText(summary.placement)]),
+    ...section('Standby', standbyLines(project)),
     ...section('Follows', followsLines(project)),
     ...section('URL', urls),
     ...section(
@@ -99,6 +102,21 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ...section('Secrets', secrets.length === 0 ? [] : [secrets.join(', ')]),
     ...section('Last', last === undefined ? [] : [`${localTime(last.at)}  ${last.text}`]),
   ]
+}
+
+function standbyLines({ standby }: ProjectDetail): readonly string[] {
+  if (standby === undefined) return []
+  const { state, text, ageMs, pauseMs, receivedBytes, space } = standby
+  const figures = [
+    ageMs !== null && `the copy is ${lasting(ageMs)} old`,
+    state === 'filling' && receivedBytes !== null && `${sizeText(receivedBytes)} have arrived`,
+    pauseMs !== null && `the last snapshot paused the project for ${lasting(pauseMs)}`,
+  ].filter(Boolean)
+  const pools = space.map(({ node, usedBytes, sizeBytes, pressure }) => {
+    const size = sizeBytes === null ? '' : ` of ${sizeText(sizeBytes)}`
+    return `the pool on ${node} uses ${sizeText(usedBytes)}${size}${pressure === 'none' ? '' : ', and cannot grow'}`
+  })
+  return [`${state}: ${text}`, figures.join('; '), ...pools].filter(Boolean)
 }
 
 function followsLines({ follows }: ProjectDetail): readonly string[] {

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
 
@@ -44,4 +45,12 @@ export function percent(max: number): (value: string) => number {
 export function projectName(value: string): string {
   if (/^[a-z\d][a-z\d_-]*$/.test(value)) return value
   throw new InvalidArgumentError('The name of a project has only lower-case letters, digits, - and _.')
+}
+
+/** Collects the absolute paths of a repeated option, without trailing slashes. */
+export function absolutePaths(value: string, earlier: readonly string[] = []): string[] {
+  if (value.startsWith('/')) return [...earlier, posix.resolve(value)]
+  throw new InvalidArgumentError(
+    'It must be an absolute path. Volumes and relative folders are always copied.',
+  )
 }

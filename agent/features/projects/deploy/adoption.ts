@@ -50,7 +50,7 @@ export function withNewFolders(
 
 /** What the hosts have, held against the record after the deploy and the hosts of its copies. */
 export function surveyRemarks(
-  { name, survey, analysis }: DeployInquiry,
+  { name, survey, analysis, standby }: DeployInquiry,
   project: Project,
   hosts: readonly string[],
   cluster: Cluster,
@@ -66,7 +66,14 @@ export function surveyRemarks(
     if (on.kind === 'nodes') return on.nodes.includes(name)
     return node === undefined || isAmong(on, node)
   })
-  if (silent.length > 0 && hasData)
+  // A standby may have taken over, whatever --on says.
+  const mayBeNewer = standby.found ? survey.silent.filter((name) => nodeOf(cluster, name)) : []
+  if (mayBeNewer.length > 0)
+    refuse(
+      `${listed(mayBeNewer)} did not answer, and may have newer data of "${name}" than the pool on ${standby.found?.node}`,
+      'try again when that host is back; if it is lost for good, remove it with `sudo constellation forget`',
+    )
+  else if (silent.length > 0 && hasData)
     refuse(
       `${listed(silent)} did not say whether data of "${name}" are there, and it must not begin empty elsewhere`,
       'try again when that host is back, or choose other hosts with --on if it has none',

@@ -121,6 +121,9 @@ export function dataEffects(
     old?.current != null && old.homes.some((home) => home.node === node && Object.hasOwn(home.places, key))
   const onHost = (node: string, { key, volume }: DataItem): string => {
     const place = next.homes.find((home) => home.node === node)?.places[key]
+    if (place !== undefined && next.standby?.epochs.length === 0)
+      return `is copied into the pool on ${node} (from "${placeName(place)}")`
+    if (place !== undefined && next.standby?.isWanted === false) return `is copied out of the pool on ${node}`
     if (place !== undefined)
       return `${isKnown(node, key) ? 'stays' : 'is taken over as it is'} on ${node} ("${placeName(place)}")`
     if (created.some((each) => each.node === node && each.key === key))
@@ -138,7 +141,9 @@ export function dataEffects(
       return 'is not used by this version; its data are kept'
     const places = hosts.map((node) => onHost(node, item)).join(', ')
     const origin = `is a VOLUME of the image of "${service}"${others.includes(item.key) ? ' so far' : ''}, and `
-    return `${isOfImage ? origin : ''}${places}; ${hosts.length > 1 ? 'each copy has its own, and stays with its host' : 'the project stays with that host'}`
+    const tie =
+      hosts.length > 1 ? 'each copy has its own, and stays with its host' : 'the project stays with that host'
+    return `${isOfImage ? origin : ''}${places}; ${next.standby?.isWanted ? 'the standby keeps a copy' : tie}`
   }
   return items.map((item) => ({ key: item.key, scope: item.scope, text: textOf(item) }))
 }

@@ -13,6 +13,7 @@ import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { FromSource } from './from-source.ts'
 import { outlinesOf, type ServiceOutline } from './outline.ts'
+import { inquireStandby, type StandbyInquiry } from './standby-inquiry.ts'
 
 /** What files, registries and hosts say about a deploy. Asking takes long, so it is done once, however often the write is tried. */
 export interface DeployInquiry {
@@ -31,6 +32,7 @@ export interface DeployInquiry {
   readonly volumes: ReadonlyMap<string, readonly string[]>
   /** Null if the record says where the data are, or nothing is to be found. */
   readonly survey: DataSurvey | null
+  readonly standby: StandbyInquiry
 }
 
 /** Changes nothing. @throws HttpError 400 for a confirmation of other images; the reason of the signal */
@@ -60,6 +62,7 @@ export async function inquire(
   return {
     ...{ name, request, from, analysis, pinned, volumes },
     survey: survey && { ...survey, silent: [...new Set([...survey.silent, ...unasked])].sort() },
+    standby: await inquireStandby(context, name, request, survey, signal),
     bundle: randomUUID(),
     outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name) : new Map(),
     before: running ? { bundle: current.bundle, outlines: await outlinesOf(running, name) } : null,

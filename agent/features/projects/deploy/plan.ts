@@ -26,6 +26,8 @@ import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import type { WriteDecision } from './records.ts'
 import { roomRefusal } from './sealed.ts'
 import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
+import { standbyRemarks } from './standby-remarks.ts'
+import { standbyTermsOf, survivalOf } from './survival.ts'
 
 /** Each node watches all records, and the scheduler looks at each in every step. */
 const PROJECTS_MAX = 256
@@ -85,6 +87,7 @@ function changeOf(
     analysis: { shape },
     pinned: { images },
     survey,
+    standby,
   } = inquiry
   const refusal = (message: string, remedy = '') => ({ refusals: [{ where: null, message, remedy }] })
   // Both have a refusal already.
@@ -105,9 +108,11 @@ function changeOf(
     placement,
     strategy,
     healthyWithinMs,
+    standby,
+    homes: standby.found ? [{ node: standby.found.node, places: standby.found.places }] : survey?.homes,
   }
   try {
-    const made = withFirstHosts(deployed(old, { ...deploy, homes: survey?.homes }, cluster), survey, cluster)
+    const made = withFirstHosts(deployed(old, deploy, cluster), survey, cluster)
     const version = versionOf(made, made.rollout?.to ?? made.current)
     if (version === undefined) throw new Error(`the deploy of "${name}" has made no version`)
     const { next, operations } = withFollowing(context, inquiry, made, version.number)
@@ -123,6 +128,7 @@ function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluste
   const { old, next, hosts } = change
   const found = surveyRemarks(inquiry, next, hosts, cluster)
   const data = dataRemarks(inquiry, change)
+  const standby = standbyRemarks(inquiry, change)
   const { missing, wanted } = previewOf(next, cluster)
   const asked = inquiry.request.strategy?.kind ?? 'rolling'
   const messages = [
@@ -143,11 +149,12 @@ function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluste
       `the project stops following the source "${old.follows.source}"`,
   ]
   return {
-    refusals: [...found.refusals, ...data.refusals],
+    refusals: [...found.refusals, ...data.refusals, ...standby.refusals],
     notes: [
       ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
       ...found.notes,
       ...data.notes,
+      ...standby.notes,
       ...messages.flatMap((message) => (message ? { where: null, message } : [])),
     ],
   }
@@ -161,7 +168,11 @@ function factsOf(
 ): Omit<DeployPlan, 'notes' | 'refusals' | 'confirmation'> {
   const { name, request, analysis, pinned, survey } = inquiry
   const { next, hosts = [] } = change ?? {}
-  const found = survey === null ? [] : [...survey.plain, ...survey.homes].map(({ node }) => node)
+  const found =
+    survey === null
+      ? []
+      : [...survey.plain, ...survey.homes, inquiry.standby.found ?? []].flat().map(({ node }) => node)
+  const survival = change && survivalOf(inquiry, change, cluster)
   return {
     project: name,
     from: old?.current ?? null,
@@ -179,15 +190,17 @@ function factsOf(
       text: pinned.texts[image] ?? '',
     })),
     data: change === null ? [] : dataEffects(inquiry, change),
+    ...(survival && { survival }),
     adopts: hosts.filter((node) => found.includes(node)),
     secrets: [...analysis.shape.secrets],
   }
 }
 
 /** Covers what a person has agreed to, and not the words or durations with which the plan has said it. */
-function digestOf({ request }: DeployInquiry, facts: ReturnType<typeof factsOf>, { homes }: Project): string {
-  const { services, images, data: _, ...rest } = facts
+function digestOf({ request }: DeployInquiry, facts: ReturnType<typeof factsOf>, next: Project): string {
+  const { services, images, data: _, survival: __, ...rest } = facts
   const actions = services.map(({ name, action }) => [name, action])
   const references = images.map(({ name, reference }) => `${name} ${reference}`).sort()
-  return hash('sha256', JSON.stringify([request.bundle, rest, actions, references, homes]), 'base64url')
+  const agreed = [request.bundle, rest, actions, references, next.homes, standbyTermsOf(next)]
+  return hash('sha256', JSON.stringify(agreed), 'base64url')
 }

@@ -88,7 +88,7 @@ export async function asRoot(t: Test, app: FastifyInstance) {
     server.close()
     rmSync(folder, { recursive: true })
   })
-  return async (line: string, sent?: unknown) => {
+  const ask = async (line: string, sent?: unknown) => {
     const [method, path] = line.split(' ')
     const payload = typeof sent === 'string' || Buffer.isBuffer(sent) ? sent : JSON.stringify(sent)
     const [response] = await once(
@@ -98,6 +98,7 @@ export async function asRoot(t: Test, app: FastifyInstance) {
     const body = await text(response)
     return { statusCode: response.statusCode as number, body, json: () => JSON.parse(body) }
   }
+  return Object.assign(ask, { socketPath })
 }
 
 /** A server with real access control, which is still off. Checks may run programs, but the runner is a fake. */

@@ -1,7 +1,9 @@
 import type { ProjectsContext } from '../../../../../agent/features/projects/api/context.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
+import type { PoolStatus } from '../../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { ProjectStore } from '../../../../../providers/projects/store.ts'
 import { SourceError } from '../../../../../providers/sources/errors.ts'
 import { SourceRecords } from '../../../../../providers/sources/records.ts'
@@ -53,6 +55,16 @@ export function projectsOver(client: ConsensusClient) {
     /** What `levels.refusal` answers. */
     older: null as string | null,
     projectHosts: [] as string[],
+    /** The levels that were required. */
+    levels: [] as number[],
+    survivesVoterLoss: true,
+    dataBytes: 0,
+    /** Why hosts cannot have a pool. */
+    obstacles: {} as Record<string, string>,
+    poolReports: [] as PoolReport[],
+    /** What hosts answer about their pools. */
+    pools: {} as Record<string, PoolStatus>,
+    ownCopy: undefined as ReturnType<ProjectsContext['ownCopyOf']>,
     /** The sources that use each secret. */
     sources: {} as Record<string, string[]>,
   }
@@ -96,6 +108,8 @@ export function projectsOver(client: ConsensusClient) {
       nowMs: Date.now() + world.aheadMs,
       nodes: world.nodes,
       isSettled: true,
+      survivesVoterLoss: world.survivesVoterLoss,
+      poolsOf: () => new Map(world.poolReports.map((each) => [each.node, each])),
       projects: [...store.projects.values.values()],
       secrets: store.secrets.values,
       canRead: (name) => store.canRead(name),
@@ -124,6 +138,19 @@ export function projectsOver(client: ConsensusClient) {
       }
     },
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
+    pools: {
+      inquire: async () => ({
+        dataBytes: world.dataBytes,
+        support: new Map(),
+        obstacles: new Map(Object.entries(world.obstacles)),
+      }),
+      statusOf: async (_project, node) => world.pools[node] ?? null,
+      async deleteSnapshot(_project, node, snapshot) {
+        const pool = world.pools[node]
+        world.pools[node] = { ...pool, snapshots: pool.snapshots.filter(({ name }) => name !== snapshot) }
+      },
+    },
+    ownCopyOf: () => world.ownCopy,
     projectHosts: () => world.projectHosts,
     sources: {
       get: (name) => records.sources.values.get(name),
@@ -140,7 +167,7 @@ export function projectsOver(client: ConsensusClient) {
     visit: async () => [],
     sourcesUsing: (secret) => world.sources[secret] ?? [],
     reachesUnpublished: () => world.hasTunnels,
-    levels: { refusal: () => world.older, require: async () => {} },
+    levels: { refusal: () => world.older, require: async (level) => void world.levels.push(level) },
   }
   return { context, world }
 }

@@ -76,7 +76,8 @@ t.test('without access control only root changes anything', async (t) => {
   const lines = [
     `PUT ${SHOP}`,
     `DELETE ${SHOP}`,
-    ...VERBS.map((verb) => `POST ${SHOP}/${verb}`),
+    `DELETE ${SHOP}/snapshots/a`,
+    ...[...VERBS, 'takeover', 'restore', 'start-without-quorum'].map((verb) => `POST ${SHOP}/${verb}`),
     'PUT /api/v1/secrets/a',
     'DELETE /api/v1/secrets/a',
   ]

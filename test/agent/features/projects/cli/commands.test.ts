@@ -293,7 +293,7 @@ t.test('Tab offers the names of projects and secrets', async (t) => {
   }
   const offered = async (typed: string) =>
     (await run('__complete', script, `constellation ${typed}`)).out.match(/^\w+(?=\t)/gm)
-  t.same(await offered('projects s'), ['scale', 'stop', 'start', 'shop'])
+  t.same(await offered('projects s'), ['scale', 'snapshots', 'stop', 'start', 'shop'])
   t.same(await offered('projects logs '), ['shop'])
   t.same(await offered('secrets remove '), ['pw'])
 })

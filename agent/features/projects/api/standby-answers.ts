@@ -1,0 +1,94 @@
+import { type Static, Type } from 'typebox'
+import { nullable } from '../../../http/base/schemas.ts'
+
+/* The parts of requests and answers that are about standby copies and snapshots. */
+
+const text = (description: string) => Type.String({ description })
+const flag = (description: string) => Type.Boolean({ description })
+const measured = (description: string) => nullable(Type.Number({ description }))
+const exactly = { additionalProperties: false }
+const Takeover = Type.Enum(['auto', 'manual'])
+
+export const DryRun = Type.Optional(flag('Change nothing, and answer the project as it would be'))
+export const SnapshotId = Type.String({ minLength: 1, maxLength: 100, description: 'The id of a snapshot' })
+
+export const StandbyRequest = Type.Object(
+  {
+    isWanted: Type.Optional(flag('Keep a copy of the local data on a second host')),
+    on: Type.Optional(Type.String({ minLength: 1, maxLength: 256, description: 'That host, or any' })),
+    takeover: Type.Optional(Takeover),
+    includes: Type.Optional(
+      Type.Array(Type.String({ maxLength: 4096 }), {
+        maxItems: 100,
+        description: 'Absolute binds to copy into the pool',
+      }),
+    ),
+  },
+  { ...exactly, description: 'What is left out stays as it is' },
+)
+
+export const SurvivalPlan = Type.Object(
+  {
+    takeover: Type.Enum(['auto', 'manual', 'none']),
+    node: nullable(text("The standby's host")),
+    isChanged: flag('This deploy adds, changes or removes the standby'),
+    lines: Type.Array(text('The answer, followed by its costs and consequences')),
+  },
+  { description: 'Whether the project survives the loss of its host. Absent if it has no data' },
+)
+export type SurvivalPlan = Static<typeof SurvivalPlan>
+
+export const StandbyDetail = Type.Object({
+  state: Type.Enum(['converting', 'filling', 'armed', 'manual', 'alone', 'waiting', 'taking-over']),
+  holder: text('The host that has the writable data'),
+  node: nullable(text("The standby's host")),
+  epoch: Type.Integer({ description: 'Rises with each takeover, switchover and restore' }),
+  text: Type.String(),
+  ageMs: measured("How long ago the standby's copy was equal to the holder's data"),
+  pauseMs: measured('How long the last snapshot has frozen the containers'),
+  receivedBytes: measured('The compressed bytes that have arrived of a transfer in progress'),
+  space: Type.Array(
+    Type.Object({
+      node: Type.String(),
+      sizeBytes: measured("The room that the pool takes on the host's disk; null without a loop file"),
+      usedBytes: Type.Number(),
+      pressure: Type.Enum(['none', 'tight', 'full']),
+    }),
+  ),
+})
+export type StandbyDetail = Static<typeof StandbyDetail>
+
+export const DataSnapshotList = Type.Object({
+  holder: text('Only the snapshots on this host can be restored'),
+  snapshots: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      at: text('ISO 8601'),
+      kind: Type.Enum(['copy', 'deploy', 'replaced', 'unsent']),
+      version: Type.Integer({ description: 'The version that ran, or for deploy the one about to start' }),
+      places: Type.Array(
+        Type.Object({ node: Type.String(), path: text('A read-only folder with its files') }),
+      ),
+    }),
+    { description: 'Oldest first' },
+  ),
+  silent: Type.Array(text('A host that has a pool and did not answer')),
+  mayBeStale: flag('This node has no leader, so it may have missed changes'),
+})
+export type DataSnapshotList = Static<typeof DataSnapshotList>
+
+export const TakeoverRequest = Type.Object({ dryRun: DryRun }, exactly)
+
+export const DataRestoreRequest = Type.Object(
+  {
+    snapshot: Type.Optional(SnapshotId),
+    atMs: Type.Optional(
+      Type.Integer({
+        description: 'Instead: the latest snapshot up to this time, in milliseconds since 1970',
+      }),
+    ),
+    dryRun: DryRun,
+  },
+  exactly,
+)
+export type DataRestoreRequest = Static<typeof DataRestoreRequest>

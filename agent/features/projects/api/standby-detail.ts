@@ -1,0 +1,47 @@
+import type { Project } from '../../../../providers/projects/project.ts'
+import { isRemoved } from '../../../../providers/projects/record.ts'
+import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import {
+  type StandbyStatus,
+  standbyStatusOf,
+} from '../../../../providers/projects/schedule/standby/status.ts'
+import type { ProjectsContext } from './context.ts'
+import type { StandbyDetail } from './standby-answers.ts'
+
+/** A host that has just died must not hold up the status for long. */
+const ASKING_MS = 1_000
+
+/** Describes the standby of a project, with the figures that only its two hosts know. It needs no leader. */
+export async function standbyDetail(
+  context: ProjectsContext,
+  project: Project,
+  mayBeStale: boolean,
+): Promise<StandbyDetail | null> {
+  const cluster = context.clusterOf()
+  const status = standbyStatusOf(project, cluster)
+  if (status === null || isRemoved(project)) return null
+  const signal = AbortSignal.timeout(ASKING_MS)
+  const hosts = [status.holder, status.node ?? []].flat()
+  const pools = await Promise.all(hosts.map((node) => context.pools.statusOf(project.name, node, signal)))
+  const [held, copy] = pools
+  return {
+    ...(mayBeStale ? withoutQuorum(project, status, cluster) : status),
+    ageMs: copy?.ageMs ?? null,
+    pauseMs: held?.pauseMs ?? null,
+    receivedBytes: copy?.receivedBytes ?? null,
+    space: hosts.flatMap((node, index) => {
+      const space = pools[index]?.space
+      return space ? { node, ...space } : []
+    }),
+  }
+}
+
+/** The record may promise a takeover that nobody can commit now. */
+function withoutQuorum({ name }: Project, status: StandbyStatus, cluster: Cluster): StandbyStatus {
+  const { state, holder } = status
+  if (state === 'converting' || state === 'alone') return status
+  const lack = 'a takeover needs a quorum, and this node has none'
+  if (nodeOf(cluster, holder)?.isAlive) return { ...status, state: 'alone', text: lack }
+  const text = `${lack}. Bring ${holder} back, or run \`constellation projects takeover ${name}\` for the steps to go on without it`
+  return { ...status, state: 'waiting', text }
+}

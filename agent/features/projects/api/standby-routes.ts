@@ -1,0 +1,79 @@
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
+import { nameIn } from '../../../http/base/api-requests.ts'
+import { leaderCall } from '../../../http/base/leader-call.ts'
+import { clientSignal } from '../../../http/base/replies.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { isCurrent, refresh } from '../deploy/records.ts'
+import { ProjectDetail } from './answers.ts'
+import type { ProjectsContext } from './context.ts'
+import { detailOf, projectAt } from './project-routes.ts'
+import { answering } from './requests.ts'
+import { DataSnapshotList } from './standby-answers.ts'
+
+const REFUSALS = { 404: 'There is no such project', 422: 'It cannot be done; the text says why' }
+
+/** Adds the routes about standby copies that hosts answer without a change of the record. */
+export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/projects/:name/snapshots',
+    permission: 'project:read',
+    summary: 'The snapshots of the data of a project with a standby, from all hosts.',
+    responses: { 200: { description: 'OK', json: DataSnapshotList }, ...REFUSALS },
+    answer: answering(async (request, reply): Promise<DataSnapshotList> => {
+      const { listSnapshots } = await import('./snapshots.ts')
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      const project = projectAt(context, nameIn(request), mayBeStale)
+      return { ...(await listSnapshots(context, project, clientSignal(reply))), mayBeStale }
+    }),
+  })
+  routes.add({
+    method: 'DELETE',
+    url: '/api/v1/projects/:name/snapshots/:id',
+    permission: 'project:write',
+    summary: 'Delete a snapshot on all hosts that answer.',
+    responses: {
+      200: { description: 'The remaining snapshots', json: DataSnapshotList },
+      ...REFUSALS,
+      404: 'There is no such project or snapshot',
+      409: 'The snapshot is being restored',
+    },
+    answer: answering(async (request, reply): Promise<DataSnapshotList> => {
+      const { deleteSnapshot, listSnapshots } = await import('./snapshots.ts')
+      await refresh(context, leaderCall(reply))
+      const [project, signal] = [projectAt(context, nameIn(request)), clientSignal(reply)]
+      await deleteSnapshot(context, project, String(fieldsOf(request.params).id), signal)
+      return { ...(await listSnapshots(context, project, signal)), mayBeStale: false }
+    }),
+  })
+  routes.add({
+    method: ['POST'],
+    url: '/api/v1/projects/:name/start-without-quorum',
+    permission: 'project:write',
+    rules: 'own-copy',
+    summary: 'Let this host run a project with a standby although it cannot renew the lease.',
+    responses: {
+      200: { description: 'The host starts it', json: ProjectDetail },
+      ...REFUSALS,
+      409: 'The project is still stopping',
+    },
+    answer: answering(async (request, reply) => {
+      const hasQuorum = await isCurrent(context, leaderCall(reply))
+      const project = projectAt(context, nameIn(request), !hasQuorum)
+      const copy = context.ownCopyOf(project.name)
+      const refused = (text: string): ProjectError => new ProjectError('PRJ_REFUSED', text)
+      if (hasQuorum) throw refused('this node has a quorum; leave out --without-quorum')
+      if (!isPooled(project)) throw refused(`"${project.name}" has no standby; bring the other hosts back`)
+      if (project.wanted !== 'running')
+        throw refused(
+          `a user has stopped "${project.name}", and only a quorum can change that; bring the other hosts back`,
+        )
+      if (copy === undefined)
+        throw refused(`this host does not run "${project.name}"; run the command on ${dataHolderOf(project)}`)
+      if (!copy.isLeaseWaived) await copy.waiveLease()
+      return detailOf(context, project, true)
+    }),
+  })
+}

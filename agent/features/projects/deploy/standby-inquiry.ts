@@ -1,0 +1,40 @@
+import { randomBytes } from 'node:crypto'
+import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { StandbyOrder } from '../../../../providers/projects/schedule/standby/wish.ts'
+import type { DeployRequest } from '../api/answers.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+/** The standby flags of a deploy, with what the hosts have answered. */
+export interface StandbyInquiry extends StandbyOrder {
+  /** The size of the present data, if this deploy needs a new pool for them. */
+  readonly dataBytes?: number
+}
+
+/** Asks the hosts for btrfs and room, if the deploy adds a standby or names another host for it. */
+export async function inquireStandby(
+  { store, pools, clusterOf }: ProjectsContext,
+  name: string,
+  { standby: wish = {} }: DeployRequest,
+  survey: DataSurvey | null,
+  signal: AbortSignal,
+): Promise<StandbyInquiry> {
+  const old = store.projects.values.get(name)
+  const found = poolToContinue(old, survey)
+  const order = { ...wish, id: randomBytes(4).toString('hex'), found }
+  const { on, isWanted = on !== undefined } = wish
+  const needsPool =
+    old?.standby || found ? on !== undefined && on !== 'any' && !clusterOf().poolsOf(name).has(on) : true
+  if (!isWanted || !needsPool) return order
+  const { obstacles, dataBytes } = await pools.inquire(name, old?.homes[0] ?? survey?.homes[0], signal)
+  return { ...order, obstacles, ...(!found && { dataBytes }) }
+}
+
+/** A record that says where the data are, or that has given the pool up, knows better than the survey. */
+function poolToContinue(old: Project | undefined, survey: DataSurvey | null): FoundPool | undefined {
+  const found = survey?.pool
+  const isRetired = old?.retiredPools?.some(({ pool, epoch }) => pool === found?.pool && epoch >= found.epoch)
+  const isKnown =
+    old?.standby !== undefined || old?.homes.some(({ places }) => Object.keys(places).length > 0)
+  return isRetired || isKnown ? undefined : found
+}

@@ -1,0 +1,41 @@
+import { placeName } from '../api/detail.ts'
+import type { PlanRemarks } from './adoption.ts'
+import type { DeployChange } from './effects.ts'
+import { declaredVolumes, knownItems } from './image-volumes.ts'
+import type { DeployInquiry } from './inquiry.ts'
+
+/** Refuses a standby that has nothing to copy, and says what becomes of a pool that was found on a host. */
+export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: DeployChange): PlanRemarks {
+  const {
+    name,
+    survey,
+    standby: { found },
+  } = inquiry
+  const remarks: PlanRemarks = { refusals: [], notes: [] }
+  const refuse = (message: string, remedy: string) => remarks.refusals.push({ where: null, message, remedy })
+  const note = (message: string) => remarks.notes.push({ where: null, message })
+  if (next.standby?.isWanted && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
+    if (version.shape.services.every((each) => declaredVolumes(inquiry, version, each.name)))
+      refuse(
+        `"${name}" has no local data, so a standby has nothing to copy`,
+        `${old?.standby || found ? 'add --no-standby' : 'leave out --standby'}; another host takes over a project without local data anyway`,
+      )
+    else note('the files name no local data, so the standby is of use only if an image has a VOLUME')
+  }
+  if (!found) return remarks
+  for (const { node, places } of survey?.homes ?? [])
+    refuse(
+      `"${name}" has data in the pool "${found.pool}" on ${found.node}, and other data on ${node}: ${Object.values(
+        places,
+      )
+        .map((place) => `"${placeName(place)}"`)
+        .join(', ')}`,
+      'save and delete the data that you do not want, or deploy under another name with --name',
+    )
+  note(`the project had a standby, and continues with the data and snapshots in its pool on ${found.node}`)
+  if (found.base !== null)
+    note(
+      `warning: ${found.node} has only the standby's copy from ${new Date(found.newestAtMs).toISOString()}, so later writes are missing`,
+    )
+  return remarks
+}

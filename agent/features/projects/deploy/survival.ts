@@ -1,0 +1,103 @@
+import { isDeepStrictEqual } from 'node:util'
+import { poolBytesFor } from '../../../../providers/pools/pool.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
+import { ROUND_MS, type Standby } from '../../../../providers/projects/standby.ts'
+import { sizeText } from '../../../../runtime/text.ts'
+import type { SurvivalPlan } from '../api/standby-answers.ts'
+import type { DeployChange } from './effects.ts'
+import { knownItems } from './image-volumes.ts'
+import type { DeployInquiry } from './inquiry.ts'
+
+type Verdict = Pick<SurvivalPlan, 'takeover' | 'lines'>
+
+/** Returns the part of a standby that a user agrees to. The pool's name is random, and the rest changes by itself. */
+export function standbyTermsOf(project: Project | null): readonly unknown[] {
+  const { isWanted, takeover, node, includes } = project?.standby ?? {}
+  return [isWanted, takeover, node, includes]
+}
+
+/** Says whether a project survives the loss of its host after a deploy, and what that costs; null if it has no data. */
+export function survivalOf(
+  inquiry: DeployInquiry,
+  change: DeployChange,
+  cluster: Cluster,
+): SurvivalPlan | null {
+  const { old, next, version } = change
+  const { standby } = next
+  const isChanged = !isDeepStrictEqual(standbyTermsOf(old), standbyTermsOf(next))
+  if (standby?.isWanted)
+    return { ...withStandby(inquiry, change, standby, cluster), node: standby.node, isChanged }
+  const items = knownItems(inquiry, version)
+  const isTied =
+    items.some(({ scope }) => scope === 'local') ||
+    next.homes.some(({ places }) =>
+      Object.keys(places).some((key) => !items.some((item) => item.key === key)),
+    )
+  if (isTied || standby) return { takeover: 'none', lines: tiedLines(change), node: null, isChanged }
+  return items.length === 0 ? null : { ...withoutLocalData(next, cluster), node: null, isChanged }
+}
+
+function tiedLines({ next, hosts }: DeployChange): string[] {
+  if (hosts.length > 1)
+    return [
+      'no; each copy has its own data, which no other host has. --standby protects a project with one copy',
+    ]
+  const verdict = `no; if ${hosts[0] ?? 'its host'} dies, the project is down until that host returns`
+  if (next.standby === undefined)
+    return [`${verdict}. --standby keeps a copy on a second host, which takes over`]
+  return [
+    verdict,
+    'the project stops briefly while its data are copied out of the pool',
+    'the pools on all hosts are then deleted, with all snapshots',
+  ]
+}
+
+function withoutLocalData(project: Project, cluster: Cluster): Verdict {
+  if (!modeOf({ ...project, homes: [] }).isRelocatable)
+    return {
+      takeover: 'none',
+      lines: ['no; --on ties each copy to its host. With --on any another host takes over'],
+    }
+  if (!cluster.survivesVoterLoss || cluster.nodes.filter(({ platform }) => platform !== null).length < 2)
+    return {
+      takeover: 'none',
+      lines: ['not yet; it has no local data, but a takeover needs three agents, two of which run projects'],
+    }
+  return { takeover: 'auto', lines: ['yes; it has no local data, so another host takes over'] }
+}
+
+function withStandby(
+  { standby: { dataBytes } }: DeployInquiry,
+  { old, next, hosts }: DeployChange,
+  standby: Standby,
+  cluster: Cluster,
+): Verdict {
+  const isAuto = isAutomatic({ standby }, cluster)
+  const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
+  const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
+  const included = standby.includes.filter((path) => !old?.standby?.includes.includes(path))
+  const lines = [
+    isAuto
+      ? `yes; ${takes} by itself`
+      : `by hand; ${takes} when you run \`constellation projects takeover ${next.name}\``,
+    !isAuto &&
+      standby.takeover === 'auto' &&
+      'a third agent, even without Docker, makes the takeover automatic',
+    `the data are copied every ${ROUND_MS / 1000} s, so a takeover loses the last seconds of writes`,
+    `the data and their snapshots take disk space on both hosts${size}`,
+    'database commits are slower, and the containers pause briefly for each snapshot',
+    isAuto
+      ? 'the project stops while its host has no quorum; --takeover manual avoids that'
+      : 'the project keeps running without a quorum',
+    !isPooled(next) &&
+      'the project stops briefly while its data are copied into a btrfs pool; the old volumes and folders stay, and are no longer written',
+    ...included.map(
+      (path) => `${JSON.stringify(path)} is kept in the pool, and that path of the host is no longer written`,
+    ),
+  ]
+  return { takeover: isAuto ? 'auto' : 'manual', lines: lines.filter((line) => line !== false) }
+}
