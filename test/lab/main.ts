@@ -5,23 +5,27 @@ import { join, resolve } from 'node:path'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ROOT, run } from '../../scripts/package/files.ts'
 import { ARCHITECTURE } from '../packages/built.ts'
+import { disksUnavailable } from '../real/hosts/disk.ts'
 import { keepUp } from './by-hand.ts'
 import { outsideUnavailable } from './certificates/outside.ts'
 import { CERTIFICATES, playCertificates } from './certificates/play.ts'
 import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
-import { DATA_DIRS, Lab } from './lab.ts'
+import { DATA_DIRS, Lab, PROJECTS_DIR } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
 import { GROUPS } from './projects/groups.ts'
 import { PROJECTS, playProjects } from './projects/play.ts'
+import type { SiteOptions } from './projects/site.ts'
 import { playRented, RENTED } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, plays, runAll } from './run.ts'
 import { type Outcome, scenesText } from './scenes.ts'
+import { DATABASES } from './standby/compose.ts'
+import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
 import { figuresText, tableText } from './table.ts'
 
-interface Options {
+interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly contender?: readonly string[]
   readonly rounds: number
   readonly short?: true
@@ -32,7 +36,7 @@ interface Options {
   readonly disks?: true
 }
 
-const PLAYS = [...ROWS, CERTIFICATES, RENTED, PROJECTS, ...GROUPS]
+const PLAYS = [...ROWS, CERTIFICATES, RENTED, PROJECTS, ...GROUPS, STANDBY, ...STANDBY_GROUPS]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
 const MORE_HELP = `
@@ -76,7 +80,12 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const lack = has(CERTIFICATES) ? outsideUnavailable() : null
   if (lack !== null && !isShort) throw new Error(lack)
   if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
-  const groups = GROUPS.filter((group) => has(PROJECTS) || has(group))
+  const standby = STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group))
+  const diskLack = standby.length > 0 ? disksUnavailable() : null
+  if (diskLack !== null && !isShort) throw new Error(diskLack)
+  if (diskLack !== null) tell(`${STANDBY.name}: skipped: ${diskLack}`)
+  const hasDisks = standby.length > 0 && diskLack === null
+  const groups = [...GROUPS.filter((group) => has(PROJECTS) || has(group)), ...(hasDisks ? standby : [])]
   if (contenders.length === 0 && groups.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
@@ -87,11 +96,18 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options)
 
   const rounds = isShort ? 1 : options.rounds
+  // The short form leaves the engine and the agent in memory, which is faster.
+  const onDisk = hasDisks ? (isShort ? [PROJECTS_DIR] : DATA_DIRS) : []
   // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
   const projects =
     groups.length === 0
       ? []
-      : await playProjects(await installed(ACCESS, { shared, labs, tell }), groups, { rounds, isShort, tell })
+      : await playProjects(await installed(ACCESS, { shared, labs, tell }, onDisk), groups, {
+          ...options,
+          rounds,
+          isShort,
+          tell,
+        })
   await closeLabs()
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
   await closeLabs()
@@ -160,7 +176,7 @@ async function keep(contender: Contender, shared: string, folder: string, option
 }
 
 function count(text: string): number {
-  if (!/^[1-9]\d?$/.test(text)) throw new InvalidArgumentError('Give a whole number from 1 to 99.')
+  if (!/^[1-9]\d{0,5}$/.test(text)) throw new InvalidArgumentError('Give a whole number from 1 to 999999.')
   return Number(text)
 }
 
@@ -187,6 +203,14 @@ try {
       ),
     )
     .option('--rounds <count>', 'rounds of each event', count, 5)
+    .option('--minutes <count>', 'duration of standby-chaos', count, 30)
+    .option('--seed <number>', 'repeat the faults of an earlier standby-chaos', count)
+    .addOption(
+      new Option(
+        '--databases <names...>',
+        "Gitea's databases in standby-chaos; the other standby groups take the first",
+      ).choices(DATABASES),
+    )
     .option('--short', 'one round of some rows, judged by what also holds on a busy machine')
     .option('--json', 'print every round as JSON instead of the table')
     .option('--deb <file>', 'install this package instead of building one')

@@ -6,11 +6,9 @@ import { makeImages } from '../machines/images.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { killAgent } from '../rows/agent-trouble.ts'
 import { eventually, type Scene } from '../scenes.ts'
-import { Writer } from './writer.ts'
+import { NEW_USER, Writer } from './writer.ts'
 
 const COMPOSE = readFileSync(join(import.meta.dirname, 'compose.yaml'), 'utf8')
-const NEW_USER =
-  'gitea admin user create --username ada --email ada@example.com --random-password --must-change-password=false --access-token'
 
 /** The first scene makes it. */
 let writer: Writer
@@ -23,9 +21,7 @@ export const GITEA: readonly Scene<ProjectSite>[] = [
       const [, n2] = site.lab.hosts
       await makeImages(n2, 'gitea', 'postgres', 'redis')
       await deploy(site, 1)
-      const [, token = ''] =
-        /\b([0-9a-f]{40})\b/.exec(await n2.must(`docker exec -u git gitea ${NEW_USER}`)) ?? []
-      writer = new Writer(site.lab, token)
+      writer = new Writer(site.lab, 'git.example.com', await n2.must(`docker exec -u git gitea ${NEW_USER}`))
       await writer.start()
     },
   },
@@ -87,9 +83,9 @@ export const GITEA: readonly Scene<ProjectSite>[] = [
     }) {
       await n1.must(`docker exec $(docker ps -qf label=com.docker.compose.service=db) psql -U gitea -c 'delete from issue where index = 2'
         docker exec gitea sh -c 'rm $(find /data -path "*/attachments/*" -type f)'`)
-      const { lost } = await writer.check()
-      if (lost[0] !== 'issue 2' || !lost[1]?.startsWith('/attachments/'))
-        throw new Error(`it misses ${lost.join(', ')}`)
+      const { lost, torn } = await writer.check()
+      if (lost.length !== 1 || lost[0] !== writer.writes[1] || torn.length === 0)
+        throw new Error(`it misses ${JSON.stringify(lost)} and ${torn.length} files`)
     },
   },
 ]
@@ -121,11 +117,11 @@ async function failsNothing(site: ProjectSite, what: string, act: () => Promise<
 
 /** Answers how many writes were not acknowledged. */
 async function losesNothing(site: ProjectSite, what: string, act: () => Promise<unknown>): Promise<number> {
-  const { acknowledged, failed, gapMs } = await writer.during(act)
-  const { written, lost } = await eventually('Gitea lists its issues', () => writer.check())
+  const { acknowledged, failures, gapMs } = await writer.during(act)
+  const { lost, torn } = await eventually('Gitea lists its issues', () => writer.check())
   site.options.tell(
-    `${what}: ${acknowledged} writes acknowledged, ${failed} failed, none for ${(gapMs / 1000).toFixed(1)} s; ${lost.length} of all ${written} lost`,
+    `${what}: ${acknowledged} writes acknowledged, ${failures.length} failed, none for ${(gapMs / 1000).toFixed(1)} s; ${lost.length} of all ${writer.writes.length} lost`,
   )
-  if (lost.length > 0) throw new Error(`Gitea has lost ${lost.join(', ')}`)
-  return failed
+  if (lost.length + torn.length > 0) throw new Error(`Gitea has lost ${JSON.stringify([...lost, ...torn])}`)
+  return failures.length
 }

@@ -52,7 +52,7 @@ export function mixedHosts(): Promise<[HostModel, HostModel, HostModel]> {
   return Promise.all([
     dockerHosts(),
     modelOf(debianRoot([...NEWER, 'ufw'], 'trixie'), 'overlay2'),
-    modelOf(debianRoot(NEWER, 'forky'), 'containerd'),
+    modelOf(debianRoot([...NEWER, 'mount'], 'forky'), 'containerd'),
   ])
 }
 

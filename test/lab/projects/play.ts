@@ -5,7 +5,7 @@ import type { Group } from './groups.ts'
 import { ProjectSite, type SiteOptions } from './site.ts'
 
 /** For the command line, where it stands among the rows. */
-export const PROJECTS = { name: 'projects', what: 'all of the following' }
+export const PROJECTS = { name: 'projects', what: 'all groups that begin with projects-' }
 
 /** Plays groups of scenes on hosts that have followed the quick start. They are of no use for other rows afterwards. */
 export async function playProjects(

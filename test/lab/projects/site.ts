@@ -1,12 +1,17 @@
 import { api } from '../contenders/constellation.ts'
 import { asAdmin, type Lab, quoted } from '../lab.ts'
 import { eventually } from '../scenes.ts'
+import type { GiteaDatabase } from '../standby/compose.ts'
 
 /** How much to play, and where the progress and the figures go. */
 export interface SiteOptions {
   /** The value of `--rounds`: 5 by default, 1 with `--short`. */
   readonly rounds: number
   readonly isShort: boolean
+  /** The values of `--minutes`, `--seed` and `--databases`. */
+  readonly minutes: number
+  readonly seed?: number
+  readonly databases?: readonly GiteaDatabase[]
   tell(line: string): void
 }
 

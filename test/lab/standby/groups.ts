@@ -1,0 +1,22 @@
+import type { Group } from '../projects/groups.ts'
+import { CHAOS } from './chaos.ts'
+import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
+import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
+
+/** For the command line, where it stands among the rows. */
+export const STANDBY = { name: 'standby', what: 'all of the following, on disks that lose unsynced writes' }
+
+export const STANDBY_GROUPS: readonly Group[] = [
+  { name: 'standby-light', what: 'a takeover and a move of one small container', scenes: [LIGHT] },
+  { name: 'standby-takeover', what: "a power cut of Gitea's holder for each round", scenes: [TAKEOVER] },
+  { name: 'standby-moves', what: 'move, drain and reboot with 2 GB', scenes: [MOVES] },
+  { name: 'standby-pauses', what: 'the pause for a snapshot, with 200 MB and 2 GB', scenes: [PAUSES] },
+  {
+    name: 'standby-conversion',
+    what: '--standby and --no-standby for a running project',
+    scenes: [CONVERSION],
+  },
+  { name: 'standby-history', what: 'restore, and rollback --with-data', scenes: [HISTORY] },
+  { name: 'standby-blackout', what: 'a power cut of all hosts, and a late holder', scenes: [BLACKOUT] },
+  { name: 'standby-chaos', what: 'random faults for --minutes, with three databases', scenes: [CHAOS] },
+]
