@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { ByteReader } from '../../runtime/byte-reader.ts'
+import { abortable } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { containersOf, pathOfPlace } from './engine-view.ts'
 import { PoolError } from './errors.ts'
@@ -7,7 +8,14 @@ import { resultOf } from './exchange.ts'
 import type { StoredPool } from './helper/stored-pool.ts'
 import type { HelperContainer } from './helper-container.ts'
 import type { CopyOrder, Pool, PoolContents, PoolSpace, SnapshotOrder } from './pool.ts'
-import { checkedName, type HelperArguments, type HelperResult, MOUNT_NAME, POOL_NAME } from './protocol.ts'
+import {
+  checkedName,
+  type HelperArguments,
+  type HelperResult,
+  MOUNT_NAME,
+  POOL_NAME,
+  sliceOf,
+} from './protocol.ts'
 
 const SNAPSHOT_TRIES = 3
 
@@ -45,6 +53,13 @@ export class HostPool implements Pool {
       .filter(({ State }) => State.Running)
       .map(({ Name }) => Name.slice(1))
       .sort()
+  }
+
+  async cgroupParent(signal: AbortSignal): Promise<string | null> {
+    const { CgroupDriver } = await this.#engine.use(signal, (client, abortSignal) =>
+      abortable(client.info(), abortSignal),
+    )
+    return CgroupDriver === 'systemd' ? sliceOf(this.#name) : null
   }
 
   async snapshot(

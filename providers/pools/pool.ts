@@ -52,6 +52,11 @@ export interface Pool {
   deleteLive(epoch: number, signal: AbortSignal): Promise<void>
   /** Returns the names of the running containers that can write to the pool. */
   writers(signal: AbortSignal): Promise<readonly string[]>
+  /**
+   * Returns the `cgroup_parent` for the containers that write to the pool or have the label of its snapshots; null if the engine does
+   * not use systemd. Without it, a health check or `docker exec` that begins during the pause of a snapshot fails instead of waiting.
+   */
+  cgroupParent(signal: AbortSignal): Promise<string | null>
   /** Creates a snapshot, and returns for how many milliseconds containers were frozen. Returns null if nothing has changed. */
   snapshot(order: SnapshotOrder, signal: AbortSignal): Promise<number | null>
   deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void>

@@ -4,13 +4,13 @@ import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { rmdir } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { PoolError } from '../errors.ts'
 import { HELPER_PATHS } from '../invocation.ts'
-import type { FreezeTarget } from '../protocol.ts'
+import { type FreezeTarget, SLICE_NAME } from '../protocol.ts'
 import { start } from './programs.ts'
 
 const FREEZE_MS_MAX = 1900
@@ -140,8 +140,9 @@ function groupOf(pid: number, id: string, controller: string): string | null {
 
 function freezerOf(pid: number, id: string): Freezer | null {
   for (const version of VERSIONS) {
-    const folder = groupOf(pid, id, version.controller)
-    if (folder !== null && existsSync(join(folder, version.file))) return { ...version, folder }
+    const own = groupOf(pid, id, version.controller)
+    if (own === null || !existsSync(join(own, version.file))) continue
+    return { ...version, folder: SLICE_NAME.test(basename(dirname(own))) ? dirname(own) : own }
   }
   return null
 }

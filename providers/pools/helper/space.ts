@@ -105,10 +105,12 @@ export class ImageGrowth {
     const { path, allocation } = this.#mounted
     if (statSync(path).dev !== this.#deviceId) throw new Error('the pool has been unmounted')
     const read = (name: string): number => Number(readFileSync(`${allocation}/${name}`, 'latin1'))
+    // Data pass through these counters in this order before statfs has them.
+    const unwritten = read('data/bytes_may_use') + read('data/bytes_reserved')
     const { blocks, bavail, bfree, bsize } = statfsSync(path)
     const sizeBytes = blocks * bsize
-    const unwritten = read('data/bytes_may_use')
-    const forMetadata = sizeBytes - read('data/disk_total') - read('metadata/disk_used')
+    const assigned = read('data/disk_total') + read('system/disk_total') + 2 * read('global_rsv_size')
+    const forMetadata = sizeBytes - assigned - read('metadata/disk_used')
     return {
       sizeBytes,
       usedBytes: sizeBytes - bfree * bsize + unwritten,

@@ -7,9 +7,9 @@ import type { PoolSpace } from '../pool.ts'
 import { MOUNT_NAME } from '../protocol.ts'
 import { mountImage } from './devices.ts'
 import { diskUsage } from './host-paths.ts'
-import { logFailure, run } from './programs.ts'
+import { flush, logFailure, run } from './programs.ts'
 import { ImageGrowth, preallocate, pressureAt, spareBytes } from './space.ts'
-import { deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
+import { commitDeletions, deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
 
 /** The target of the link `live` while there are no data for containers. Docker cannot create folders through a dangling link. */
 export const NO_LIVE = 'unavailable'
@@ -25,6 +25,7 @@ export class PoolStorage {
   readonly #subvolume: string
   readonly #mounts = new SerialQueue()
   #isPrepared = false
+  #committing: Promise<void> | null = null
   #growth: ImageGrowth | null = null
   #measured = { bytes: 0, at: Number.NEGATIVE_INFINITY }
 
@@ -62,6 +63,8 @@ export class PoolStorage {
       } else if (!isMounted) await this.#mountSubvolume()
       for (const name of FOLDERS) await mkdir(join(this.path, name), { recursive: true })
       if (!(await exists(join(this.path, 'live')))) await symlink(NO_LIVE, join(this.path, 'live'))
+      // An earlier helper may have ended between a change and its flush.
+      await flush(this.path)
       this.#isPrepared = true
     })
   }
@@ -84,7 +87,18 @@ export class PoolStorage {
   }
 
   async maintain(): Promise<PoolSpace> {
-    if (this.#growth !== null) return this.#growth.maintain()
+    const space = await (this.#growth?.maintain() ?? this.#nativeSpace())
+    // What btrfs has freed counts only after its next commit, which could be 30 s away.
+    if (space.pressure !== 'none')
+      this.#committing ??= commitDeletions(this.path)
+        .catch(logFailure)
+        .finally(() => {
+          this.#committing = null
+        })
+    return space
+  }
+
+  async #nativeSpace(): Promise<PoolSpace> {
     if (performance.now() - this.#measured.at > MEASURE_EVERY_MS) {
       this.#measured.at = performance.now()
       const measuring = this.#measure().catch(logFailure)
