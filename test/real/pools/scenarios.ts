@@ -1,5 +1,8 @@
 import t from 'tap'
+import { faultScenarios } from './faults.ts'
+import { fileScenarios } from './files.ts'
 import { PoolSite } from './site.ts'
+import { snapshotScenarios } from './snapshots.ts'
 import { streamScenarios } from './streams.ts'
 
 t.setTimeout(240_000)
@@ -8,4 +11,7 @@ t.test('pools on a real Docker engine', { timeout: 240_000 }, async (t) => {
   t.teardown(() => site.close())
   await site.start()
   await streamScenarios(t, site)
+  await snapshotScenarios(t, site)
+  await fileScenarios(t, site)
+  await faultScenarios(t, site)
 })

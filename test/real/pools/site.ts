@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { HELPER_LABELS } from '../../../providers/pools/definition.ts'
 import { HostPools } from '../../../providers/pools/host-pools.ts'
-import type { Pool } from '../../../providers/pools/pool.ts'
+import type { Pool, Pools } from '../../../providers/pools/pool.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { RealEngine } from '../docker/engine.ts'
 
@@ -41,7 +41,7 @@ export async function transfer(from: Pool, to: Pool, name: string, parent: strin
 }
 
 /** Creates a pool with an empty subvolume for epoch 1. */
-export async function livePool(pools: HostPools, name: string, dataBytes = 0): Promise<Pool> {
+export async function livePool(pools: Pools, name: string, dataBytes = 0): Promise<Pool> {
   await pools.create(name, dataBytes, signal)
   await pools.get(name).createLive(1, null, signal)
   return pools.get(name)
