@@ -37,9 +37,9 @@ interface Choice {
 /** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
 export class LocalData implements RunnerData {
   readonly #host: DataHost
-  readonly #standbys: () => Pick<Standbys, 'open' | 'remove'>
+  readonly #standbys: () => Standbys
 
-  constructor(host: DataHost, standbys: () => Pick<Standbys, 'open' | 'remove'>) {
+  constructor(host: DataHost, standbys: () => Standbys) {
     this.#standbys = standbys
     this.#host = host
   }
@@ -77,6 +77,10 @@ export class LocalData implements RunnerData {
       tarOf(posix.basename(path), content, owner),
       signal,
     )
+  }
+
+  async cgroupParentOf(project: Project, signal: AbortSignal): Promise<string | null> {
+    return isPooled(project) ? this.#standbys().keeperOf(project).pool.files.cgroupParent(signal) : null
   }
 
   async remove(project: Project, signal: AbortSignal): Promise<void> {

@@ -41,6 +41,8 @@ export interface RunnerData {
    * @throws DockerError
    */
   writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void>
+  /** Returns `Pool.cgroupParent` for a project whose data are in a pool; otherwise null. @throws DockerError */
+  cgroupParentOf(project: Project, signal: AbortSignal): Promise<string | null>
   /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */
   remove(project: Project, signal: AbortSignal): Promise<void>
 }

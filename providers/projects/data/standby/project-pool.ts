@@ -39,6 +39,8 @@ export class ProjectPool {
   space: PoolSpace | null = null
   pauseMs: number | null = null
   readonly #queue = new SerialQueue()
+  /** The epoch at which the link `live` is known to point. Setting the link flushes the pool, which is too dear for every round. */
+  #activeEpoch: number | null = null
 
   constructor(name: string, host: PoolHost) {
     this.name = name
@@ -97,8 +99,10 @@ export class ProjectPool {
       )
     if (!this.exists) await pools.create(this.name, 0, signal)
     await this.retire(project, signal)
+    if (this.#activeEpoch === epoch.number && this.live.includes(epoch.number)) return
     await this.files.createLive(epoch.number, epoch.base, signal)
-    if (!this.live.includes(epoch.number)) await this.#read(signal)
+    this.#activeEpoch = epoch.number
+    await this.#read(signal)
   }
 
   /** Deletes the subvolumes of epochs that have ended on this host. Writes that no other host has are kept as a snapshot. */

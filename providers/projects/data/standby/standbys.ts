@@ -86,12 +86,12 @@ export class Standbys {
   /** Checks the data before a start, and returns their locations. @throws ProjectError, PoolError, DockerError, NotYet */
   async open(opening: PoolOpening): Promise<DataLocations> {
     await requireStillHolder(opening, this.#with)
-    return openPool(this.#keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
+    return openPool(this.keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
   }
 
   /** Returns the steps that this host takes as the target of a move of a pool. */
   stepsOf(kind: PoolMoveKind, attempt: Omit<PoolMoveAttempt, 'keeper'>): MoveSteps {
-    return STEPS[kind]({ ...attempt, keeper: this.#keeperOf(attempt.project) })
+    return STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })
   }
 
   /** Deletes the pools of a project that is removed with its data. @throws ProjectError, PoolError, DockerError */
@@ -132,8 +132,8 @@ export class Standbys {
     }
   }
 
-  /** A holder that boots without a quorum gets its keeper from the runner's saved record. */
-  #keeperOf(project: PooledProject): PoolKeeper {
+  /** Returns the keeper of a project's pool. A holder that boots without a quorum gets its keeper from the runner's saved record. */
+  keeperOf(project: PooledProject): PoolKeeper {
     const { name, standby } = project
     const known = this.keepers.get(name)
     if (known?.pool.name === standby.pool) return known
@@ -156,7 +156,7 @@ export class Standbys {
     this.#isConfirmed = true
     this.#sweeping.start()
     for (const project of store.projects.values.values())
-      if (project.standby !== undefined) this.#keeperOf(project as PooledProject).take(project)
+      if (project.standby !== undefined) this.keeperOf(project as PooledProject).take(project)
     for (const [name, keeper] of this.keepers) {
       if (store.projects.values.get(name)?.standby !== undefined) continue
       this.keepers.delete(name)

@@ -56,6 +56,7 @@ export interface ModelService {
     readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number }
   }
   readonly depends_on?: Readonly<Record<string, { readonly condition?: string; readonly restart?: boolean }>>
+  readonly cgroup_parent?: string
   readonly healthcheck?: {
     readonly test?: readonly string[]
     readonly disable?: boolean

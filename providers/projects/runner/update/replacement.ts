@@ -164,7 +164,7 @@ export class Replacement {
   async #create(all: readonly ProjectContainer[], signal: AbortSignal): Promise<ProjectContainer[]> {
     const { name, containers, versions } = this.#context
     const { plan, bindings } = this.#goal
-    const service = await this.#withEarlyChecks(signal)
+    const service = await this.#inCgroupOfPool(await this.#withEarlyChecks(signal), signal)
     const scale = this.#othersIn(all).length + service.replicas
     await versions.create(async () => {
       await this.#context.with.subnets.create(
@@ -192,6 +192,14 @@ export class Replacement {
     )
     const check = (Config as { Healthcheck?: ImageCheck } | null)?.Healthcheck ?? {}
     return { ...service, definition: withStartInterval(service.definition, check) }
+  }
+
+  /** Returns the service with the control group that snapshots freeze, unless the file chooses its own. */
+  async #inCgroupOfPool(service: ServicePlan, signal: AbortSignal): Promise<ServicePlan> {
+    const parent = await this.#context.with.data.cgroupParentOf(this.#context.project, signal)
+    return parent === null
+      ? service
+      : { ...service, definition: { cgroup_parent: parent, ...service.definition } }
   }
 
   async #makeRoom(
