@@ -46,18 +46,18 @@ export class ContainerWatch {
       host.enter()
       const root = `/proc/${host.pid}/root`
       const slice = `${root}/sys/fs/cgroup/system.slice`
-      return readdirSync(slice).some((group) =>
+      return groupsIn(slice).some((group) =>
         unlessGone(
           () =>
             this.#projectOf(root, group) === this.#project &&
-            readFileSync(`${slice}/${group}/cgroup.events`, 'utf8').includes('populated 1'),
+            readFileSync(`${group}/cgroup.events`, 'utf8').includes('populated 1'),
         ),
       )
     })
   }
 
   #projectOf(root: string, group: string): string | undefined {
-    const id = /^docker-(\w+)\.scope$/.exec(group)?.[1]
+    const id = /\/docker-(\w+)\.scope$/.exec(group)?.[1]
     if (id !== undefined && !this.#projects.has(group)) {
       const { Config } = JSON.parse(
         readFileSync(`${root}/var/lib/docker/containers/${id}/config.v2.json`, 'utf8'),
@@ -66,6 +66,10 @@ export class ContainerWatch {
     }
     return this.#projects.get(group)
   }
+}
+
+function groupsIn(slice: string): string[] {
+  return readdirSync(slice).flatMap((name) => (name.endsWith('.slice') ? groupsIn(`${slice}/${name}`) : `${slice}/${name}`))
 }
 
 /** A host or a container may end while its files are read. */
