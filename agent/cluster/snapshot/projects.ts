@@ -21,7 +21,8 @@ export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] 
 
 /**
  * The records of projects replace those of the cluster. But files that no record names are deleted within seconds, so the cluster
- * keeps its own record of a project where that of the snapshot could not run.
+ * keeps its own record of a project where that of the snapshot could not run. It also keeps that of a project with a standby, because
+ * an old record may name a former holder, or volumes from before a conversion.
  */
 export function decideProjects(
   saved: readonly KeyRecord[],
@@ -33,7 +34,12 @@ export function decideProjects(
   const canRun = (project: Project): boolean =>
     !isRemoved(project) && sealedNamesOf(project, liveVersions(project)).every(readable.value)
   const broken = new Set(theirs.filter((project) => !canRun(project)).map(({ name }) => name))
-  const kept = ours.filter(({ name }) => broken.has(name))
+  const pooled = projectsIn(present).filter(
+    ({ name, standby }) => standby ?? theirs.find((each) => each.name === name)?.standby,
+  )
+  const others = ours.filter(({ name }) => !pooled.some((each) => each.name === name))
+  const spared = others.filter(({ name }) => broken.has(name))
+  const kept = [...spared, ...pooled]
   const isKept = (record: KeyRecord): boolean => kept.some(({ name }) => name === nameOf(record))
   const records = [...saved.filter((record) => !isKept(record)), ...present.filter(isKept)]
 
@@ -41,17 +47,21 @@ export function decideProjects(
   const known = new Set(ours.flatMap(({ versions }) => builtImagesOf(versions)))
   const needsBuild = (project: Project): boolean =>
     builtImagesOf(liveVersions(project)).some((image) => !known.has(image))
-  const dropped = ours.filter(({ name }) => !saved.some((record) => nameOf(record) === name))
+  const dropped = others.filter(({ name }) => !saved.some((record) => nameOf(record) === name))
   const warning = (projects: readonly Project[], text: (names: string) => string): readonly string[] =>
     projects.length === 0 ? [] : [text(quoted(projects.map(({ name }) => name)))]
-  const restored = saved.length - kept.length
+  const restored = saved.filter((record) => !isKept(record)).length
   return {
-    outcome: saved.length === 0 ? 'absent' : restored === 0 ? 'kept' : 'restored',
+    outcome: records.length === 0 ? 'absent' : restored === 0 ? 'kept' : 'restored',
     detail: [
       ...(restored === 0 ? [] : [counted(restored, 'project')]),
       ...named(
         'not restored, because the version in the snapshot could not run',
-        kept.map(({ name }) => name),
+        spared.map(({ name }) => name),
+      ),
+      ...named(
+        'kept as they are, because with a standby only the present record says where the data are',
+        pooled.map(({ name }) => name),
       ),
       ...named(
         'dropped from this cluster',

@@ -4,7 +4,7 @@ import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
 import { planRestore, type ReplicaNode } from '../../../../agent/cluster/snapshot/plan.ts'
-import { kindOf, nameOf, TOKEN_SECRETS } from '../../../../agent/security/secrets/names.ts'
+import { kindOf, nameOf, PROJECTS_PREFIX, TOKEN_SECRETS } from '../../../../agent/security/secrets/names.ts'
 import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
 import {
@@ -18,6 +18,7 @@ import {
   SETTINGS_KEY,
   SOURCES_PREFIX,
 } from '../../../../consensus/client.ts'
+import { PROJECT_EXAMPLE } from '../../../../providers/projects/store.ts'
 import { Machine } from '../../../consensus/state/machine.ts'
 import { openAuthority, sealAuthority } from '../../security/tls/sealed.ts'
 import { META } from './fixtures.ts'
@@ -373,4 +374,34 @@ t.test('a restore warns of projects that it drops, and of built images that may 
   const [saved, other] = [project('shop', 'a', KEY, built), project('blog', 'b', KEY)]
   t.match(projectsAfter(saved, { present: other }), ['a', /^"shop" .*build/, /lacks "blog".*deploy/])
   t.same(projectsAfter(saved, { present: saved }), ['a'])
+})
+
+t.test('the cluster keeps its record of a project that has or had a standby', async (t) => {
+  const shop = (node: string, standby?: object) => {
+    const project = {
+      ...PROJECT_EXAMPLE,
+      name: 'shop',
+      wanted: 'running',
+      versions: [],
+      assignments: [],
+      outcomes: [],
+      homes: [{ node, places: {} }],
+      standby,
+    }
+    return [record(`${PROJECTS_PREFIX}shop`, JSON.stringify(project))]
+  }
+  const holderAfter = (saved: readonly KeyRecord[], present: readonly KeyRecord[]) =>
+    plan(saved, { present })
+      .records.filter(({ key }) => key.startsWith(PROJECTS_PREFIX))
+      .map(({ value }) => JSON.parse(Buffer.from(value).toString()).homes[0].node)
+  t.same(holderAfter(shop('old'), shop('now', {})), ['now'])
+  t.same(holderAfter(shop('old', {}), shop('now')), ['now'])
+  t.same(holderAfter([], shop('now', {})), ['now'])
+  t.same(holderAfter(shop('old', {}), []), ['old'])
+  t.same(holderAfter(shop('old'), shop('now')), ['old'])
+  const { parts, warnings } = plan([], { present: shop('now', {}) }).report
+  t.match(
+    [parts.find(({ part }) => part === 'projects'), warnings],
+    [{ outcome: 'kept', detail: /standby.*"shop"$/ }, []],
+  )
 })
