@@ -17,7 +17,7 @@ export function thenStandby(goal: WatchGoal, first: ProjectDetail, isWanted: boo
     if (move !== null || standby?.state === 'converting') return null
     const done = moved?.text ?? verdict.text
     if (standby === undefined)
-      return { result: isWanted ? 'failed' : 'done', text: `${done}; it has no standby` }
+      return { result: isWanted ? 'failed' : 'done', text: moved?.text ?? `${done}; it has no standby` }
     if (!isWanted) return { result: 'failed', text: 'somebody has asked for a standby again' }
     if (standby.state === 'armed' || standby.state === 'manual')
       return { result: 'done', text: `${done}; ${standby.text}` }

@@ -83,7 +83,9 @@ export function surveyRemarks(
       `${listed(survey.silent)} did not answer; containers or data that "${name}" has there are not taken over`,
     )
   const outdated = survey.outdated.map(({ node }) => node)
-  if (outdated.length > 0 && !modeOf(project).hasLocalData)
+  // A new project with a standby has a home before it has data.
+  const beginsEmpty = project.homes.every(({ places }) => project.standby && Object.keys(places).length === 0)
+  if (outdated.length > 0 && beginsEmpty)
     refuse(
       `the data of "${name}" on ${listed(outdated)} were left behind by a move, and no host that answers has the newer ones`,
       `bring back the host that they were moved to, or deploy under another name with --name; ${survey.outdated.map(({ node, places }) => leftBehindText(node, places)).join('; ')}`,

@@ -1,3 +1,5 @@
+import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
+import { isRemoved } from '../../../../providers/projects/record.ts'
 import { placeName } from '../api/detail.ts'
 import type { PlanRemarks } from './adoption.ts'
 import type { DeployChange } from './effects.ts'
@@ -14,14 +16,19 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
   const remarks: PlanRemarks = { refusals: [], notes: [] }
   const refuse = (message: string, remedy: string) => remarks.refusals.push({ where: null, message, remedy })
   const note = (message: string) => remarks.notes.push({ where: null, message })
-  if (next.standby?.isWanted && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
+  if (next.standby && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
     if (version.shape.services.every((each) => declaredVolumes(inquiry, version, each.name)))
       refuse(
         `"${name}" has no local data, so a standby has nothing to copy`,
-        `${old?.standby || found ? 'add --no-standby' : 'leave out --standby'}; another host takes over a project without local data anyway`,
+        `${old?.standby || found ? 'first deploy the version with data with --no-standby' : 'leave out --standby'}; another host takes over a project without local data anyway`,
       )
-    else note('the files name no local data, so the standby is of use only if an image has a VOLUME')
+    else if (next.standby.isWanted)
+      note('the files name no local data, so the standby works only if an image has a VOLUME')
   }
+  if (found || (old !== null && isRemoved(old) && isPooled(old)))
+    note(
+      `the project had a standby, and continues with the data and snapshots in its pool on ${dataHolderOf(next)}`,
+    )
   if (!found) return remarks
   for (const { node, places } of survey?.homes ?? [])
     refuse(
@@ -32,7 +39,6 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
         .join(', ')}`,
       'save and delete the data that you do not want, or deploy under another name with --name',
     )
-  note(`the project had a standby, and continues with the data and snapshots in its pool on ${found.node}`)
   if (found.base !== null)
     note(
       `warning: ${found.node} has only the standby's copy from ${new Date(found.newestAtMs).toISOString()}, so later writes are missing`,

@@ -53,6 +53,10 @@ function tiedLines({ next, hosts }: DeployChange): string[] {
     verdict,
     'the project stops briefly while its data are copied out of the pool',
     'the pools on all hosts are then deleted, with all snapshots',
+    ...next.standby.includes.map(
+      (path) =>
+        `${JSON.stringify(path)} on ${hosts[0]} receives its data back, so move its old contents aside first`,
+    ),
   ]
 }
 

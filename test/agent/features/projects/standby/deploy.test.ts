@@ -76,6 +76,12 @@ t.test('refusals come before any change', async (t) => {
 
 t.test('a project without a record continues with its pool', async (t) => {
   const { deploy, world, record } = await site(t)
+  world.survey = { outdated: AT_N1.homes, silent: ['n2'] }
+  t.match(
+    await deploy('-d --standby --on n1'),
+    { code: 1, err: /left behind/ },
+    'it does not begin in an empty pool',
+  )
   world.survey = { pool: FOUND, ...AT_N1 }
   t.match(await deploy('-d'), { code: 1, err: /on n3, and other data on n1/ })
   world.survey = { pool: FOUND, silent: ['n2'] }
