@@ -160,6 +160,8 @@ export interface Move {
 export interface ChangeOutcome {
   /** The number of the version, or the id of the move. */
   readonly of: number | string
+  /** Of the move of a pool. */
+  readonly kind?: PoolMoveKind
   readonly result: 'done' | 'failed' | 'given-up'
   /** One line for people. */
   readonly text: string

@@ -16,7 +16,7 @@ export function drainCommand(io: CliIo): Command {
   return clientCommand(
     'drain',
     'Prepare a node for a stop: it gets no traffic and gives up its leases. ' +
-      'Waits until it holds no lease, does not lead, and the projects that can move have moved. The drain outlives restarts and lasts until `uncordon`.',
+      'Waits until it holds no lease, does not lead, and the projects that can move or have a standby have left it. The drain outlives restarts and lasts until `uncordon`.',
     ['constellation drain n2 && ssh n2 systemctl stop constellation', 'constellation drain n2 --timeout 300'],
   )
     .argument('<node>', 'name or id of the node')

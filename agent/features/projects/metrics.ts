@@ -1,3 +1,4 @@
+import type { PoolStatus } from '../../../providers/projects/data/standby/status.ts'
 import type { ChangeOutcome } from '../../../providers/projects/project.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStatus } from '../../../providers/projects/schedule/summary.ts'
@@ -67,4 +68,56 @@ export function setUpMetrics(
       counted.set(name, Math.max(sinceMs, ...fresh.map(({ atMs }) => atMs)))
     }
   })
+}
+
+/** Publishes the figures of this host's own pools. */
+export function setUpPoolMetrics(
+  host: Pick<Host, 'metrics' | 'isAccessOff'>,
+  ownPools: () => ReadonlyMap<string, PoolStatus>,
+): void {
+  const group = new MetricGroup(host.metrics, 'constellation_project_')
+  const add = (
+    name: string,
+    help: string,
+    merged: 'sum' | 'maximum',
+    read: (pool: PoolStatus) => number | null,
+  ): void =>
+    group.readGauges(
+      name,
+      `${help} With access control the label is empty, and the value is the ${merged}.`,
+      ['project'],
+      () => {
+        const series = new Map<string, number>()
+        for (const [project, pool] of ownPools()) {
+          const [label, value] = [host.isAccessOff() ? project : '', read(pool)]
+          const before = series.get(label) ?? 0
+          if (value !== null) series.set(label, merged === 'sum' ? before + value : Math.max(before, value))
+        }
+        return [...series]
+      },
+    )
+  add(
+    'standby_age_seconds',
+    'Age of the standby copy on this host.',
+    'maximum',
+    ({ ageMs }) => ageMs && ageMs / 1000,
+  )
+  add(
+    'snapshot_pause_seconds',
+    'How long the last snapshot on this host has frozen the containers.',
+    'maximum',
+    ({ pauseMs }) => pauseMs && pauseMs / 1000,
+  )
+  add(
+    'pool_used_bytes',
+    'Data and snapshots in the pool on this host.',
+    'sum',
+    ({ space }) => space?.usedBytes ?? null,
+  )
+  add(
+    'pool_size_bytes',
+    "Size of the pool's loop file on this host.",
+    'sum',
+    ({ space }) => space?.sizeBytes ?? null,
+  )
 }

@@ -7,7 +7,7 @@ import { setUpApi } from './api/part.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFindings } from './findings/findings.ts'
 import { setUpLogs } from './logs/part.ts'
-import { setUpMetrics } from './metrics.ts'
+import { setUpMetrics, setUpPoolMetrics } from './metrics.ts'
 import type { ProjectsOptions } from './settings.ts'
 import { setUpData } from './wiring/data.ts'
 import { setUpImages } from './wiring/images.ts'
@@ -42,4 +42,5 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpLogs(host, store)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)
+  setUpPoolMetrics(host, data.ownPools)
 }

@@ -22,9 +22,10 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   const { rollout, move } = after
   const events: ProjectEvent[] = []
   if (before !== null && before.wanted !== after.wanted) events.push(changed(WANTED[after.wanted]))
-  for (const { of, result, text } of after.outcomes) {
+  for (const { of, kind, result, text } of after.outcomes) {
     if (before?.outcomes.some((each) => each.of === of)) continue
-    const what = typeof of === 'number' ? 'a rollout' : 'a move'
+    const what =
+      typeof of === 'number' ? 'a rollout' : kind && result === 'done' ? POOL_MOVE_NAMES[kind] : 'a move'
     events.push({
       type: result === 'failed' ? 'project-failed' : 'project-changed',
       text: `has ended ${what}: ${text}`,

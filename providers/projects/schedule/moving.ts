@@ -56,7 +56,10 @@ export function endMove(
   text: string,
   atMs: number,
 ): Project {
-  return withOutcome({ ...project, move: null }, { of: move.id, result, text, atMs })
+  return withOutcome(
+    { ...project, move: null },
+    { of: move.id, ...(move.kind && { kind: move.kind }), result, text, atMs },
+  )
 }
 
 /** Replaces `from` with `to` among the hosts that `--on` names, and forgets any former home on `to`, whose data are now stale. */

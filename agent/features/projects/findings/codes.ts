@@ -32,6 +32,68 @@ export const PROJECT_CODES = {
     remedy:
       'Bring the host back. If it is lost for good, the finding has the `constellation projects move` that starts the project on another host.',
   },
+  'project-takeover-waits': {
+    check: 'projects',
+    severity: 'fail',
+    dependsOn: STALE,
+    meaning:
+      'The host of a project with a standby is away, and the standby does not take over by itself: the takeover is manual, or the copy is too old or out of reach.',
+    remedy:
+      'Bring the host back, which loses nothing. Or make sure that it is off, and run `sudo constellation projects takeover NAME` to go on with the copy.',
+  },
+  'project-taken-over': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'The standby of a project has taken over, without the writes since its last copy. This is reported until the project has a standby again, and for ten minutes at most.',
+    remedy: 'Bring the old host back. It becomes the standby, and keeps its unsent writes in a snapshot.',
+  },
+  'project-standby-missing': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 20_000,
+    dependsOn: STALE,
+    meaning:
+      'The standby of a project is away, or no host can be the standby. The project would not survive the loss of its host.',
+    remedy:
+      'Bring the standby back, or add a host with `sudo constellation setup --projects`. Another host is filled after five minutes, unless you chose the standby with `--standby-on`.',
+  },
+  'project-standby-lagging': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 10_000,
+    dependsOn: STALE,
+    meaning:
+      "The standby of a project is up, but has no copy of the holder's data from the last 30 seconds. No automatic takeover is possible until it has caught up.",
+    remedy:
+      '`constellation projects NAME` says why. Check the disks of both hosts and the network between them, or deploy with `--standby-on` to choose another host.',
+  },
+  'project-unsent-writes': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A host had writes that it had not sent to the standby before a takeover. They are kept in a snapshot until you delete it, and are never merged.',
+    remedy:
+      '`constellation projects snapshots NAME` shows the folder in which you can read the files. The finding has the commands that restore or delete the snapshot.',
+  },
+  'project-pool-tight': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      "The pool of a project cannot grow, because the host's disk is nearly full. Old snapshots are deleted first, then copying stops, and finally the application's writes fail.",
+    remedy:
+      'Free space on the disk that holds `projects.data_dir` on that host. The pool then grows by itself.',
+  },
+  'project-pool-failing': {
+    check: 'projects',
+    severity: 'fail',
+    dependsOn: ['docker-forbidden', 'docker-missing'],
+    meaning:
+      "The host that runs a project cannot mount or maintain the project's pool, or cannot create snapshots in it.",
+    remedy:
+      'Check the disk and the kernel log of that host. If the pool is damaged, `sudo constellation projects takeover NAME` goes on with the copy on the standby.',
+  },
   'project-no-data': {
     check: 'projects',
     severity: 'fail',

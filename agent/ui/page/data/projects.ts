@@ -7,11 +7,14 @@ import { clock, counted, joined, listed, type StatusLabel } from './words.ts'
 export type ListedSecret = SecretList['secrets'][number]
 type Remark = DeployPlan['notes'][number] & { readonly remedy?: string }
 
-/** By the state of a project, of a copy, or of the revision that it follows. Any other is on its way, or at rest on purpose. */
+/** By the state of a project, of a copy, of its standby, or of the revision that it follows. Any other is on its way, or at rest on purpose. */
 const TONES: Readonly<Record<string, StatusLabel['tone']>> = {
   running: 'good',
   ready: 'good',
   current: 'good',
+  armed: 'good',
+  manual: 'good',
+  alone: 'warn',
   refused: 'bad',
   degraded: 'warn',
   sick: 'warn',
@@ -63,10 +66,13 @@ function hostsOf(words: readonly string[]): Placement['on'] {
 }
 
 /** One line for each thing that a deploy will do. */
-export function planLines({ services, images, data, notes }: DeployPlan): string[] {
+export function planLines({ services, images, data, survival, notes }: DeployPlan): string[] {
   return [
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
     ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),
+    ...(survival?.lines ?? []).map((line, index) =>
+      index === 0 ? `Survives its host: ${line}` : `  ${line}`,
+    ),
     ...notes.map(remarkText),
   ]
 }

@@ -62,16 +62,18 @@ export function scale(api: Api, { name, placement: { copies, cpu } }: ProjectSum
 
 export function move(
   api: Api,
-  { summary, data }: ProjectDetail,
+  { summary, data, standby }: ProjectDetail,
   from: string,
   hosts: readonly string[],
 ): Question {
   const hasData = data.some(({ scope }) => scope === 'local')
   return {
     title: `Move ${summary.name} from ${from}?`,
-    says: hasData
-      ? `It stops, its data are copied and compared, and it starts on the other host. It is down meanwhile. The old data stay on ${from}.`
-      : 'It has no local data, so the other host starts a new copy.',
+    says: standby
+      ? 'It stops briefly to send its last writes, and starts on the other host. Nothing is lost.'
+      : hasData
+        ? `It stops, its data are copied and compared, and it starts on the other host. It is down meanwhile. The old data stay on ${from}.`
+        : 'It has no local data, so the other host starts a new copy.',
     verb: 'Move',
     fields: (
       <Field label="New host">

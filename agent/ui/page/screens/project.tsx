@@ -1,6 +1,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { dataName } from '../../../../providers/projects/version.ts'
+import { lasting } from '../../../../runtime/words.ts'
 import type { ProjectDetail, ProjectList } from '../../../features/projects/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
@@ -31,6 +32,7 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
         {(project) => (
           <>
             <Copies project={project} hosts={hosts} />
+            <Standby project={project} />
             <Sources project={project} />
             {project.data.length > 0 && <Data project={project} />}
             <History project={project} />
@@ -104,6 +106,28 @@ function Copies({ project, hosts }: Props & { readonly hosts: readonly string[] 
   )
 }
 
+function Standby({ project: { standby } }: Props): VNode | null {
+  if (standby === undefined) return null
+  return (
+    <Section title="Standby" note={`The data are on ${standby.holder}`}>
+      <Table kind="states" columns={['Host', 'State', 'Details']} rows={[standby]}>
+        {({ node, state, text, ageMs }) => (
+          <tr>
+            <th scope="row">{node === null ? 'none' : <Named kind="hosts" name={node} />}</th>
+            <td>
+              <State of={state === 'waiting' ? { tone: 'bad', word: state } : standingOf(state)} />
+            </td>
+            <td>
+              <Prose text={text} />
+              {ageMs !== null && <small>The copy is {lasting(ageMs)} old</small>}
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}
+
 function Sources({ project: { follows, mounts = [] } }: Props): VNode | null {
   const rows = [
     ...(follows === undefined ? [] : [follows]),
@@ -146,7 +170,12 @@ function Data({ project }: Props): VNode {
       [dataName(key), joined([scope, ...places.map(({ node, place }) => `${place} on ${node}`)])] as const,
   )
   return (
-    <Section title="Data" note="Local data keep a project on their host">
+    <Section
+      title="Data"
+      note={
+        project.standby ? 'Local data are copied to the standby' : 'Local data keep a project on their host'
+      }
+    >
       <Facts facts={facts} />
     </Section>
   )

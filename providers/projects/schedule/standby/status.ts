@@ -95,7 +95,8 @@ function isFenced(project: PooledProject): boolean {
   )
 }
 
-function copyText(project: PooledProject, cluster: Cluster): string {
+/** Says how old the standby's copy is. */
+export function copyText(project: PooledProject, cluster: Cluster): string {
   const { node } = project.standby
   const { copiedAtMs = null, currentEpoch = null } = poolReportOf(project, node, cluster) ?? {}
   if (copiedAtMs !== null)

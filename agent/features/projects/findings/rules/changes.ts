@@ -1,8 +1,10 @@
+import { isPooled } from '../../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions, versionOf } from '../../../../../providers/projects/record.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
+import { POOL_MOVE_NAMES } from '../../../../../providers/projects/standby.ts'
 import { failureIn } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
@@ -28,6 +30,9 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
     current === null
       ? 'nothing runs'
       : `it is back at version ${current}${outdated ? ', with the old value of a secret' : ''}`
+  const withData = isPooled(project)
+    ? ' If that version has changed the data, `sudo constellation projects rollback NAME --with-data` restores them.'
+    : ''
   const { remedy } = PROJECT_CODES['project-version-failed']
   return [
     finding('project-version-failed', {
@@ -38,7 +43,10 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
         `version ${newest} of the project "${name}" failed, and ${rest}`,
         failureIn(outcome.text) ?? outcome.text,
       ),
-      remedy: current === null ? `${remedy} Or run \`sudo constellation projects remove NAME\`.` : remedy,
+      remedy:
+        current === null
+          ? `${remedy} Or run \`sudo constellation projects remove NAME\`.`
+          : remedy + withData,
     }),
   ]
 }
@@ -63,7 +71,7 @@ export function stuckMove(facts: ProjectFacts): readonly Finding[] {
   const isFlowing = report?.id === move.id && (report.state === 'copying' || report.state === 'comparing')
   const isStarting = move.step === 'starting'
   if (isFlowing || ms < (isStarting ? startingMs(project) : STEP_MS)) return []
-  const what = `the move of the project "${name}" to ${move.to} has been ${move.step} for ${lasting(ms)}`
+  const what = `${move.kind ? POOL_MOVE_NAMES[move.kind] : 'the move'} of the project "${name}" ${move.from === move.to ? 'on' : 'to'} ${move.to} has been ${move.step} for ${lasting(ms)}`
   return [stuck(facts, what, isStarting ? null : `move NAME ${argument(move.from, 'FROM')}`)]
 }
 

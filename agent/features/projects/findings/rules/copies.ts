@@ -1,4 +1,5 @@
 import { type ModeKind, modeOf } from '../../../../../providers/projects/mode.ts'
+import { isPooled } from '../../../../../providers/projects/pooled.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { withHostReplaced } from '../../../../../providers/projects/schedule/moving.ts'
@@ -13,8 +14,10 @@ import { finding } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'
 
 const AGENT_ALONE = 'If only its agent is down, the containers still run, and a published port still serves. '
+const POOLED_NO_DATA =
+  '`constellation projects NAME` says which data. Go on with the copy on the standby by `sudo constellation projects takeover NAME`, or with a snapshot by `sudo constellation projects restore NAME --at TIME`.'
 
-/** Why the copy of a lost host starts nowhere else, as a statement about that host; null if the copy is replaced. */
+/** Why the copy of a lost host starts nowhere else, as a statement about that host; null if the copy is replaced or has a standby. */
 const TIES: Readonly<Record<ModeKind, string | null>> = {
   floating: null,
   guarded: null,
@@ -100,6 +103,7 @@ export function troubledCopies({ project, summary }: ProjectFacts): readonly Fin
     if (state === 'no-data' && role === 'copy')
       return finding('project-no-data', {
         ...about,
+        ...(isPooled(project) && { remedy: POOLED_NO_DATA }),
         ...explained(
           `the project "${name}" does not start on ${node}, because its data are missing or outdated`,
           text,

@@ -1,0 +1,95 @@
+import { dataHolderOf, isPooled } from '../../../../../providers/projects/pooled.ts'
+import { isRemoved } from '../../../../../providers/projects/record.ts'
+import { type Cluster, isLost, nodeOf, statusOf } from '../../../../../providers/projects/schedule/cluster.ts'
+import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
+import { poolReportOf } from '../../../../../providers/projects/schedule/standby/choosing.ts'
+import { copyText, standbyStatusOf } from '../../../../../providers/projects/schedule/standby/status.ts'
+import type { PoolReport } from '../../../../../providers/projects/standby.ts'
+import { argument } from '../../../../../runtime/words.ts'
+import { explained, type Finding } from '../../../../findings/finding.ts'
+import { finding } from '../codes.ts'
+import type { ProjectFacts } from './facts.ts'
+
+const TAKEOVER_TOLD_MS = 600_000
+
+/** Reports a project whose holder is lost, and whose standby does not take over by itself. */
+export function waitingTakeover({ project, cluster }: ProjectFacts): readonly Finding[] {
+  const status = standbyStatusOf(project, cluster)
+  if (!isPooled(project) || status?.state !== 'waiting' || !isLost(cluster, status.holder)) return []
+  const { holder, node } = status
+  const about = { node: ifCordoned(cluster, holder), subject: project.name }
+  const down = `the project "${project.name}" is down: ${whyDown(cluster, holder)}`
+  if (statusOf(cluster, node ?? '') === 'up' && poolReportOf(project, node, cluster)?.newestEpoch)
+    return [
+      finding('project-takeover-waits', { ...about, seen: `${down}, and ${copyText(project, cluster)}` }),
+    ]
+  const seen = `${down}, and no standby with a copy is up`
+  const remedy = `Bring ${holder} or the standby back. If all copies are lost for good, restore your backup on another host and run \`sudo constellation projects move NAME OTHER --existing\`.`
+  return [finding('project-takeover-waits', { ...about, seen, remedy })]
+}
+
+/** Reports a project that runs without a usable standby, unless another finding names the cause. */
+export function unprotected(facts: ProjectFacts): readonly Finding[] {
+  const { project, cluster } = facts
+  const status = standbyStatusOf(project, cluster)
+  if (!isPooled(project) || project.move !== null || project.current === null) return []
+  if (status?.state !== 'alone' && status?.state !== 'filling') return []
+  const { state, holder, node, text } = status
+  const subject = project.name
+  const last = project.outcomes.findLast(({ kind }) => kind !== undefined)
+  if (last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS) {
+    const seen = `${holder} has taken over the project "${subject}" with its standby copy`
+    return [finding('project-taken-over', { node: null, subject, seen })]
+  }
+  if (state === 'filling') return []
+  if (node === null || statusOf(cluster, node) !== 'up') {
+    const seen = `the project "${subject}" would not survive the loss of ${holder}: ${text}`
+    return [finding('project-standby-missing', { node: node && ifCordoned(cluster, node), subject, seen })]
+  }
+  if (isTroubled(facts, node) || poolReportOf(project, holder, cluster)?.problem) return []
+  const what = `${node} has no current copy of the project "${subject}"`
+  return [finding('project-standby-lagging', { node, subject, ...explained(what, text) })]
+}
+
+/** Reports what the living hosts say about their pools. */
+export function troubledPools(facts: ProjectFacts): readonly Finding[] {
+  const { project, cluster } = facts
+  if (!isPooled(project) || isRemoved(project)) return []
+  return [...cluster.poolsOf(project.name).values()]
+    .filter(({ node, pool }) => pool === project.standby.pool && statusOf(cluster, node) === 'up')
+    .flatMap((report) => [...findingsIn(report, facts)])
+}
+
+function* findingsIn(
+  { project: subject, node, unsent, isTight, problem }: PoolReport,
+  facts: ProjectFacts,
+): Iterable<Finding> {
+  const isHolder = node === dataHolderOf(facts.project)
+  const pool = `the pool of the project "${subject}" on ${node}`
+  if (isTight) yield finding('project-pool-tight', { node, subject, seen: `${pool} has no room to grow` })
+  if (isHolder && problem !== null && !isTroubled(facts, node))
+    yield finding('project-pool-failing', { node, subject, ...explained(`${pool} fails`, problem) })
+  for (const snapshot of unsent) {
+    const id = argument(snapshot, 'ID')
+    const move = isHolder ? '' : '`sudo constellation projects move NAME HOST` and then '
+    yield finding('project-unsent-writes', {
+      node,
+      subject: `${subject}:${snapshot}`,
+      seen: `${node} keeps writes of the project "${subject}" that it had not sent before a takeover`,
+      remedy: `\`constellation projects snapshots NAME\` shows the folder in which you can read the files. To replace the present data with them, run ${move}\`sudo constellation projects restore NAME --snapshot ${id}\`. When you no longer need them, run \`sudo constellation projects snapshots NAME --delete ${id}\`.`,
+    })
+  }
+}
+
+/** Tells whether `troubledCopies` reports that the host cannot start or prepare the project. */
+function isTroubled({ summary }: ProjectFacts, host: string): boolean {
+  return summary.copies.some(
+    ({ node, state, role }) =>
+      node === host && (state === 'failed' || (state === 'no-data' && role === 'copy')),
+  )
+}
+
+/** Notifications keep silent about a node that is away or cordoned. Only the second is wanted here. */
+function ifCordoned(cluster: Cluster, node: string): string | null {
+  return nodeOf(cluster, node)?.isCordoned ? node : null
+}

@@ -1,0 +1,76 @@
+import { Registry } from 'prom-client'
+import t, { type Test } from 'tap'
+import { projectFindings } from '../../../../../agent/features/projects/findings/project-findings.ts'
+import { setUpPoolMetrics } from '../../../../../agent/features/projects/metrics.ts'
+import { eventsBetween } from '../../../../../providers/projects/schedule/changes.ts'
+import { endMove } from '../../../../../providers/projects/schedule/moving.ts'
+import { poolWith, site } from './site.ts'
+
+async function watched(t: Test) {
+  const made = await site(t)
+  await made.protect()
+  return { ...made, found: () => projectFindings(made.record(), made.context.clusterOf()) }
+}
+
+t.test('each trouble of a standby is one finding', async (t) => {
+  const { found, reportPool, report, lose } = await watched(t)
+  t.same(found(), [])
+  reportPool('n2', { newestEpoch: 0, currentEpoch: null })
+  t.same(found(), [], 'a first copy may take long')
+  reportPool('n2', { currentEpoch: null, copiedAtMs: Date.now() - 420_000 })
+  t.match(found(), [{ code: 'project-standby-lagging', seen: /7 min old/ }])
+  reportPool('n1', { problem: 'I/O error' })
+  t.match(found(), [{ code: 'project-pool-failing', detail: 'I/O error' }])
+  await report('n1', { state: 'no-data' })
+  t.match(found(), [{ code: 'project-no-data', remedy: /takeover shop/ }])
+  await report('n1')
+  reportPool('n1')
+  reportPool('n2', { isTight: true, unsent: ['s1'] })
+  t.match(found(), [
+    { code: 'project-pool-tight', node: 'n2' },
+    { code: 'project-unsent-writes', remedy: /move shop n2.*restore shop --snapshot s1.*--delete s1/ },
+  ])
+  lose('n2')
+  t.match(found(), [{ code: 'project-standby-missing', node: null }])
+})
+
+t.test('a project that waits says how old its copy is', async (t) => {
+  const { found, reportPool, lose } = await watched(t)
+  lose('n1')
+  reportPool('n2', { currentEpoch: null, copiedAtMs: Date.now() - 420_000 })
+  t.match(found(), [
+    { code: 'project-takeover-waits', node: null, seen: /7 min old/, remedy: /takeover shop/ },
+  ])
+  lose('n2')
+  t.match(found(), [{ code: 'project-takeover-waits', remedy: /Bring n1 or the standby back/ }])
+})
+
+t.test('a takeover is an event, and a finding while the project has no standby', async (t) => {
+  const { found, lose, change, record, world } = await watched(t)
+  const move = { id: 't1', kind: 'takeover', from: 'n2', to: 'n1', step: 'starting', sinceMs: 0 } as const
+  const after = endMove(record(), move, 'done', 'it runs on n1', Date.now())
+  t.match(eventsBetween(record(), after), [{ text: 'has ended the takeover: it runs on n1' }])
+  await change(after)
+  t.same(found(), [])
+  lose('n2')
+  t.match(found(), [{ code: 'project-taken-over' }])
+  world.aheadMs = 600_000
+  t.match(found(), [{ code: 'project-standby-missing' }])
+})
+
+t.test('metrics name projects only without access control', async (t) => {
+  const metrics = new Registry()
+  const space = { sizeBytes: null, usedBytes: 5, pressure: 'none' } as const
+  const pools = new Map([
+    ['a', poolWith([], { ageMs: 4000, space })],
+    ['b', poolWith([], { ageMs: 3000, space })],
+  ])
+  let isAccessOff = true
+  setUpPoolMetrics({ metrics, isAccessOff: () => isAccessOff }, () => pools)
+  t.match(await metrics.metrics(), 'standby_age_seconds{project="b"} 3')
+  isAccessOff = false
+  t.same((await metrics.metrics()).match(/^\w.*/gm), [
+    'constellation_project_standby_age_seconds{project=""} 4',
+    'constellation_project_pool_used_bytes{project=""} 10',
+  ])
+})
