@@ -79,7 +79,7 @@ export class Gitea extends Application {
   /** Adds random data to Gitea's folder, in steps of 100 MB and files of 1 MB, and waits until the standby has them. */
   async grow(megabytes: number): Promise<void> {
     for (let done = 0; done < megabytes; done += 100) {
-      await this.exec('server', 'cd $(mktemp -dp /data); dd if=/dev/urandom bs=1M count=100 | split -b 1m')
+      await this.exec('server', 'cd $(mktemp -dp /data); for n in $(seq 100); do dd if=/dev/urandom of=$n bs=1M count=1; done')
     }
     await this.armed()
   }
