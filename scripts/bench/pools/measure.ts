@@ -57,7 +57,7 @@ async function measureSize(
   const client = (server: string, program: string, ...args: string[]): Promise<string> =>
     sh(
       '/',
-      '"$@"',
+      'PGDATABASE=postgres "$@"',
       `${POSTGRES_PROGRAMS}/${program}`,
       '-h',
       `${site.folder}/${server}-socket`,
