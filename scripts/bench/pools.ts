@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { BUSYBOX } from '../../test/real/docker/image.ts'
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from '../../test/real/docker/own-namespace.ts'
 import { count, counts } from './options.ts'
-import { measurePools, type PoolBenchOptions, POSTGRES_PROGRAMS } from './pools/measure.ts'
+import { measurePools, POSTGRES_PROGRAMS, type PoolBenchOptions } from './pools/measure.ts'
 
 const command = new Command('npm run bench:pools --')
   .description(
@@ -17,6 +17,8 @@ const command = new Command('npm run bench:pools --')
 const lack = unavailable(['dockerd', 'btrfs', 'rsync', BUSYBOX, `${POSTGRES_PROGRAMS}/pgbench`])
 if (lack !== null) command.error(`The benchmark ${lack}.`)
 if (isInOwnNamespace()) {
-  process.stdout.write(`${availableParallelism()} cores (${cpus()[0]?.model}), load average ${loadavg()[0]?.toFixed(1)} before.\n\n`)
+  process.stdout.write(
+    `${availableParallelism()} cores (${cpus()[0]?.model}), load average ${loadavg()[0]?.toFixed(1)} before.\n\n`,
+  )
   process.exitCode = (await measurePools(command.opts<PoolBenchOptions>())) ? 0 : 1
 } else process.exitCode = await enterOwnNamespace()
