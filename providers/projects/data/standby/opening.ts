@@ -44,7 +44,7 @@ export async function requireStillHolder(
       throw new NotYet('no leader confirms that this host still has the current data', { cause })
     })
     const latest = store.projects.values.get(name) ?? project
-    if (epochOf(latest) !== epochOf(project))
+    if (latest.standby?.pool !== standby.pool || epochOf(latest) !== epochOf(project))
       throw new NotYet(`the project has gone on on ${dataHolderOf(latest)}`)
   } else if (standby.node !== null) {
     const epoch = await epochOn(standby.node, name, signal)
