@@ -59,7 +59,7 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
   // A project that has never had data begins in the pool, and needs no conversion.
   const isNew =
     old === undefined &&
-    project.current === null &&
+    !mayHaveWritten(project) &&
     [...project.homes, ...(project.formerHomes ?? [])].every(({ places }) => Object.keys(places).length === 0)
   const epochs = isNew ? [{ number: 1, base: null, last: null, isCreated: false }] : []
   const standby: Standby = {
@@ -119,6 +119,11 @@ const BLANK: Omit<Standby, 'pool' | 'epochs'> = {
   inheritedUntilMs: 0,
 }
 
+/** Tells whether a container may have started on local data. Their locations are recorded only once it is healthy or has failed. */
+function mayHaveWritten({ current, homes, versions, rollout }: Project): boolean {
+  return current !== null || (homes.length > 0 && (versions.length > 1 || rollout?.step !== 'preparing'))
+}
+
 function requireOneCopy({ placement, rollout }: Project): void {
   if ((rollout?.placementAfter ?? placement).copies.max > 1)
     throw refused(
@@ -144,9 +149,11 @@ function withFoundPool(
 
 function released(project: Project, cluster: Cluster): Project {
   if (!isPooled(project)) return withoutStandby(project)
-  const { name, standby, current } = project
+  const { name, standby, current, rollout } = project
   const isUnused =
-    current === null && standby.epochs.every(({ base, isCreated }) => base === null && !isCreated)
+    current === null &&
+    rollout?.step === 'preparing' &&
+    standby.epochs.every(({ base, isCreated }) => base === null && !isCreated)
   if (isUnused) return withoutStandby(project)
   for (const node of cluster.poolsOf(name).keys()) {
     const [unsent] = poolReportOf(project, node, cluster)?.unsent ?? []
