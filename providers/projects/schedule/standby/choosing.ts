@@ -66,8 +66,8 @@ export function chooseStandby(project: Project, cluster: SchedulerView): Project
   const candidates = standbyCandidates(project, holder, cluster)
   if (node === null || node === holder)
     return withStandby(project, { node: candidates[0] ?? null, isChosen: false })
-  // Without the holder nothing can be filled, so a former standby's old copy is better than none.
-  if (statusOf(cluster, holder) !== 'up')
+  // Without a sound holder nothing can be filled. The standby may have the only copy, and a former standby's copy is better than none.
+  if (statusOf(cluster, holder) !== 'up' || poolReportOf(project, holder, cluster)?.problem != null)
     return epochOn(node) > 0
       ? project
       : withStandby(project, { node: candidates.find((name) => epochOn(name) > 0) ?? node })
@@ -84,8 +84,6 @@ function hasFailed(project: PooledProject, node: string, cluster: SchedulerView)
   const spare = project.assignments.find((each) => each.node === node)
   const isUp = statusOf(cluster, node) === 'up'
   const cannotCopy = report?.problem != null && report.currentEpoch === null
-  // If the holder is at fault, another host would fare no better, and the standby may have the only copy.
-  if (poolReportOf(project, dataHolderOf(project), cluster)?.problem != null) return false
   if (isUp && !cannotCopy && !(spare && troubleOf(project, spare, cluster))) return false
   return cluster.lasted(`standby ${node}`) >= (isUp && report?.newestEpoch === 0 ? REFUSAL_MS : ABSENCE_MS)
 }
