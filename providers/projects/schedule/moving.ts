@@ -1,4 +1,4 @@
-import type { ChangeOutcome, Move, Project } from '../project.ts'
+import type { Assignment, ChangeOutcome, Move, Project } from '../project.ts'
 import { copiesOf, withOutcome } from '../record.ts'
 import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
 import { isOverdue } from './rollout.ts'
@@ -6,6 +6,8 @@ import { whyUnreadable } from './unreadable.ts'
 
 /** How long a move waits for an absent host. This covers an agent's restart or a quick reboot; after that the move fails. */
 const ABSENCE_MS_MAX = 60_000
+/** How long a holder that answers gossip may lack its lease, as while it starts its guard, before the standby takes over. */
+export const LEASELESS_MS = 30_000
 
 /** Takes a move one step further, if the reports allow that. */
 export function advanceMove(project: Project, cluster: SchedulerView): Project {
@@ -95,8 +97,7 @@ function start(project: Project, move: Move, cluster: SchedulerView): Project {
     copy === undefined
       ? 'another host has taken its place'
       : (whoIsAbsent(move, [move.to], cluster) ??
-        // The standby takes over only after the move has ended.
-        (move.kind !== undefined && isLost(cluster, move.to) ? `${move.to} is away` : null) ??
+        (move.kind === undefined ? null : whyHolderFails(project, copy, cluster)) ??
         whyUnreadable(project, copy.version, cluster) ??
         troubleOf(project, copy, cluster)?.text ??
         (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
@@ -105,6 +106,15 @@ function start(project: Project, move: Move, cluster: SchedulerView): Project {
           : null))
   if (failure === null) return project
   return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
+}
+
+/** A takeover and a disarming wait for the end of the move, so the move must not wait long for a new holder that cannot start. */
+function whyHolderFails(project: Project, copy: Assignment, cluster: SchedulerView): string | null {
+  if (isLost(cluster, copy.node)) return `${copy.node} is away`
+  const lacksLease = copy.isGuarded && copy.version !== null && cluster.holderOf(project.name) === null
+  return lacksLease && cluster.lasted(`leaseless ${copy.node}`) >= LEASELESS_MS
+    ? 'it does not take the lease'
+    : null
 }
 
 /** Names one of these hosts that has been away for too long, in a sentence; null if none has. */

@@ -2,6 +2,7 @@ import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../p
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type Cluster, type SchedulerView, serves, statusOf } from '../cluster.ts'
+import { LEASELESS_MS } from '../moving.ts'
 import { hasCurrentCopy } from './choosing.ts'
 import { withPoolMove } from './switching.ts'
 
@@ -10,8 +11,6 @@ import { withPoolMove } from './switching.ts'
  * delay of the lease, so that a new holder cannot run unguarded while the guard of the old holder may not have killed yet.
  */
 const DISARM_MS = 15_000
-/** How long a holder that answers gossip may lack its lease, as while it starts its guard, before the standby takes over. */
-const LEASELESS_MS = 30_000
 
 /** Tells whether a takeover may happen without a user, provided that the standby has a copy. */
 export function isAutomatic({ standby }: Pick<PooledProject, 'standby'>, cluster: Cluster): boolean {
