@@ -1,5 +1,5 @@
 import t from 'tap'
-import { type GuardDeadline, LEASE_LABEL } from '../../../providers/guard/files.ts'
+import { type GuardDeadline, LEASE_LABEL, OPTIONAL_LEASE_LABEL } from '../../../providers/guard/files.ts'
 import { overdue, type RunningContainer } from '../../../providers/guard/overdue.ts'
 import { PROJECT_TIMING, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
 
@@ -58,3 +58,18 @@ t.test('the kill comes four seconds before anybody else can have the lease', asy
   }
   t.match(RUN_ONCE_TIMING, { validMs: 8000, ttlMs: 10_000, lockDelayMs: 15_000 }, 'as in earlier releases')
 })
+
+t.test(
+  'a container with the optional label needs no deadline, but has to keep one that exists',
+  async (t) => {
+    const running = [{ id: '1', name: 'shop', labels: { [OPTIONAL_LEASE_LABEL]: 'project/shop' } }]
+    t.same(due({ 'project/other': DEADLINE }, 4000, { running }), [])
+    t.same(due(BOTH, 999, { running }), [])
+    t.same(due(BOTH, 1000, { running }), ['shop 2000'])
+    t.same(
+      due(null, 0, { running, withRunOnce: false }),
+      ['shop 0'],
+      'an unreadable file may have had a deadline',
+    )
+  },
+)

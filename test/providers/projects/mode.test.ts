@@ -1,9 +1,12 @@
 import t from 'tap'
 import { modeOf } from '../../../providers/projects/mode.ts'
+import { type PooledProject, withStandby } from '../../../providers/projects/pooled.ts'
 import type { HostSelector, Placement, Project } from '../../../providers/projects/project.ts'
 import { DEFAULT_PLACEMENT } from '../../../providers/projects/schedule/placement-change.ts'
+import type { Standby } from '../../../providers/projects/standby.ts'
 import type { DataItem, ProjectShape } from '../../../providers/projects/version.ts'
 import { projectOf, versionOf } from './data/records.ts'
+import { StandbyModel } from './schedule/standby/model.ts'
 
 const NODE_LISTS = [[], ['n1'], ['n2', 'n1']]
 const HOSTS: readonly HostSelector[] = [
@@ -38,6 +41,19 @@ t.test('homes take precedence over named hosts, and named hosts over the guard',
   t.equal(modeOf(record({ isOnce: true, on }, 'disposable')).kind, 'pinned')
   t.equal(modeOf(record({ isOnce: true, on }, 'local', ['n1'])).kind, 'local-data')
 })
+
+t.test(
+  'a standby counts once the data are in its pool, and needs the guard unless it is unarmed',
+  async (t) => {
+    const { record } = new StandbyModel().deploy('good', { isWanted: true })
+    const modeWith = (fields: Partial<Standby>) => modeOf(withStandby(record as PooledProject, fields))
+    const pinned = { pinnedHosts: ['n1'], isSingle: true, isRelocatable: false, hasLocalData: true }
+    t.has(modeWith({ epochs: [] }), { ...pinned, kind: 'local-data', isGuarded: false })
+    t.has(modeWith({ state: 'unarmed' }), { ...pinned, kind: 'standby', isGuarded: false })
+    for (const state of ['armed', 'declined'] as const)
+      t.has(modeWith({ state }), { ...pinned, kind: 'armed-standby', isGuarded: true })
+  },
+)
 
 t.test('shared data count only in the current version and in the one that rolls out', async (t) => {
   const versions = [versionOf(shapeWith('disposable'), 1), versionOf(shapeWith('shared'), 2)]

@@ -102,7 +102,10 @@ export class Model {
   }
 
   get cluster(): Cluster {
-    const members = this.hosts.map((host) => ({ ...host, status: this.#statusOf(host) }))
+    const members = this.hosts.map((host) => ({
+      ...host,
+      status: statusSeen(host.condition, this.nowMs - host.conditionSinceMs),
+    }))
     return {
       nowMs: this.nowMs,
       nodes: this.#presence.nodes(
@@ -231,10 +234,11 @@ export class Model {
       places,
     }
   }
+}
 
-  #statusOf({ condition, conditionSinceMs }: ModelHost): Member['status'] {
-    if (condition === 'restarting') return 'left'
-    const silentMs = condition === 'up' || condition === 'astray' ? 0 : this.nowMs - conditionSinceMs
-    return silentMs >= SILENCE_MS.failed ? 'failed' : silentMs >= SILENCE_MS.suspect ? 'suspect' : 'alive'
-  }
+/** Returns what gossip says about a host that has been in a condition for some time. */
+export function statusSeen(condition: Condition, forMs: number): Member['status'] {
+  if (condition === 'restarting') return 'left'
+  const silentMs = condition === 'up' || condition === 'astray' ? 0 : forMs
+  return silentMs >= SILENCE_MS.failed ? 'failed' : silentMs >= SILENCE_MS.suspect ? 'suspect' : 'alive'
 }

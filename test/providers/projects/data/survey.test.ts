@@ -1,0 +1,23 @@
+import t from 'tap'
+import { type FoundPool, surveyOf } from '../../../../providers/projects/data/survey.ts'
+import { NOTHING_FOUND } from '../schedule/standby/model.ts'
+
+const COPY = { pool: 'shop.main.a', epoch: 2, base: 'a snapshot', newestAtMs: 100, places: {} }
+
+function newestOf(...found: readonly Partial<FoundPool>[]): string | undefined {
+  const pools = found.map((fields, index) => ({ ...COPY, node: `n${index + 1}`, ...fields }))
+  return surveyOf(new Map(pools.map((pool) => [pool.node, { ...NOTHING_FOUND, pools: [pool] }])), []).pool
+    ?.node
+}
+
+t.test('a survey names the pool with the newest data', async (t) => {
+  t.equal(newestOf(), undefined)
+  t.equal(
+    newestOf({ epoch: 1, base: null, newestAtMs: 900 }, {}),
+    'n2',
+    'the later epoch, whatever the clocks say',
+  )
+  t.equal(newestOf({}, { base: null, newestAtMs: 0 }), 'n2', 'the holder before its copy')
+  t.equal(newestOf({}, { newestAtMs: 200 }), 'n2', 'the later of two copies')
+  t.equal(newestOf({ epoch: 9 }, { pool: 'shop.main.b', newestAtMs: 200 }), 'n2', 'the later of two pools')
+})

@@ -1,0 +1,168 @@
+import { dataHolderOf, epochOf } from '../../../../../providers/projects/pooled.ts'
+import type { Move, Project } from '../../../../../providers/projects/project.ts'
+import { TAKEOVER_AGE_MS_MAX } from '../../../../../providers/projects/standby.ts'
+import type { StandbyModel } from './model.ts'
+import type { StandbyHost } from './model-host.ts'
+import { type ModelVolume, NO_WRITES, type Writes, writesAfter } from './model-pool.ts'
+
+/** A broken promise of the product, as opposed to a crash of the code. */
+export class StandbyViolation extends Error {}
+
+export function demand(isKept: boolean, otherwise: string): asserts isKept {
+  if (!isKept) throw new StandbyViolation(otherwise)
+}
+
+/** Makes the writes of the containers that run, and judges them and each change of the record. */
+export class Invariants {
+  /** The states and the steps of moves that have occurred. */
+  readonly reached = new Set<string>()
+  readonly history: string[] = []
+  readonly #model: StandbyModel
+  /** The data that the project must go on with. */
+  #expected: Writes = NO_WRITES
+  /** The subvolumes that a takeover has left behind, with the data that it went on with. */
+  readonly #left = new Map<ModelVolume, { readonly host: StandbyHost; readonly base: Writes }>()
+  /** The subvolumes whose writers only the word of a user has ruled out. */
+  readonly #vouched = new Set<ModelVolume>()
+  /** The versions that were rolled back, which leaves their writes to an earlier version. */
+  readonly #abandoned = new Set<number>()
+  /** Earlier writes may have the version numbers of a removed record. */
+  #recordedAtMs = 0
+  /** The version for which `rollback --with-data` has restored the data. */
+  #restoredFor: number | undefined
+
+  constructor(model: StandbyModel) {
+    this.#model = model
+  }
+
+  note(text: string): void {
+    this.history.push(`${this.#model.nowMs / 1000} s: ${text}`)
+  }
+
+  write(): void {
+    const { hosts, nowMs, project } = this.#model
+    if (project?.current == null) this.#recordedAtMs = nowMs
+    let writers = 0
+    for (const { name, mounted, running } of hosts) {
+      if (mounted === null || running === null) continue
+      const before = mounted.data
+      mounted.data = { before, count: before.count + 1, atMs: nowMs, version: running }
+      if (this.#vouched.has(mounted)) continue
+      demand(++writers === 1, 'two hosts write')
+      // The old holder may write until its guard kills it, provided that the new holder has not begun.
+      if (this.#left.get(mounted)?.base === this.#expected) continue
+      demand(before === this.#expected, `${name} runs on stale or empty data`)
+      const isLater = before.version > running && before.atMs > this.#recordedAtMs
+      demand(!isLater || this.#abandoned.has(before.version), 'a version runs on the data of a later one')
+      if (project?.rollout && project.rollout.to === this.#restoredFor)
+        demand(running === this.#restoredFor, 'the replaced version runs on the restored data')
+      if (running === project?.move?.forVersion)
+        demand(running === this.#restoredFor, 'a rollback starts before its restore')
+      this.#expected = mounted.data
+    }
+  }
+
+  changed(before: Project | null, by: 'user' | 'scheduler'): void {
+    const { project, status, hosts } = this.#model
+    if (before === null || project === null) {
+      this.#restoredFor = undefined
+      this.#abandoned.clear()
+      return
+    }
+    const { move, rollout, standby, failed = [] } = project
+    const facts = [
+      project.wanted,
+      standby?.state,
+      status && `shows ${status.state}`,
+      move && `${move.kind ?? 'move'} ${move.step}`,
+      rollout?.step,
+    ]
+    for (const fact of facts) if (fact) this.reached.add(fact)
+    const outcome = project.outcomes.at(-1) === before.outcomes.at(-1) ? '' : project.outcomes.at(-1)?.text
+    this.note(
+      `  ${dataHolderOf(project)}>${standby?.node} epoch ${epochOf(project)}, ${facts.filter(Boolean).join(', ')}; ${outcome}`,
+    )
+    for (const number of rollout?.step === 'rolling-back' ? [rollout.to] : failed) this.#abandoned.add(number)
+    if (standby?.state === 'armed' && before.standby?.state === 'unarmed')
+      demand(standby.takeover === 'auto' && hosts.length > 2, 'a manual standby is armed')
+    if (by === 'scheduler' && move !== null && move.id !== before.move?.id) this.#begun(project, move)
+    if (before.move !== null && epochOf(project) > epochOf(before))
+      this.#switched(before, project, before.move)
+    else if (before.move === null && before.homes.length > 0)
+      demand(dataHolderOf(project) === dataHolderOf(before), 'the holder changes without a move')
+  }
+
+  /** Call it when a host has lost its disk. */
+  forget(lost: StandbyHost): void {
+    for (const [volume, { host }] of this.#left) if (host === lost) this.#left.delete(volume)
+  }
+
+  /** Checks that the old holders still have the writes that takeovers have left behind. */
+  demandUnsentKept(): void {
+    for (const [{ data }, { host, base }] of this.#left) {
+      if (data === base) continue
+      const kept = host.keeper.pools.values().flatMap((pool) => [...pool.unsent, ...pool.live.values()])
+      demand(
+        kept.some((each) => each.data === data),
+        `${host.name} has dropped unsent writes`,
+      )
+      this.reached.add('unsent writes')
+    }
+  }
+
+  #begun({ standby, wanted }: Project, { kind, from }: Move): void {
+    const holder = this.#model.host(from)
+    if (kind === 'switchover') demand(holder.isCordoned, 'the project moves unasked')
+    if (kind !== 'takeover') return
+    demand(standby?.takeover === 'auto' && wanted === 'running', 'a takeover begins that nobody wants')
+    demand(!holder.mayRun, 'a takeover begins while the holder has its lease')
+    const isSound =
+      holder.isConnected && holder.fault === null && this.#model.nowMs - holder.conditionSinceMs > 60_000
+    demand(!isSound || this.reached.has('guardless'), 'a sound holder is taken over')
+  }
+
+  #switched(before: Project, project: Project, { kind, from, to, forVersion }: Move): void {
+    const [source, target] = [this.#model.host(from), this.#model.host(to)]
+    const base = target.keeper.poolOf(project).find(project.standby?.epochs.at(-1)?.base)?.data
+    demand(base !== undefined, 'the new holder lacks the snapshot of its epoch')
+    if (kind === 'takeover' || kind === 'forced-takeover') {
+      const { live } = source.keeper.poolOf(before)
+      const isVouched = source.isLeaseWaived || (kind === 'forced-takeover' && !source.isLeaseRequired)
+      const volume = live.get(epochOf(before))
+      if (volume !== undefined) this.#left.set(volume, { host: source, base })
+      if (volume !== undefined && isVouched) this.#vouched.add(volume)
+      if (kind === 'takeover' && !isVouched) this.#demandSmallLoss(base, source)
+      demand(
+        base !== NO_WRITES || this.#expected === NO_WRITES || this.reached.has('restore starting'),
+        'a takeover begins with empty data',
+      )
+    } else if (kind === 'restore') {
+      const isKept = source.keeper.poolOf(before).snapshots.some(({ data }) => data === this.#expected)
+      demand(isKept, 'a restore drops the present data')
+      if (forVersion !== undefined) this.#rolledBack(project, forVersion, base)
+    } else demand(base === this.#expected, 'a planned move loses writes')
+    this.#expected = base
+  }
+
+  #demandSmallLoss(base: Writes, source: StandbyHost): void {
+    const lost = writesAfter(base, this.#expected)
+    demand(lost !== null, 'a takeover goes on with data that the project has left behind')
+    demand(
+      (lost[0]?.atMs ?? 0) - (lost.at(-1)?.atMs ?? 0) <= TAKEOVER_AGE_MS_MAX,
+      'a takeover loses too much',
+    )
+    demand(!source.mayRun, 'a holder that is back loses the project')
+  }
+
+  #rolledBack({ versions }: Project, forVersion: number, base: Writes): void {
+    const bundle = versions.find(({ number }) => number === forVersion)?.bundle
+    const target = versions.findLast((each) => each.bundle === bundle && each.number < forVersion)?.number
+    for (const { version, atMs } of writesAfter(NO_WRITES, base) ?? [])
+      demand(
+        atMs <= this.#recordedAtMs || this.#abandoned.has(version) || version <= (target ?? version),
+        'a rollback restores the data of a later version',
+      )
+    this.#restoredFor = forVersion
+    this.reached.add('rollback with data')
+  }
+}

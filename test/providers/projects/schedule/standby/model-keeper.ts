@@ -1,0 +1,211 @@
+import type { FoundPool } from '../../../../../providers/projects/data/survey.ts'
+import {
+  dataHolderOf,
+  epochOf,
+  isPooled,
+  type PooledProject,
+  replicasOf,
+} from '../../../../../providers/projects/pooled.ts'
+import type { Move, Project } from '../../../../../providers/projects/project.ts'
+import { isRemoved } from '../../../../../providers/projects/record.ts'
+import type { MoveReport } from '../../../../../providers/projects/report.ts'
+import {
+  LAG_MS,
+  type PoolReport,
+  ROUND_MS,
+  TAKEOVER_AGE_MS_MAX,
+} from '../../../../../providers/projects/standby.ts'
+import { VOLUME } from '../model.ts'
+import type { StandbyModel } from './model.ts'
+import type { StandbyHost } from './model-host.ts'
+import { ModelPool, type ModelSnapshot, type ModelVolume, NO_WRITES } from './model-pool.ts'
+
+/** How long a round may fail before that is reported, and a step of a move before the move fails. */
+const PATIENCE_MS = { round: 10_000, move: 60_000 }
+
+type Progress = Pick<MoveReport, 'state'> & Partial<MoveReport>
+
+const failed = (text: string): Progress => ({ state: 'failed', text })
+
+export function placesAt(volume: string): MoveReport['places'] {
+  return { [VOLUME.key]: { volume } }
+}
+
+/** The disk of one host, with its rounds and its steps of moves. It follows `providers/projects/data/standby`. */
+export class ModelKeeper {
+  readonly pools = new Map<string, ModelPool>()
+  /** The volumes outside of pools. */
+  readonly volumes = new Map<string, ModelVolume>()
+  readonly #host: StandbyHost
+  readonly #model: StandbyModel
+  #part = ''
+  #dueMs = 0
+  #failingSinceMs = Infinity
+
+  constructor(host: StandbyHost, model: StandbyModel) {
+    this.#host = host
+    this.#model = model
+  }
+
+  poolOf({ standby }: Project): ModelPool {
+    const pool = this.pools.get(standby?.pool ?? '') ?? new ModelPool(this.#host)
+    if (standby !== undefined) this.pools.set(standby.pool, pool)
+    return pool
+  }
+
+  /** What a survey finds. */
+  get found(): readonly FoundPool[] {
+    return [...this.pools].flatMap(([name, pool]) => {
+      const epoch = pool.newestEpoch
+      const base = pool.live.has(epoch) ? null : pool.bestCopy({})?.name
+      if (epoch === 0 || base === undefined) return []
+      const newestAtMs = Math.max(0, ...pool.snapshots.map(({ atMs }) => atMs))
+      return [{ pool: name, node: this.#host.name, epoch, base, newestAtMs, places: placesAt(name) }]
+    })
+  }
+
+  reportOn(project: Project): PoolReport | undefined {
+    const pool = this.poolOf(project)
+    const problem = this.#host.nowMs - this.#failingSinceMs >= PATIENCE_MS.round ? 'the round fails' : null
+    if (project.standby === undefined || (pool.newestEpoch === 0 && problem === null)) return undefined
+    const isCurrent = pool.ageMs(project) < LAG_MS
+    const isHolder = dataHolderOf(project) === this.#host.name
+    return {
+      project: project.name,
+      node: this.#host.name,
+      pool: project.standby.pool,
+      newestEpoch: pool.newestEpoch,
+      liveEpoch: Math.max(0, ...pool.live.keys()),
+      currentEpoch: isCurrent ? epochOf(project) : null,
+      copiedAtMs: isCurrent || isHolder ? null : (pool.bestCopy(project)?.atMs ?? null),
+      problem,
+      unsent: pool.unsent.map(({ name }) => name),
+      isTight: false,
+    }
+  }
+
+  /** Returns the data for a start of a version; null if they are missing. */
+  open(project: Project, version: number): ModelVolume | null {
+    if (!isPooled(project)) {
+      const isNew = Object.keys(project.homes[0]?.places ?? {}).length === 0
+      if (isNew && !this.volumes.has('db')) this.volumes.set('db', { data: NO_WRITES })
+      return this.volumes.get(volumeOf(project)) ?? null
+    }
+    const { rollout, standby } = project
+    const pool = this.poolOf(project)
+    const volume = pool.activate(project)
+    if (volume === null || rollout?.to !== version || (rollout.from === null && pool.snapshots.length === 0))
+      return volume
+    const hasSnapshot = pool.snapshots
+      .filter(({ kind, name }) => kind === 'deploy' || name === standby.epochs.at(-1)?.base)
+      .some((each) => each.version === version && each.atMs > standby.inheritedUntilMs)
+    if (!hasSnapshot) pool.snapshot(epochOf(project), 'deploy', version)
+    return volume
+  }
+
+  /** Accepts a newer record. */
+  take(project: Project): void {
+    const isReplica = replicasOf(project).includes(this.#host.name)
+    const part = [epochOf(project), dataHolderOf(project), isReplica, project.current === null].join()
+    if (part !== this.#part) [this.#part, this.#dueMs, this.#failingSinceMs] = [part, 0, Infinity]
+    for (const { pool: name, epoch } of project.move === null ? (project.retiredPools ?? []) : []) {
+      const pool = this.pools.get(name)
+      if (
+        pool?.unsent.length === 0 &&
+        pool.newestEpoch <= epoch &&
+        pool.live.keys().every((each) => each === epoch)
+      )
+        this.pools.delete(name)
+    }
+  }
+
+  work(project: Project): void {
+    const { nowMs } = this.#host
+    if (nowMs < this.#dueMs || !isPooled(project) || isRemoved(project)) return
+    const isWell = this.#tend(project)
+    this.#failingSinceMs = isWell ? Infinity : Math.min(this.#failingSinceMs, nowMs)
+    this.#dueMs = nowMs + (isWell ? ROUND_MS : 1000)
+  }
+
+  /** Takes the target's step of a move. Returns null if it has to try again. */
+  step(project: Project, move: Move): MoveReport | null {
+    const isOverdue = this.#host.nowMs - move.sinceMs >= PATIENCE_MS.move
+    const progress = this.#step(project as PooledProject, move) ?? (isOverdue ? failed('no answer') : null)
+    return progress && { id: move.id, text: '', bytes: 0, places: {}, ...progress }
+  }
+
+  #tend(project: PooledProject): boolean {
+    const { name, isConnected } = this.#host
+    const pool = this.poolOf(project)
+    if (dataHolderOf(project) === name) return pool.activate(project) !== null
+    if (!pool.retire(project)) return false
+    if (replicasOf(project).includes(name)) return project.current === null || this.#pull(project) !== null
+    const report = this.#model.pools.get(project.standby.node ?? '')
+    const isReplaced = report?.pool === project.standby.pool && report.currentEpoch === epochOf(project)
+    if (isConnected && isReplaced && pool.unsent.length === 0 && project.move === null)
+      this.pools.delete(project.standby.pool)
+    return true
+  }
+
+  #pull(project: PooledProject): ModelSnapshot | null {
+    const [host, holder] = [this.#host, this.#model.host(dataHolderOf(project))]
+    const [pool, theirs, epoch] = [this.poolOf(project), holder.project, epochOf(project)]
+    if (!host.isReachable || !holder.isReachable || host.fault === 'full') return null
+    if (theirs === null || !isPooled(theirs) || theirs.standby.pool !== project.standby.pool) return null
+    if (epochOf(theirs) !== epoch || !replicasOf(theirs).includes(host.name)) return null
+    const source = holder.keeper.poolOf(theirs)
+    if (pool.newestEpoch > epoch || !pool.retire(project) || source.activate(theirs) === null) return null
+    for (const each of source.snapshots)
+      if (each.kind === 'deploy' || each.kind === 'replaced') pool.add(each)
+    pool.confirmed = { epoch, atMs: host.nowMs }
+    return pool.add(source.present(theirs))
+  }
+
+  #step(project: PooledProject, move: Move): Progress | null {
+    const [pool, source] = [this.poolOf(project), this.#model.host(move.from)]
+    const offer = (base: ModelSnapshot, last = base): Progress => ({
+      state: 'equal',
+      places: placesAt(project.standby.pool),
+      epoch: { number: pool.newestEpoch + 1, base: base.name, last: last.name },
+    })
+    if (move.kind === 'takeover' || move.kind === 'forced-takeover') {
+      const copy = pool.bestCopy(project)
+      const isTooOld = move.kind === 'takeover' && pool.ageMs(project) > TAKEOVER_AGE_MS_MAX
+      return copy === undefined || isTooOld ? failed('the copy is too old') : offer(copy)
+    }
+    if (this.#host.fault === 'full') return failed('the disk is full')
+    if (!source.isReachable) return null
+    // A real host refuses the last pass while a container can write. The model does not, so that this hides no bug of the scheduler.
+    const finish = (last: () => Progress): Progress =>
+      move.step === 'copying' ? last() : { state: 'checked' }
+    if (move.kind === 'switchover') {
+      const copy = this.#pull(project)
+      return copy && finish(() => offer(copy))
+    }
+    if (move.kind === 'restore') {
+      const [base, epoch] = [pool.find(move.snapshot), epochOf(project)]
+      if (base === undefined) return failed('the snapshot is gone')
+      const [kind, version] = [
+        move.forVersion ? 'deploy' : 'replaced',
+        move.forVersion ?? project.current ?? 0,
+      ] as const
+      return finish(() => offer(base, pool.live.has(epoch) ? pool.snapshot(epoch, kind, version) : base))
+    }
+    const volume =
+      move.kind === 'release' ? pool.activate(project) : source.keeper.volumes.get(volumeOf(project))
+    if (!volume) return failed('the data are missing')
+    if (move.kind === 'adoption') {
+      pool.live.set(0, { ...volume })
+      return finish(() => offer(pool.present(project)))
+    }
+    this.volumes.set(move.id, { ...volume })
+    return finish(() => ({ state: 'equal', places: placesAt(move.id) }))
+  }
+}
+
+/** Returns the name of the volume or the pool that has the data of a record. */
+export function volumeOf(project: Project): string {
+  const place = project.homes[0]?.places[VOLUME.key]
+  if (isPooled(project)) return project.standby.pool
+  return place !== undefined && 'volume' in place ? place.volume : 'db'
+}

@@ -1,0 +1,161 @@
+/** A bug in the scheduler's decisions about a standby. */
+export interface StandbyMutant {
+  readonly sentence: string
+  /** Below `providers/projects/schedule`. */
+  readonly file: string
+  /** It must occur exactly once in the file. */
+  readonly from: string
+  readonly to: string
+  /** The search begins with this seed. One that finds the bug saves time for as long as the code and the model stay as they are. */
+  readonly seed: number
+}
+
+export const STANDBY_MUTANTS: readonly StandbyMutant[] = [
+  {
+    sentence: 'a holder that has not confirmed its guard is taken over',
+    file: 'standby/takeover.ts',
+    from: ' || copy.mayRunUnguarded',
+    to: '',
+    seed: 25,
+  },
+  {
+    sentence: 'a takeover does not wait for the end of the lease',
+    file: 'standby/takeover.ts',
+    from: 'cluster.holderOf(project.name) !== null || ',
+    to: '',
+    seed: 0,
+  },
+  {
+    sentence: 'a holder gets no time to take its lease',
+    file: 'standby/takeover.ts',
+    from: "cluster.lasted('leaseless') < LEASELESS_MS",
+    to: 'false',
+    seed: 5,
+  },
+  {
+    sentence: 'a declined takeover is tried again and again',
+    file: 'standby/takeover.ts',
+    from: "state !== 'armed' ||",
+    to: "state === 'unarmed' ||",
+    seed: 6,
+  },
+  {
+    sentence: 'a project stays declined when its holder is back',
+    file: 'standby/takeover.ts',
+    from: "standby.state === 'declined' && leaseHolder === copy.node",
+    to: 'false',
+    seed: 58,
+  },
+  {
+    sentence: 'two hosts are armed',
+    file: 'standby/takeover.ts',
+    from: ' && cluster.survivesVoterLoss',
+    to: '',
+    seed: 4,
+  },
+  {
+    sentence: 'a project stays armed without a standby',
+    file: 'standby/takeover.ts',
+    from: " || cluster.lasted('unprotected') >= DISARM_MS",
+    to: '',
+    seed: 1,
+  },
+  {
+    sentence: 'an automatic takeover accepts a copy of any age',
+    file: 'standby/takeover.ts',
+    from: "kind: 'takeover'",
+    to: "kind: 'forced-takeover'",
+    seed: 6,
+  },
+  {
+    sentence: 'a takeover goes on when the holder is back',
+    file: 'standby/switching.ts',
+    from: 'cluster.holderOf(project.name) === move.from',
+    to: 'false',
+    seed: 85,
+  },
+  {
+    sentence: 'the last copy of a move does not wait for the stop',
+    file: 'standby/switching.ts',
+    from: "? to('stopping')",
+    to: "? to('copying')",
+    seed: 0,
+  },
+  {
+    sentence: 'the report of an earlier move counts',
+    file: 'standby/switching.ts',
+    from: 'cluster.moveOf(project.name)?.id === move.id',
+    to: 'true',
+    seed: 0,
+  },
+  {
+    sentence: 'a move waits for a lost holder',
+    file: 'standby/switching.ts',
+    from: 'needed.find((node) => isLost(cluster, node))',
+    to: 'undefined',
+    seed: 1,
+  },
+  {
+    sentence: 'a holder that has lost its disk begins its epoch again',
+    file: 'standby/switching.ts',
+    from: '{ ...epoch, isCreated: true }',
+    to: 'epoch',
+    seed: 28,
+  },
+  {
+    sentence: 'a takeover restarts a rollout from the old version',
+    file: 'standby/switching.ts',
+    from: '{ updated: [to] }',
+    to: "{ updated: [], step: 'preparing' }",
+    seed: 193,
+  },
+  {
+    sentence: 'the new holder waits for an answer of the old one',
+    file: 'standby/switching.ts',
+    from: 'withHostReplaced(demoted, from, to)',
+    to: 'withHostReplaced(swapped, from, to)',
+    seed: 0,
+  },
+  {
+    sentence: 'the current version starts on the data of a rollback',
+    file: 'standby/switching.ts',
+    from: '{ wasStopped: true }',
+    to: '{}',
+    seed: 8,
+  },
+  {
+    sentence: 'a holder switches over without a cordon',
+    file: 'standby/switching.ts',
+    from: ' || nodeOf(cluster, holder)?.isCordoned !== true',
+    to: '',
+    seed: 0,
+  },
+  {
+    sentence: 'a rollback starts before its data are restored',
+    file: 'rollout.ts',
+    from: "if (move !== null) return move.step !== 'starting'",
+    to: '',
+    seed: 83,
+  },
+  {
+    sentence: 'a rollback restores the latest snapshot',
+    file: 'standby/commands.ts',
+    from: 'snapshot: snapshot.name',
+    to: 'snapshot: snapshots.at(-1).name',
+    seed: 3,
+  },
+  {
+    sentence: 'existing data are not copied into a new pool',
+    file: 'standby/wish.ts',
+    from: 'const epochs = isNew ?',
+    to: 'const epochs = true ?',
+    seed: 0,
+  },
+  {
+    sentence: 'a deploy ignores the pool of a removed project',
+    file: 'standby/wish.ts',
+    from: 'order.found && deployed.standby === undefined',
+    to: 'false',
+    seed: 1,
+  },
+]

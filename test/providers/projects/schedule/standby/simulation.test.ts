@@ -1,0 +1,67 @@
+import t from 'tap'
+import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
+import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
+import { POOL_MOVE_NAMES } from '../../../../../providers/projects/standby.ts'
+import { safety } from '../../../../safety.ts'
+import { StandbyModel } from './model.ts'
+import { StandbySimulation } from './simulation.ts'
+import { killHolder } from './trials.ts'
+
+const SEEDS = Number(process.env.CONSTELLATION_TEST_SEEDS ?? 40)
+const TO_REACH = [
+  ...[
+    'unarmed',
+    'armed',
+    'declined',
+    'stopped',
+    'removed',
+    'rolling-back',
+    'rollback with data',
+    'unsent writes',
+  ],
+  ...['converting', 'filling', 'armed', 'manual', 'alone', 'waiting', 'taking-over'].map(
+    (state) => `shows ${state}`,
+  ),
+  ...Object.keys(POOL_MOVE_NAMES).map((kind) => `${kind} starting`),
+  ...['rest', 'rollout', 'switchover', 'restore'].map((what) => `death during ${what}`),
+]
+
+t.setTimeout(600_000)
+
+t.test('a project with a standby under random faults and commands', { timeout: 600_000 }, async (t) => {
+  const reached = new Set<string>()
+  let failure: string | null = null
+  for (let seed = 0; seed < SEEDS && failure === null; seed++) {
+    const simulation = new StandbySimulation(seed)
+    const violation = simulation.run()
+    failure = violation && `seed ${seed}: ${violation}`
+    for (const each of simulation.model.invariants.reached) reached.add(each)
+  }
+  t.equal(failure, null, safety('one writer, on the right data, and protected again in the end'))
+  t.same(
+    TO_REACH.filter((each) => !reached.has(each)),
+    [],
+    'the seeds reach every state and every kind of move',
+  )
+})
+
+t.test('an armed project is taken over at any moment of a rollout or a move', async (t) => {
+  const changes: Record<string, (model: StandbyModel) => StandbyModel> = {
+    rollout: (model) => model.deploy('unhealthy'),
+    release: (model) => model.deploy('good', { isWanted: false }),
+    switchover: (model) => model.command((old, cluster) => moved(old, { id: 'm', to: 'n3' }, cluster)),
+    restore: (model) => {
+      const snapshot = model.holder.keeper.poolOf(model.record).snapshots[0]?.name ?? ''
+      return model.command((old, cluster) => restored(old, { id: 'r', snapshot }, cluster))
+    },
+  }
+  for (const [what, change] of Object.entries(changes)) {
+    let deaths = 0
+    for (let seconds = 0; seconds < 10; seconds += 0.5) {
+      const model = change(new StandbyModel().deploy('good', { isWanted: true }).pass(15)).pass(seconds)
+      killHolder(model, 'cut')
+      if (model.invariants.reached.has(`death during ${what}`)) deaths++
+    }
+    t.ok(deaths >= 5, `${deaths} deaths during a ${what}`)
+  }
+})

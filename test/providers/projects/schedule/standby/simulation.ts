@@ -1,0 +1,141 @@
+import { ProjectError } from '../../../../../providers/projects/errors.ts'
+import { epochOf, isPooled } from '../../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { isRemoved, versionOf } from '../../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import { removed, started, stopped } from '../../../../../providers/projects/schedule/commands.ts'
+import { rolledBack } from '../../../../../providers/projects/schedule/deploy.ts'
+import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
+import {
+  restored,
+  rolledBackWithData,
+  takenOver,
+} from '../../../../../providers/projects/schedule/standby/commands.ts'
+import type { StandbyWish } from '../../../../../providers/projects/schedule/standby/wish.ts'
+import { seededRandom } from '../../../../seeded-random.ts'
+import { StandbyViolation } from './invariants.ts'
+import { StandbyModel } from './model.ts'
+import { blackOut, heal, killHolder, loseDisk, repair } from './trials.ts'
+
+const SIZES = [3, 4, 3, 5, 2]
+const EVENTS = 24
+const FAULTS = ['restarting', 'cut', 'off', 'frozen', 'astray'] as const
+
+type Actions = Readonly<Record<string, () => unknown>>
+
+/** One project with a standby under random commands and faults, and then at peace. */
+export class StandbySimulation {
+  readonly model: StandbyModel
+
+  constructor(seed: number) {
+    this.model = new StandbyModel(SIZES[seed % SIZES.length], seededRandom(seed))
+  }
+
+  /** Returns the first invariant that breaks, followed by the lines of what led there; null if none does. */
+  run(): string | null {
+    const { model } = this
+    try {
+      model.deploy('good', { isWanted: model.random() < 0.8 }).pass(this.#pick([2, 8, 30, 30]))
+      // Most faults follow a command closely, so that they hit the steps of rollouts and moves.
+      for (let event = 0; event < EVENTS; event++) {
+        if (model.hasQuorum) this.#act((name) => this.#commands(name))
+        model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
+        if (model.random() < 0.6) this.#act((name) => this.#faults(name))
+        model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))
+        if (model.random() < 0.4) repair(model).pass(this.#pick([1, 5, 25, 25]))
+      }
+      heal(model)
+      return null
+    } catch (error) {
+      if (!(error instanceof StandbyViolation)) throw error
+      const record = JSON.stringify({ ...model.project, versions: undefined, outcomes: undefined })
+      return [error.message, ...model.invariants.history, `${model.nowMs / 1000} s: ${record}`].join('\n')
+    }
+  }
+
+  #pick<T>(items: readonly T[]): T {
+    return items[Math.floor(this.model.random() * items.length)] as T
+  }
+
+  #act(actionsOn: (name: string) => Actions): void {
+    const { holder, project, hosts, invariants } = this.model
+    const name = this.#pick([holder.name, project?.standby?.node, null]) ?? this.#pick(hosts).name
+    const [what, action] = this.#pick(Object.entries(actionsOn(name)))
+    invariants.note(what)
+    try {
+      action()
+    } catch (error) {
+      if (!(error instanceof ProjectError)) throw error
+      invariants.note(`  ${error.message}`)
+    }
+  }
+
+  #faults(name: string): Actions {
+    const { model } = this
+    const fault = this.#pick(['full', 'offline', 'guardless', 'sick'] as const)
+    return {
+      ...Object.fromEntries(FAULTS.map((each) => [`${name} is ${each}`, () => model.set(name, each)])),
+      [`${name} is ${fault}`]: () => {
+        model.host(name).fault = fault
+        model.invariants.reached.add(fault)
+      },
+      [`${name} returns`]: () => model.set(name, 'up'),
+      [`${name} loses its disk`]: () => loseDisk(model, name),
+      'the holder loses power': () => killHolder(model, 'off'),
+      'the holder is cut off': () => killHolder(model, 'cut'),
+      'the holder freezes': () => killHolder(model, 'frozen'),
+      'all hosts lose power': () => blackOut(model),
+      'a new leader': () => model.newLeader(),
+      'start --without-quorum': () => model.hasQuorum || model.holder.waiveLease(),
+      'perhaps minutes pass': () => model.pass(this.#pick([0, 80, 320])),
+    }
+  }
+
+  #commands(name: string): Actions {
+    const { model } = this
+    const { project, holder, hosts } = model
+    const id = model.newId()
+    const wanted = { isWanted: true }
+    // A deploy without a record is refused while a host that may have data is silent.
+    if (project === null)
+      return { 'deploy anew': () => hosts.every((host) => host.isReachable) && model.deploy(id, wanted) }
+    if (isRemoved(project)) return { 'deploy again': () => model.deploy(id, wanted) }
+    const run = (change: (project: Project, cluster: Cluster) => Project) => () => model.command(change)
+    const redeploy = (wish: StandbyWish) => () =>
+      model.deploy(versionOf(project, project.rollout?.to ?? project.current)?.bundle ?? id, wish)
+    const takeover = run((old, cluster) => takenOver(old, id, cluster))
+    const remedies = {
+      ...(project.standby === undefined && { '--standby': redeploy(wanted) }),
+      ...(project.wanted === 'stopped' && { start: run(started) }),
+      ...((!holder.isReachable || holder.report?.state === 'no-data') && { takeover }),
+    }
+    if (Object.keys(remedies).length > 0 && model.random() < 0.5) return remedies
+    const { snapshots } = holder.keeper.poolOf(project)
+    const snapshot = this.#pick(snapshots)?.name ?? ''
+    const flaw = this.#pick(['unhealthy', 'unhealthy', 'unpullable'])
+    const to = this.#pick([undefined, undefined, this.#pick(project.versions).number])
+    const moveTo = (node: string) => run((old, cluster) => moved(old, { id, to: node }, cluster))
+    // Only a pool that has been used is found again by the model's survey.
+    const isRemovable = isPooled(project) && holder.keeper.poolOf(project).live.has(epochOf(project))
+    return {
+      deploy: () => model.deploy(id),
+      'deploy --takeover auto': () => model.deploy(id, { ...wanted, takeover: 'auto' }),
+      [`deploy ${flaw}`]: () => model.deploy(`${flaw} ${id}`),
+      '--takeover manual': redeploy({ takeover: 'manual' }),
+      '--takeover auto': redeploy({ takeover: 'auto', on: 'any' }),
+      [`--standby-on ${name}`]: redeploy({ on: name }),
+      '--no-standby': redeploy({ isWanted: false }),
+      stop: run(stopped),
+      [`move to ${name}`]: moveTo(name),
+      'move to the standby, or give a move up': moveTo(project.move?.from ?? project.standby?.node ?? name),
+      [`cordon ${name}`]: () => Object.assign(model.host(name), { isCordoned: true }),
+      takeover,
+      [`restore ${snapshot}`]: run((old, cluster) => restored(old, { id, snapshot }, cluster)),
+      rollback: run((old, cluster) => rolledBack(old, { by: 'ann' }, cluster)),
+      [`rollback --with-data to ${to}`]: run((old, cluster) =>
+        rolledBackWithData(old, { id, to, by: 'ann', snapshots }, cluster),
+      ),
+      ...(isRemovable && { remove: run((old, cluster) => removed(old, { withData: false }, cluster)) }),
+    }
+  }
+}

@@ -1,0 +1,79 @@
+import t from 'tap'
+import {
+  type DataSnapshot,
+  type DataSnapshotKind,
+  historyIn,
+  snapshotAfterVersion,
+  snapshotAt,
+  snapshotName,
+  snapshotsIn,
+} from '../../../providers/projects/snapshots.ts'
+
+function snapshot(seconds: number, kind: DataSnapshotKind = 'copy', version = 1, epoch = 1): DataSnapshot {
+  const facts = { epoch, atMs: seconds * 1000, version, kind }
+  return { name: snapshotName(facts), ...facts }
+}
+
+t.test(
+  'names are read back in the order of epochs and then of times, and other names are skipped',
+  async (t) => {
+    const sorted = [
+      snapshot(5.125, 'deploy', 12, 9),
+      snapshot(60, 'unsent', 1, 9),
+      snapshot(1, 'copy', 1, 10),
+    ]
+    const names = sorted.map(({ name }) => name)
+    t.equal(names[0], '9-19700101T000005125Z-v12-deploy')
+    t.same(
+      snapshotsIn([...names.toReversed(), '', `${names[0]}.part`, '1-19701301T000000000Z-v1-copy']),
+      sorted,
+    )
+  },
+)
+
+t.test('a time selects the last snapshot up to it, and never unsent writes', async (t) => {
+  const all = [snapshot(10), snapshot(20, 'unsent'), snapshot(30)]
+  t.same(
+    [9_999, 10_000, 29_999, 30_000].map((atMs) => snapshotAt(all, atMs)),
+    [undefined, all[0], all[0], all[2]],
+  )
+})
+
+t.test(
+  'the data of a version are those before the next deploy, but not one of a removed project',
+  async (t) => {
+    const all = [
+      snapshot(1, 'deploy', 7),
+      snapshot(2, 'copy', 2),
+      snapshot(3, 'deploy', 2),
+      snapshot(4, 'deploy', 4),
+    ]
+    t.same(
+      [2, 4].map((version) => snapshotAfterVersion(all, version, 1000)),
+      [all[3], undefined],
+    )
+    t.equal(snapshotAfterVersion(all.slice(0, 3), 1, 1000), all[2])
+  },
+)
+
+t.test('the history keeps minutes for an hour, hours for a day, and ten deploys', async (t) => {
+  const end = 30 * 3600
+  let kept: readonly DataSnapshot[] = Array.from({ length: 12 }, (_, index) =>
+    snapshot(index, 'deploy', index),
+  )
+  for (let seconds = 30; seconds <= end; seconds += 30)
+    kept = historyIn([...kept, snapshot(seconds)], seconds * 1000)
+  const gapAt = (ago: number): number => end - ago - (snapshotAt(kept, (end - ago) * 1000)?.atMs ?? 0) / 1000
+  t.ok(Array.from({ length: 61 }, (_, minutes) => gapAt(minutes * 60)).every((gap) => gap < 60))
+  t.ok(Array.from({ length: 25 }, (_, hours) => gapAt(hours * 3600)).every((gap) => gap < 3600))
+  t.same(
+    kept.flatMap(({ kind, version }) => (kind === 'deploy' ? version : [])),
+    [2, 3, 4, 5, 6, 7, 8, 9, 10, 11],
+  )
+  t.ok(kept.length < 100)
+  t.same(
+    historyIn([snapshot(1), snapshot(2)], end * 1000),
+    [snapshot(2)],
+    'an idle project keeps its last one',
+  )
+})
