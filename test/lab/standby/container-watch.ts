@@ -69,7 +69,9 @@ export class ContainerWatch {
 }
 
 function groupsIn(slice: string): string[] {
-  return readdirSync(slice).flatMap((name) => (name.endsWith('.slice') ? groupsIn(`${slice}/${name}`) : `${slice}/${name}`))
+  return readdirSync(slice).flatMap((name) =>
+    name.endsWith('.slice') ? groupsIn(`${slice}/${name}`) : `${slice}/${name}`,
+  )
 }
 
 /** A host or a container may end while its files are read. */

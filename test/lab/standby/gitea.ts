@@ -1,3 +1,4 @@
+import { api } from '../contenders/constellation.ts'
 import { type GiteaWrite, NEW_USER, Writer, type Writing } from '../gitea/writer.ts'
 import { quoted } from '../lab.ts'
 import { makeImages } from '../machines/images.ts'
@@ -54,7 +55,16 @@ export class Gitea extends Application {
       (name) => name !== 'sqlite' && !present.includes(name),
     )
     await makeImages(n2, ...needed)
-    await this.deploy(flags)
+    // Creating the tables may take longer than a command of the lab may run.
+    await this.deploy(`${flags} --healthy-within 5m --detach`)
+    await eventually(
+      `${this.name} is deployed`,
+      async () => {
+        const { outcomes } = await api<{ outcomes: { result: string }[] }>(n2, `projects/${this.name}`)
+        if (outcomes[0]?.result !== 'done') throw new Error(JSON.stringify(outcomes))
+      },
+      360_000,
+    )
     this.writer = new Writer(lab, `${this.name}.example.com`, await this.exec('server', NEW_USER, 'git'))
     await this.writer.start()
   }
@@ -79,7 +89,10 @@ export class Gitea extends Application {
   /** Adds random data to Gitea's folder, in steps of 100 MB and files of 1 MB, and waits until the standby has them. */
   async grow(megabytes: number): Promise<void> {
     for (let done = 0; done < megabytes; done += 100) {
-      await this.exec('server', 'cd $(mktemp -dp /data); for n in $(seq 100); do dd if=/dev/urandom of=$n bs=1M count=1; done')
+      await this.exec(
+        'server',
+        'cd $(mktemp -dp /data); for n in $(seq 100); do dd if=/dev/urandom of=$n bs=1M count=1; done',
+      )
     }
     await this.armed()
   }

@@ -108,7 +108,7 @@ export const HISTORY: Scene<ProjectSite> = {
       return writer.writes.slice(-3)
     }
     const undoes = async (command: string, expected: readonly GiteaWrite[]): Promise<void> => {
-      site.options.tell(await site.command(`projects ${command} --yes`))
+      await site.command(`projects ${command} --yes`)
       const lost = await gitea.verify()
       if (!isDeepStrictEqual(lost, expected))
         throw new Error(`"${command}" has undone ${JSON.stringify(lost)}`)

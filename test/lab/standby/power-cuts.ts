@@ -108,8 +108,9 @@ async function takeOver(gitea: Gitea): Promise<number> {
 /** Waits for the finding about the unsent writes of a host, and follows its remedy. */
 async function deleteUnsent(gitea: Gitea, host: Host): Promise<void> {
   await eventually(`the user is told of the unsent writes on ${host.name}`, async () => {
-    const { findings } = await api<{ findings: { code: string; node: string }[] }>(host, 'findings')
-    if (!findings.some(({ code }) => code.includes('unsent'))) throw new Error(JSON.stringify(findings))
+    const { findings } = await api<{ findings: { code: string }[] }>(host, 'findings')
+    if (!findings.some(({ code }) => code === 'project-unsent-writes'))
+      throw new Error(JSON.stringify(findings))
   })
   for (const id of await gitea.snapshots('unsent'))
     await gitea.site.command(`projects snapshots ${gitea.name} --delete ${id}`)
