@@ -47,14 +47,14 @@ export function snapshotAt(snapshots: readonly DataSnapshot[], atMs: number): Da
   return snapshots.findLast((each) => each.atMs <= atMs && each.kind !== 'unsent')
 }
 
-/** Returns the snapshot of the data as a version has left them: that from before the first later version that started. */
-export function snapshotAfterVersion(
+/** Returns the snapshot from before a version first started. */
+export function snapshotBeforeVersion(
   snapshots: readonly DataSnapshot[],
   version: number,
   inheritedUntilMs: number,
 ): DataSnapshot | undefined {
   return snapshots.find(
-    (each) => each.kind === 'deploy' && each.atMs > inheritedUntilMs && each.version > version,
+    (each) => each.kind === 'deploy' && each.atMs > inheritedUntilMs && each.version === version,
   )
 }
 

@@ -3,8 +3,8 @@ import {
   type DataSnapshot,
   type DataSnapshotKind,
   historyIn,
-  snapshotAfterVersion,
   snapshotAt,
+  snapshotBeforeVersion,
   snapshotName,
   snapshotsIn,
 } from '../../../providers/projects/snapshots.ts'
@@ -39,22 +39,18 @@ t.test('a time selects the last snapshot up to it, and never unsent writes', asy
   )
 })
 
-t.test(
-  'the data of a version are those before the next deploy, but not one of a removed project',
-  async (t) => {
-    const all = [
-      snapshot(1, 'deploy', 7),
-      snapshot(2, 'copy', 2),
-      snapshot(3, 'deploy', 2),
-      snapshot(4, 'deploy', 4),
-    ]
-    t.same(
-      [2, 4].map((version) => snapshotAfterVersion(all, version, 1000)),
-      [all[3], undefined],
-    )
-    t.equal(snapshotAfterVersion(all.slice(0, 3), 1, 1000), all[2])
-  },
-)
+t.test('the snapshot before a version is that of its deploy, but not one of a removed project', async (t) => {
+  const all = [
+    snapshot(1, 'deploy', 7),
+    snapshot(2, 'copy', 2),
+    snapshot(3, 'deploy', 2),
+    snapshot(4, 'deploy', 4),
+  ]
+  t.same(
+    [2, 3, 4, 7].map((version) => snapshotBeforeVersion(all, version, 1000)),
+    [all[2], undefined, all[3], undefined],
+  )
+})
 
 t.test('the history keeps minutes for an hour, hours for a day, and ten deploys', async (t) => {
   const end = 30 * 3600

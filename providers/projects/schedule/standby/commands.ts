@@ -2,7 +2,7 @@ import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
-import { type DataSnapshot, snapshotAfterVersion } from '../../snapshots.ts'
+import { type DataSnapshot, snapshotBeforeVersion } from '../../snapshots.ts'
 import { requireNoMove, requireNotRemoved } from '../checks.ts'
 import { type Cluster, isLost, statusOf, troubleOf } from '../cluster.ts'
 import { rolledBack } from '../deploy.ts'
@@ -81,14 +81,15 @@ export function rolledBackWithData(
   requireRestorable(project, cluster)
   const { name, current, failed = [], standby } = project
   const ran = project.versions.map(({ number }) => number).filter((number) => !failed.includes(number))
-  const after = (version: number): DataSnapshot | undefined =>
-    snapshotAfterVersion(snapshots, version, standby.inheritedUntilMs)
   const hasFailedSince = failed.some((number) => number > (current ?? 0))
   const target = to ?? (hasFailedSince ? ran.at(-1) : ran.at(-2))
   const next = target === current ? project : rolledBack(project, { to: target, by }, cluster)
-  const snapshot = after(target ?? 0)
-  // A later snapshot would have data that another version has migrated.
-  if (snapshot === undefined || ran.some((number) => number > (target ?? 0) && number < snapshot.version))
+  // The target has run on after each failed deploy, perhaps for months, so only the deploy that came last counts.
+  const successor =
+    ran.find((number) => number > (target ?? 0)) ??
+    Math.max(0, ...failed.filter((number) => number > (target ?? 0)))
+  const snapshot = snapshotBeforeVersion(snapshots, successor, standby.inheritedUntilMs)
+  if (snapshot === undefined)
     throw new ProjectError(
       'PRJ_NOT_FOUND',
       `no snapshot has the data as version ${target} has left them; choose one of \`constellation projects snapshots ${name}\` for \`projects restore\`, or roll back without --with-data`,

@@ -78,3 +78,17 @@ t.test('a rollback with data needs an idle project, and the snapshot that follow
   t.match(model.command(() => rollback(0)).record.move, { snapshot: /-v2-deploy$/, forVersion: 4 })
   t.throws(() => rollback(0), refusal(/in the middle of the restore/, 'PRJ_BUSY'))
 })
+
+t.test(
+  'a rollback with data keeps what its version has written since an earlier failed deploy',
+  async (t) => {
+    for (const third of ['third', 'unhealthy too']) {
+      const model = manual().deploy('unhealthy').pass(60).deploy(third).pass(60)
+      const { snapshots } = model.holder.keeper.poolOf(model.record)
+      t.ok(snapshots.some(({ name }) => name.endsWith('-v2-deploy')))
+      t.match(rolledBackWithData(model.record, { id: 'r', by: 'ann', snapshots }, model.cluster).move, {
+        snapshot: /-v3-deploy$/,
+      })
+    }
+  },
+)
