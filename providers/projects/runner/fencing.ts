@@ -1,4 +1,5 @@
 import { Loop } from '../../../runtime/loop.ts'
+import { isPooled } from '../pooled.ts'
 import type { CopyContext } from './copy-context.ts'
 
 const RETRY_MS = 500
@@ -25,6 +26,14 @@ export function fencingOf(context: CopyContext, interrupt: () => void): Loop {
     // From now on the guard has a deadline for the containers, so running without the lease is over.
     if (context.isGuarded && !context.saved.now.isFenced && fence.standing(context.name) === 'may-run')
       await context.saved.change({ isFenced: true, isLeaseWaived: false })
+    // The fence keeps a lease while its containers run, so a lease that arrives after the disarming must be given back here.
+    if (
+      isPooled(context.project) &&
+      !context.isGuarded &&
+      !context.saved.now.isFenced &&
+      fence.standing(context.name) === 'may-run'
+    )
+      fence.release(context.name)
     if (!mustStop()) {
       isStopped = false
       return Number.POSITIVE_INFINITY

@@ -35,6 +35,7 @@ async function agentOf(site: PoolSite, node: string, world: World, bootId = 'fir
       return connect((server.address() as AddressInfo).port, '127.0.0.1')
     },
     epochOn: async (other) => world.agents.get(other)?.keeper.pool.newestEpoch ?? null,
+    isAlive: () => false,
     isJoining: () => false,
     onChange: () => {},
   })

@@ -35,7 +35,13 @@ export class ProgressPrinter {
       .filter(({ node }) => !isCopying || node !== move.to)
     if (isCopying && (move.text || !move.kind))
       hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
-    if (move === null && standby?.state === 'filling' && standby.node && standby.receivedBytes)
+    if (
+      move === null &&
+      standby?.state === 'filling' &&
+      standby.node &&
+      standby.receivedBytes &&
+      standby.receivedBytes >= 2 ** 20
+    )
       hosts.push({ node: standby.node, text: `has received ${sized(standby.receivedBytes)}` })
     return [
       ...(this.#isNews('', step, nowMs) ? [step] : []),

@@ -50,6 +50,8 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
   const standbys: Standbys = new Standbys(own, {
     ...{ store, connect },
     epochOn: (name, project, signal) => others.epochOn(project, name, signal),
+    isAlive: (name) =>
+      host.membership.members().some((member) => member.name === name && member.status === 'alive'),
     isJoining: () => process.uptime() < JOINING_SECONDS,
     onChange: () => reporting.wake(),
   })

@@ -55,7 +55,7 @@ export class ClusterPools {
     for (const [node, answer] of answers) {
       if (answer === undefined) continue
       support.set(node, answer)
-      if (answer.problem !== null) obstacles.set(node, `${node}: ${answer.problem}`)
+      if (answer.problem !== null) obstacles.set(node, `on ${node} ${answer.problem}`)
       else if (answer.freeBytes < needed)
         obstacles.set(
           node,

@@ -45,10 +45,12 @@ export async function requireStillHolder(
     })
     const latest = store.projects.values.get(name) ?? project
     if (latest.standby?.pool !== standby.pool || epochOf(latest) !== epochOf(project))
-      throw new NotYet(`the project has gone on on ${dataHolderOf(latest)}`)
-  } else if (standby.node !== null) {
+      throw new NotYet(`the project continues on ${dataHolderOf(latest)}`)
+  }
+  // The record itself may be stale, after a restore of the cluster or the recovery of a quorum on the other host.
+  if (standby.node !== null) {
     const epoch = await epochOn(standby.node, name, signal)
-    if (epoch === null && isJoining())
+    if (epoch === null && !isUnderLease && isJoining())
       throw new NotYet(`it asks ${standby.node} whether that host has taken over`)
     if ((epoch ?? 0) > epochOf(project)) throw new NotYet(`${standby.node} has newer data`)
   }

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { ProjectError } from '../../errors.ts'
-import { epochOf, isPooled, type PooledProject } from '../../pooled.ts'
+import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import type { PoolMoveKind, PoolReport } from '../../standby.ts'
 import type { ProjectStore } from '../../store.ts'
@@ -23,6 +23,7 @@ import { type PoolMoveAttempt, restore, switchover, takeover } from './switch-ta
 interface StandbysCollaborators extends TakeoverWitnesses {
   readonly store: Pick<ProjectStore, 'projects' | 'pools' | 'refresh' | 'onChange'>
   readonly connect: HostDialer
+  readonly isAlive: (node: string) => boolean
   /** `reports` may have changed. */
   readonly onChange: () => void
 }
@@ -140,7 +141,9 @@ export class Standbys {
     void known?.stop()
     const hasCurrentStandby = (each: PooledProject): boolean => {
       const report = this.#with.store.pools.values.get(`${name}/${each.standby.node}`)
-      return report?.pool === standby.pool && report.currentEpoch === epochOf(each)
+      // A report outlasts its host.
+      const areAlive = [dataHolderOf(each), each.standby.node ?? ''].every(this.#with.isAlive)
+      return areAlive && report?.pool === standby.pool && report.currentEpoch === epochOf(each)
     }
     const keeper = new PoolKeeper(new ProjectPool(standby.pool, this.#host), project, {
       ...this.#with,

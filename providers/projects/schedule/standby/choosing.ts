@@ -35,7 +35,7 @@ export function whyNotStandby(
   node: string,
   cluster: Cluster,
 ): string | null {
-  if (node === holder) return `${node} has the data themselves`
+  if (node === holder) return `${node} runs the project, and the standby must be another host`
   return whyNot(withHostReplaced(project, holder, node), node, cluster)
 }
 
