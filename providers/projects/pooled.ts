@@ -38,6 +38,15 @@ export function withStandby(project: PooledProject, fields: Partial<Standby>): P
   return { ...project, standby: { ...project.standby, ...fields } }
 }
 
+/**
+ * Returns how long a container may take to become healthy, in milliseconds. A database that starts on a snapshot first replays its log.
+ * If that takes too long once, it would do so in every attempt, so the limit doubles with each retry, up to 32 times.
+ */
+export function recoveryLimitMs(project: Project): number {
+  const retries = isPooled(project) && project.rollout === null ? (project.setbacks?.count ?? 0) : 0
+  return project.healthyWithinMs * 2 ** Math.min(5, retries)
+}
+
 /** Returns the name of a new pool. @param id random, and valid in the name of a volume */
 export function poolName(project: string, id: string): string {
   return `${project}.main.${id}`

@@ -2,7 +2,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { ProjectError } from '../errors.ts'
 import { healthLimitMs } from '../health-limit.ts'
-import { isPooled } from '../pooled.ts'
+import { isPooled, recoveryLimitMs } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
@@ -107,7 +107,7 @@ export class CopyContext {
    * that the scheduler waits longer too.
    */
   limitMsOf({ check }: ProjectContainer): number {
-    const limitMs = healthLimitMs(this.project.healthyWithinMs, check)
+    const limitMs = healthLimitMs(recoveryLimitMs(this.project), check)
     if (limitMs > this.project.healthyWithinMs)
       this.extendedLimitMs = Math.max(this.extendedLimitMs ?? 0, limitMs)
     return limitMs
