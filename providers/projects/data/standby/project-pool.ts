@@ -38,6 +38,8 @@ export class ProjectPool {
   snapshots: readonly DataSnapshot[] = []
   space: PoolSpace | null = null
   pauseMs: number | null = null
+  /** The snapshots and parents of the streams that are being sent. btrfs refuses to delete them. */
+  readonly sending = new Set<{ readonly name: string; readonly parent: string | null }>()
   readonly #queue = new SerialQueue()
   /** The epoch at which the link `live` is known to point. Setting the link flushes the pool, which is too dear for every round. */
   #activeEpoch: number | null = null

@@ -13,14 +13,17 @@ export function neededIn(pool: ProjectPool, project: PooledProject): ReadonlySet
       sync.confirmed?.snapshot,
       ...(sync.confirmed?.epoch === epoch?.number ? [] : origin),
     ])
-  const unborn = epoch?.isCreated ? [] : origin
+  const inUse = [
+    ...(epoch?.isCreated ? [] : origin),
+    ...pool.sending.values().flatMap(({ name, parent }) => [name, parent]),
+  ]
   // The application comes last: rather than let its writes fail, the holder sends a full copy later.
-  if (space?.pressure === 'full') return new Set(unborn)
+  if (space?.pressure === 'full') return new Set(inUse)
   const bases = replicasOf(project).flatMap((replica) => {
     const base = sync.baseOf(replica)
     return [...(base?.snapshots ?? []), ...(base?.epoch === epochOf(project) ? [] : origin)]
   })
-  return new Set([...unborn, ...bases, pool.snapshots.at(-1)?.name])
+  return new Set([...inUse, ...bases, pool.snapshots.at(-1)?.name])
 }
 
 /**

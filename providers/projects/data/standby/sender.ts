@@ -57,12 +57,15 @@ export async function sendSnapshot(
   await wire.writeJson(FRAMES.result, offer)
   if (request.has.includes(offer.name)) return
   let end: SnapshotEnd = null
+  pool.sending.add(offer)
   try {
     for await (const chunk of pool.files.send(offer.name, offer.parent, signal))
       await wire.write(FRAMES.data, chunk)
   } catch (error) {
     if (!isBadIncrement(error)) throw error
     end = { badIncrement: error.message }
+  } finally {
+    pool.sending.delete(offer)
   }
   await wire.writeJson(FRAMES.result, end)
 }

@@ -25,7 +25,7 @@ const project = {
 const stateDir = t.testdir()
 
 /** Prunes until nothing is left to delete, and returns what each call has deleted. */
-async function waves(node: string, pressure: string): Promise<string[]> {
+async function waves(node: string, pressure: string, sending = []): Promise<string[]> {
   const pool = new ProjectPool(node + pressure, {
     node,
     stateDir,
@@ -33,7 +33,11 @@ async function waves(node: string, pressure: string): Promise<string[]> {
     pools: { get: () => null },
     now: () => ({ wallMs: NOW_MS }),
   })
-  Object.assign(pool, { snapshots: snapshotsIn(Object.values(NAMES)), space: { pressure } })
+  Object.assign(pool, {
+    snapshots: snapshotsIn(Object.values(NAMES)),
+    space: { pressure },
+    sending: new Set(sending),
+  })
   pool.sync.setBase('b', { epoch: 2, snapshots: [NAMES.common] })
   const deleted = []
   for (let names = prunableIn(pool, project); names.length > 0; names = prunableIn(pool, project)) {
@@ -56,4 +60,10 @@ t.test('the history goes first, the common snapshot last, and unsent writes neve
 
 t.test('a standby keeps its copy on a full disk', async (t) => {
   t.same(await waves('b', 'full'), ['oldDeploy deploy earlier common surplus minute'])
+})
+
+t.test('a full pool keeps what it is sending', async (t) => {
+  t.same(await waves('a', 'full', [{ name: NAMES.newest, parent: NAMES.common }]), [
+    'oldDeploy deploy earlier surplus minute',
+  ])
 })
