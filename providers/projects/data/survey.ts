@@ -71,7 +71,11 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
     ),
     unused: hosts.flatMap(({ node, unused }) => unused.map((place) => ({ node, place }))),
     outdated: hosts.flatMap(({ node, outdated }) => (isFilled(outdated) ? [{ node, places: outdated }] : [])),
-    lacking: hosts.flatMap(({ node, lacking }) => (lacking.length > 0 ? [{ node, keys: lacking }] : [])),
+    lacking: hosts.flatMap(({ node, lacking }) => {
+      // An absolute bind that is in the pool needs no path on any host.
+      const keys = lacking.filter((key) => pool?.places[key] === undefined)
+      return keys.length > 0 ? [{ node, keys }] : []
+    }),
     neverUsed: [...new Set(hosts.flatMap(({ lacking }) => lacking))].filter(isNew),
     silent: silent.toSorted(),
   }

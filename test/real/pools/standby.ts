@@ -132,6 +132,9 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
   )
   await t.rejects(a.open(stale, false), { name: 'NotYet' }, 'and without it, from the standby')
 
+  const ofFormerPool = { ...world.record, standby: { ...world.record.standby, pool: 'shop.main.former' } }
+  await t.rejects(b.open(ofFormerPool), { name: 'NotYet' }, 'the same epoch of a former pool does not count')
+
   await b.sh(`echo later >>${FILE}`)
   await a.pull()
   const { unsent } = a.keeper.report

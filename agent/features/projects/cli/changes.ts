@@ -109,15 +109,16 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
 }
 
 async function dataLines(api: ApiClient, name: string, label: string): Promise<readonly string[]> {
-  const { data } = await call<ProjectDetail>(api, pathOf(name))
-  // A path of the host is never deleted.
+  const { data, standby } = await call<ProjectDetail>(api, pathOf(name))
+  // A path of the host is never deleted, but the data of an absolute bind in a pool are.
   const items = data.filter(
-    ({ key, scope }) => scope === 'local' && (label !== 'Deletes' || !key.startsWith('path:')),
+    ({ key, scope }) =>
+      scope === 'local' && (label !== 'Deletes' || standby?.epoch || !key.startsWith('path:')),
   )
-  return section(
-    label,
-    items.flatMap(({ places }) => places.map(({ node, place }) => [node, place])),
-  )
+  return section(label, [
+    ...items.flatMap(({ places }) => places.map(({ node, place }) => [node, place])),
+    ...(standby?.epoch && standby.node ? [[standby.node, "the standby's copy"]] : []),
+  ])
 }
 
 /** Shows a warning, and asks for the project's name unless `--yes` is given. @throws CliError if the user does not agree */

@@ -66,6 +66,7 @@ function quorumLines(name: string, { holder, node }: StandbyDetail): readonly st
     '  sudo -u constellation constellation raft recover --data-dir /var/lib/constellation',
     '  (repeat that command with the --confirm option that it prints)',
     '  sudo systemctl start constellation',
+    '  (wait half a minute)',
     `  sudo constellation projects takeover ${name}`,
     `If ${holder} returns, run \`constellation invite\` on ${node}, and on ${holder} the printed command with --replace.`,
   ]

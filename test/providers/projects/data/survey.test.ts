@@ -21,3 +21,11 @@ t.test('a survey names the pool with the newest data', async (t) => {
   t.equal(newestOf({}, { newestAtMs: 200 }), 'n2', 'the later of two copies')
   t.equal(newestOf({ epoch: 9 }, { pool: 'shop.main.b', newestAtMs: 200 }), 'n2', 'the later of two pools')
 })
+
+t.test('no host lacks an absolute bind that is in the pool', async (t) => {
+  const pools = [
+    { pool: 'p', node: 'n1', epoch: 1, base: null, places: { 'path:/in': { path: '/pool/in' } } },
+  ]
+  const answer = { places: {}, outdated: {}, unused: [], lacking: ['path:/in', 'path:/out'], pools }
+  t.same(surveyOf(new Map([['n1', answer]]), []).lacking, [{ node: 'n1', keys: ['path:/out'] }])
+})
