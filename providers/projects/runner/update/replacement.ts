@@ -57,6 +57,12 @@ export class Replacement {
     progress.wanted.add(this.inputs)
   }
 
+  /** Creates the missing containers ahead of `start`. @throws ProjectError, DockerError, NotYet */
+  async create(signal: AbortSignal): Promise<void> {
+    const all = await this.#context.containers.list(signal)
+    if (this.#among(all).length < this.#goal.service.replicas) await this.#create(all, signal)
+  }
+
   /** Creates and starts the missing containers. @throws ProjectError, DockerError, NotYet */
   async start(signal: AbortSignal): Promise<void> {
     const context = this.#context

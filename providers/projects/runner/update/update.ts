@@ -167,6 +167,11 @@ export class CopyUpdate {
       const milestones = this.#milestones.get(each.service)
       return milestones === undefined ? [] : [{ ...each, ...milestones }]
     })
+    // In a takeover or a move each run of Compose is downtime, so it runs while the dependencies start.
+    if (isPooled(this.#context.project) && !isRunning && !service.isJob && service.joins.length === 0) {
+      for (const { started } of needs) await abortable(started.promise, trials)
+      await this.#replacement(service, this.#target.main, null, joined).create(trials)
+    }
     for (const { service: other, mustBeReady, started, serving } of needs) {
       const [first] = await abortable(started.promise, trials)
       const isJoined = service.joins.includes(other)
