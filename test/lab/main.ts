@@ -84,8 +84,10 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const diskLack = standby.length > 0 ? disksUnavailable() : null
   if (diskLack !== null && !isShort) throw new Error(diskLack)
   if (diskLack !== null) tell(`${STANDBY.name}: skipped: ${diskLack}`)
-  const hasDisks = standby.length > 0 && diskLack === null
-  const groups = [...GROUPS.filter((group) => has(PROJECTS) || has(group)), ...(hasDisks ? standby : [])]
+  const groups = [
+    ...GROUPS.filter((group) => has(PROJECTS) || has(group)),
+    ...(diskLack === null ? standby : []),
+  ]
   if (contenders.length === 0 && groups.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
@@ -96,19 +98,19 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options)
 
   const rounds = isShort ? 1 : options.rounds
-  // The short form leaves the engine and the agent in memory, which is faster.
-  const onDisk = hasDisks ? (isShort ? [PROJECTS_DIR] : DATA_DIRS) : []
   // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
-  const projects =
-    groups.length === 0
-      ? []
-      : await playProjects(await installed(ACCESS, { shared, labs, tell }, onDisk), groups, {
-          ...options,
-          rounds,
-          isShort,
-          tell,
-        })
-  await closeLabs()
+  const projects: Outcome[] = []
+  // To save time, the short form plays all groups on the same hosts.
+  for (const played of Map.groupBy(groups, (group) => isShort || standby.includes(group)).values()) {
+    const onDisk = played.some((group) => standby.includes(group))
+      ? isShort
+        ? [PROJECTS_DIR]
+        : DATA_DIRS
+      : []
+    const lab = await installed(ACCESS, { shared, labs, tell }, onDisk)
+    projects.push(...(await playProjects(lab, played, { ...options, rounds, isShort, tell })))
+    await closeLabs()
+  }
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
   await closeLabs()
   const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })

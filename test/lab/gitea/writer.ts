@@ -32,11 +32,17 @@ export interface Writing {
 }
 
 /** An attachment, as Gitea's database lists it. */
-export interface GiteaAttachment {
+interface GiteaAttachment {
   readonly id: number
   readonly name: string
   readonly uuid: string
   readonly created_at: string
+}
+
+export interface GiteaDamage {
+  readonly lost: GiteaWrite[]
+  /** The attachments, acknowledged or not, whose row names a missing or incomplete file. */
+  readonly torn: GiteaAttachment[]
 }
 
 /**
@@ -109,8 +115,8 @@ export class Writer {
     return writing
   }
 
-  /** Reads everything back. `torn`: the attachments, acknowledged or not, whose row names a missing or incomplete file. */
-  async check(): Promise<{ readonly lost: GiteaWrite[]; readonly torn: GiteaAttachment[] }> {
+  /** Reads everything back. */
+  async check(): Promise<GiteaDamage> {
     const found = new Set<string>()
     for (let page = 1, isFull = true; isFull; page++) {
       const issues = await this.#get(`issues?limit=${PAGE}&page=${page}`)
@@ -132,6 +138,11 @@ export class Writer {
   /** Leaves these writes out of later checks. */
   forget(lost: readonly GiteaWrite[]): void {
     this.writes = this.writes.filter((write) => !lost.includes(write))
+  }
+
+  async remove(attachment: GiteaAttachment): Promise<void> {
+    await this.#ask(`${REPOSITORY}/issues/1/assets/${attachment.id}`, 30, '-X', 'DELETE')
+    this.forget(this.writes.filter(({ id }) => id === idOf(attachment)))
   }
 
   async #get(path: string) {

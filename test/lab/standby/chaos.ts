@@ -63,12 +63,11 @@ async function copying({ gitea, standby }: ChaosRound): Promise<string> {
   return 'during a copy'
 }
 
-/** Waits until a takeover is under way. Some faults cause none. */
+/** Waits until the standby has become the holder, and awaits its lease or starts the containers. Some faults cause none. */
 async function takingOver({ gitea, standby, epoch, pause }: ChaosRound): Promise<string> {
   for (const endMs = nowMs() + 30_000; nowMs() < endMs; await sleep(200)) {
     const shown = await gitea.shown(standby).catch(() => null)
-    if (shown && (shown.state === 'taking-over' || shown.epoch > epoch))
-      return pause(2).then(() => 'during a takeover')
+    if (shown && shown.epoch > epoch) return pause(10).then(() => 'during a takeover')
   }
   return ''
 }

@@ -30,6 +30,16 @@ export class ContainerWatch {
     return this.changes.some(({ atMs, hosts }) => hosts.length > 0 && fromMs < atMs && atMs < toMs)
   }
 
+  /** Returns the times of the power cuts after which the project went on on the same host. */
+  crashes(): number[] {
+    const starts = this.changes.flatMap(({ atMs, hosts }) => hosts.map((host) => ({ atMs, host })))
+    return starts.flatMap(({ atMs, host }, index) => {
+      const next = starts[index + 1]
+      if (next?.host !== host) return []
+      return host.powerCuts.map(fromWallClock).filter((cutMs) => atMs < cutMs && cutMs < next.atMs)
+    })
+  }
+
   /** @throws Error if the project has ever run on two hosts at once, or is not seen now */
   requireOneWriter(): void {
     const twice = this.changes.find(({ hosts }) => hosts.length > 1)
@@ -66,6 +76,11 @@ export class ContainerWatch {
     }
     return this.#projects.get(group)
   }
+}
+
+/** Converts milliseconds since 1970 to the time of {@link nowMs}. */
+export function fromWallClock(wallMs: number): number {
+  return wallMs - Date.now() + nowMs()
 }
 
 function groupsIn(slice: string): string[] {

@@ -1,14 +1,17 @@
 import { api } from '../contenders/constellation.ts'
-import { type GiteaWrite, NEW_USER, Writer, type Writing } from '../gitea/writer.ts'
+import { type GiteaDamage, type GiteaWrite, NEW_USER, Writer, type Writing } from '../gitea/writer.ts'
 import { quoted } from '../lab.ts'
 import { makeImages } from '../machines/images.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually } from '../scenes.ts'
 import { Application, seconds } from './application.ts'
 import { composeFile, type GiteaDatabase } from './compose.ts'
+import { fromWallClock } from './container-watch.ts'
 
 /** The pair has the two newer engines, and n2 has the firewall. */
 export const ON_THE_PAIR = '--on n2 --standby-on n3'
+/** The kernel writes a changed page to the disk within this time. */
+const WRITEBACK_MS = 35_000
 const GIT = 'git -C /data/git/repositories/ada/notes.git'
 const SQLITE = 'sqlite3 -cmd ".timeout 10000" /data/gitea/gitea.db'
 
@@ -40,6 +43,7 @@ export class Gitea extends Application {
   writer!: Writer
   readonly #database: GiteaDatabase
   #release = 0
+  #crashesSeen = 0
 
   constructor(site: ProjectSite, database = site.options.databases?.[0] ?? 'postgres') {
     super(site, `gitea-${database}`)
@@ -116,7 +120,9 @@ export class Gitea extends Application {
   async verify(): Promise<GiteaWrite[]> {
     const { writer, watch, name } = this
     watch.requireOneWriter()
-    const { lost, torn } = await eventually(`${name} lists its data`, () => writer.check())
+    const { lost, torn } = await this.#withoutUnsynced(
+      await eventually(`${name} lists its data`, () => writer.check()),
+    )
     if (torn.length > 0) throw new Error(`${name} has rows without their files: ${JSON.stringify(torn)}`)
     for (const write of lost) {
       const next = writer.writes[writer.writes.indexOf(write) + 1]
@@ -134,6 +140,31 @@ export class Gitea extends Application {
       'git',
     )
     return lost
+  }
+
+  /**
+   * Gitea syncs neither attachments nor commits. A holder that goes on after its own power cut may lack the last of them, as on any
+   * disk. This counts those apart, and removes them. Nothing is excused in data that come from a takeover.
+   */
+  async #withoutUnsynced({ lost, torn }: GiteaDamage): Promise<GiteaDamage> {
+    const crashes = this.watch.crashes().slice(this.#crashesSeen)
+    if (crashes.length === 0) return { lost, torn }
+    this.#crashesSeen += crashes.length
+    const isUnsynced = (atMs: number): boolean =>
+      crashes.some((cutMs) => cutMs - WRITEBACK_MS < atMs && atMs < cutMs + 1000)
+    const commits = lost.filter(({ kind, atMs }) => kind === 'commit' && isUnsynced(atMs))
+    const files = torn.filter(({ created_at }) => isUnsynced(fromWallClock(Date.parse(created_at))))
+    this.site.options.tell(
+      `${this.name} went on after its holder's power cut, without ${files.length} attachments and ${commits.length} commits that it had not synced`,
+    )
+    this.writer.forget(commits)
+    for (const file of files) await this.writer.remove(file)
+    // This replaces the database's reference to a lost commit.
+    await this.writer.write('commit')
+    return {
+      lost: lost.filter((each) => !commits.includes(each)),
+      torn: torn.filter((each) => !files.includes(each)),
+    }
   }
 }
 

@@ -17,6 +17,8 @@ interface Cords {
 /** One host. After `systemctl reboot` it boots again with its disk; after `systemctl poweroff` it stays away until `boot`. */
 export class Host {
   readonly name: string
+  /** The times of its power cuts, in milliseconds since 1970. */
+  readonly powerCuts: number[] = []
   readonly #cords: Cords
   #address: string
   #power: Running | undefined
@@ -122,6 +124,7 @@ export class Host {
   async cutPower(): Promise<void> {
     this.enter()
     await this.pullCable()
+    this.powerCuts.push(Date.now())
     if (this.#systemd !== undefined) await this.#cords.cut(this.#systemd)
     await this.#power?.ended
   }
