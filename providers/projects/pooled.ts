@@ -1,3 +1,4 @@
+import { backoffMs } from '../../runtime/backoff.ts'
 import type { Project } from './project.ts'
 import type { Standby } from './standby.ts'
 
@@ -44,7 +45,7 @@ export function withStandby(project: PooledProject, fields: Partial<Standby>): P
  */
 export function recoveryLimitMs(project: Project): number {
   const retries = isPooled(project) && project.rollout === null ? (project.setbacks?.count ?? 0) : 0
-  return project.healthyWithinMs * 2 ** Math.min(5, retries)
+  return backoffMs({ firstMs: project.healthyWithinMs, maxMs: 32 * project.healthyWithinMs }, retries)
 }
 
 /** Returns the name of a new pool. @param id random, and valid in the name of a volume */

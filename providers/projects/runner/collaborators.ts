@@ -104,6 +104,8 @@ export interface RunnerCollaborators {
   readonly mounts: Mounts
   readonly traffic: Traffic
   readonly fence: Fence
+  /** Whether this host has learned that its cluster was recovered without it. */
+  readonly isSuperseded: () => boolean
   /** Whether a copy on another host can take all requests now. */
   readonly isServedElsewhere: (project: Project) => boolean
   /** Called when `Runner.secretsOf` has learned more secrets of a project's containers. */

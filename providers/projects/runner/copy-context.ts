@@ -76,7 +76,14 @@ export class CopyContext {
   get isLeaseRequired(): boolean {
     const { isFenced, isLeaseWaived } = this.saved.now
     if (!isPooled(this.project)) return this.isGuarded
-    return isFenced || (this.isGuarded && !isLeaseWaived && !this.assignment?.mayRunUnguarded)
+    return (
+      isFenced || this.isWrittenOff || (this.isGuarded && !isLeaseWaived && !this.assignment?.mayRunUnguarded)
+    )
+  }
+
+  /** Whether the standby may have taken over in a recovered cluster. This host then gets neither a newer record nor a lease. */
+  get isWrittenOff(): boolean {
+    return isPooled(this.project) && this.with.isSuperseded()
   }
 
   /** The labels by which the guard finds new containers. Those of a project with a standby do not change when it is armed. */

@@ -12,7 +12,8 @@ const RETRY_MS = 500
 export function fencingOf(context: CopyContext, interrupt: () => void): Loop {
   const { fence, timers, log } = context.with
   let isStopped = false
-  const mustStop = (): boolean => context.saved.now.isFenced && fence.standing(context.name) === 'must-stop'
+  const mustStop = (): boolean =>
+    (context.saved.now.isFenced || context.isWrittenOff) && fence.standing(context.name) === 'must-stop'
   const stopAll = async (signal: AbortSignal): Promise<number> => {
     const running = (await context.containers.list(signal)).filter(
       (each) => each.isUp && context.needsLease(each),

@@ -120,6 +120,11 @@ export class Runner {
     if (hasNews) this.#consider()
   }
 
+  /** Has every copy check again whether it may run. */
+  wakeAll(): void {
+    for (const { copy } of this.#copies.values()) copy.containersChanged(false)
+  }
+
   /** This host's reports by project. Null deletes the stored report, and a missing entry leaves it unchanged. */
   get reports(): ReadonlyMap<string, CopyReport | null> {
     const reports = new Map<string, CopyReport | null>()

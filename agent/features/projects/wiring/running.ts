@@ -61,6 +61,7 @@ export function setUpRunning(
       ...{ engine, store, subnets, images, data, mounts, fence, timers, log },
       compose: () => compose,
       hasStartInterval: () => hasStartInterval,
+      isSuperseded: () => client.status().supersededBy !== null,
       traffic: createTraffic(host),
       onSecretsKnown: (project) => source.remask(project),
       isServedElsewhere: (project) => isServedElsewhere(host, store, project),
@@ -125,6 +126,7 @@ export function setUpRunning(
       await mounts.start()
       unsubscribe = [
         followContainers(source, runner),
+        client.onStatus(({ supersededBy }) => supersededBy !== null && runner.wakeAll()),
         source.onChange(announce),
         source.onChange(() => mounts.sweep()),
       ]

@@ -47,11 +47,13 @@ export async function requireStillHolder(
     if (latest.standby?.pool !== standby.pool || epochOf(latest) !== epochOf(project))
       throw new NotYet(`the project continues on ${dataHolderOf(latest)}`)
   }
-  // The record itself may be stale, after a restore of the cluster or the recovery of a quorum on the other host.
+  // The record itself may be stale, after a restore of the cluster.
   if (standby.node !== null) {
     const epoch = await epochOn(standby.node, name, signal)
     if (epoch === null && !isUnderLease && isJoining())
-      throw new NotYet(`it asks ${standby.node} whether that host has taken over`)
+      throw new NotYet(
+        `the agent has just started, and waits a moment in case ${standby.node} has newer data`,
+      )
     if ((epoch ?? 0) > epochOf(project)) throw new NotYet(`${standby.node} has newer data`)
   }
 }

@@ -24,6 +24,9 @@ interface ReplicaBase {
   readonly snapshots: readonly string[]
 }
 
+/** A file of one sector that never changes its size usually survives a power cut without a sync. */
+const FILE_BYTES = 512
+
 interface SyncFacts {
   readonly confirmed: ConfirmedCopy | null
   /** On the holder, by the name of the replica. */
@@ -87,6 +90,6 @@ export class SyncState {
 
   #change(fields: Partial<SyncFacts>): void {
     this.#facts = { ...this.#facts, ...fields }
-    this.#file.refresh(() => JSON.stringify(this.#facts))
+    this.#file.refresh(() => JSON.stringify(this.#facts).padEnd(FILE_BYTES))
   }
 }

@@ -156,10 +156,10 @@ function released(project: Project, cluster: Cluster): Project {
     standby.epochs.every(({ base, isCreated }) => base === null && !isCreated)
   if (isUnused) return withoutStandby(project)
   for (const node of cluster.poolsOf(name).keys()) {
-    const [unsent] = poolReportOf(project, node, cluster)?.unsent ?? []
+    const [unsent, ...more] = poolReportOf(project, node, cluster)?.unsent ?? []
     if (unsent !== undefined)
       throw refused(
-        `--no-standby deletes all snapshots, and ${node} keeps unsent writes in one; save what you need, and run \`constellation projects snapshots ${name} --delete ${unsent}\``,
+        `--no-standby deletes all snapshots, and ${node} keeps unsent writes in ${more.length === 0 ? 'one' : more.length + 1}; save what you need, and run \`constellation projects snapshots ${name} --delete ${unsent}\``,
       )
   }
   requirePoolable(project)
