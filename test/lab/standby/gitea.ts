@@ -152,17 +152,20 @@ export class Gitea extends Application {
     this.#crashesSeen += crashes.length
     const isUnsynced = (atMs: number): boolean =>
       crashes.some((cutMs) => cutMs - WRITEBACK_MS < atMs && atMs < cutMs + 1000)
-    const commits = lost.filter(({ kind, atMs }) => kind === 'commit' && isUnsynced(atMs))
+    // Its SQLite driver does not sync each transaction either.
+    const writes = lost.filter(
+      ({ kind, atMs }) => (kind === 'commit' || this.#database === 'sqlite') && isUnsynced(atMs),
+    )
     const files = torn.filter(({ created_at }) => isUnsynced(fromWallClock(Date.parse(created_at))))
     this.site.options.tell(
-      `${this.name} went on after its holder's power cut, without ${files.length} attachments and ${commits.length} commits that it had not synced`,
+      `${this.name} went on after its holder's power cut, without ${files.length} files and ${writes.length} other writes that it had not synced`,
     )
-    this.writer.forget(commits)
+    this.writer.forget(writes)
     for (const file of files) await this.writer.remove(file)
     // This replaces the database's reference to a lost commit.
     await this.writer.write('commit')
     return {
-      lost: lost.filter((each) => !commits.includes(each)),
+      lost: lost.filter((each) => !writes.includes(each)),
       torn: torn.filter((each) => !files.includes(each)),
     }
   }

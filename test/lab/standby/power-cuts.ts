@@ -124,7 +124,7 @@ export const BLACKOUT: Scene<ProjectSite> = {
     await gitea.start()
     await gitea.losesNothing('before the power cut', () => sleep(10_000))
     const { holder, epoch } = await gitea.armed()
-    // The database syncs these writes, and the next copy is still seconds away.
+    // PostgreSQL and MariaDB sync these writes, and the next copy is still seconds away.
     for (let count = 0; count < 3; count++) await gitea.writer.write('issue')
     await gitea.losesNothing('power cut of all hosts', async () => {
       await Promise.all(lab.hosts.map((host) => host.cutPower()))
