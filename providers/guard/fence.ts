@@ -4,6 +4,8 @@ import { LEASE_PREFIX, type StateView, textToKey, type WatchSelector } from '../
 export interface Fence {
   /** Sets the names that this host wants to run. It keeps a lease that it holds until `release`. */
   claim(names: ReadonlySet<string>): void
+  /** Says whether a claim is about to come, so that the guard is at work by then. */
+  expectClaim(isExpected: boolean): void
   /**
    * `may-run`: this host holds the lease, and the guard knows that. Ask before each start. `must-stop`: stop what runs, within
    * `graceSeconds`. `unknown`: the agent has just started, is about to restart or is replacing the guard, so start nothing and

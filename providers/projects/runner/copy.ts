@@ -210,6 +210,12 @@ export class Copy {
     return isGuarded || (saved.now.isFenced && this.#context.with.fence.standing(name) === 'may-run')
   }
 
+  /** Whether a guarded copy is moving here. Starting the guard only after the old copy has stopped would add to the downtime. */
+  get expectsClaim(): boolean {
+    const { project, assignment } = this.#context
+    return project.move?.to === this.#node && assignment?.isGuarded === true
+  }
+
   /** The sources that the versions of its assignment mount. */
   get sources(): readonly string[] {
     const { assignment, project } = this.#context

@@ -214,6 +214,7 @@ export class Runner {
       this.#claimed = claims
       this.#with.fence.claim(claims)
     }
+    this.#with.fence.expectClaim(this.#copies.values().some(({ copy }) => copy.expectsClaim))
     const hasSpent = this.#copies.entries().some(([name, { copy }]) => this.#isSpent(name, copy))
     if (maySweep && hasSpent && this.#isRunning) this.#consider()
     this.#onChange()

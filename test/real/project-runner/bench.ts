@@ -267,6 +267,7 @@ export class Bench {
         standing: () => this.#standing,
         note: () => 'n2 holds the lease',
         graceSeconds: 1,
+        expectClaim: () => {},
         labels: (name) => ({ 'test.guarded': name }),
         release: () => void this.steps.push('release'),
         onChange: (listener) => this.#fenceListeners.add(listener),

@@ -14,6 +14,7 @@ type FenceStanding = ReturnType<Fence['standing']>
 
 /** The user of the guard that stands for the claims of projects. */
 export const PROJECT_CLAIMS = 'projects'
+const EXPECTED_CLAIMS = 'expected projects'
 /** How long an agent that ends for good waits for its copies to stop, and how much of that they get before the kill. */
 const HAND_OVER_MS = 6_000
 const HAND_OVER_GRACE_SECONDS = 4
@@ -75,6 +76,10 @@ export class ProjectFence implements Fence {
     this.#with.guard.need(PROJECT_CLAIMS, names.size > 0)
     this.#leases.claims.claim(names)
     this.#lookSoon()
+  }
+
+  expectClaim(isExpected: boolean): void {
+    this.#with.guard.need(EXPECTED_CLAIMS, isExpected && this.#phase === 'running')
   }
 
   standing(name: string): FenceStanding {
@@ -178,6 +183,7 @@ export class ProjectFence implements Fence {
     this.#timer?.cancel()
     this.#timer = null
     guard.need(PROJECT_CLAIMS, false)
+    guard.need(EXPECTED_CLAIMS, false)
     if (canLeave) return this.#leases.leave()
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#released = resolve
