@@ -17,7 +17,7 @@ import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { commit, refresh } from '../deploy/records.ts'
 import { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from './answers.ts'
-import type { ProjectsContext, RecordChange } from './context.ts'
+import type { ProjectCommand, ProjectsContext } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering, refuseIf } from './requests.ts'
 import { DataRestoreRequest, TakeoverRequest } from './standby-answers.ts'
@@ -61,7 +61,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     verb: string,
     summary: string,
     body: Schema,
-    commandFor: (body: Static<Schema>, reply: FastifyReply) => RecordChange | Promise<RecordChange>,
+    commandFor: (body: Static<Schema>, reply: FastifyReply) => ProjectCommand | Promise<ProjectCommand>,
   ): void =>
     routes.add({
       method: ['POST'],
@@ -80,7 +80,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     'End a rollout, or deploy an earlier version with the present secrets.',
     ProjectRollbackRequest,
     async (body, reply) => {
-      const rolledBack: RecordChange = body.withData
+      const rolledBack: ProjectCommand = body.withData
         ? await (await standbyChanges()).rollbackWithData(context, body, reply)
         : (project, cluster) =>
             deployModule().rolledBack(project, { to: body.to, by: authorOf(reply.request) }, cluster)
@@ -153,7 +153,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
 export async function change(
   context: ProjectsContext,
   reply: FastifyReply,
-  command: RecordChange,
+  command: ProjectCommand,
   isDryRun = false,
 ): Promise<ProjectDetail> {
   const name = nameIn(reply.request)

@@ -39,4 +39,4 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
 }
 
 /** Makes the new record. It is called again after a lost race. */
-export type RecordChange = (project: Project, cluster: Cluster) => Project
+export type ProjectCommand = (project: Project, cluster: Cluster) => Project

@@ -12,7 +12,7 @@ import { leaderCall } from '../../../http/base/leader-call.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { refresh } from '../deploy/records.ts'
 import type { ProjectRollbackRequest } from './answers.ts'
-import type { ProjectsContext, RecordChange } from './context.ts'
+import type { ProjectCommand, ProjectsContext } from './context.ts'
 import { projectAt } from './project-routes.ts'
 import { chooseSnapshot, heldSnapshots, listSnapshots } from './snapshots.ts'
 import type { DataRestoreRequest } from './standby-answers.ts'
@@ -21,13 +21,13 @@ import type { DataRestoreRequest } from './standby-answers.ts'
 
 const newId = (): string => randomBytes(4).toString('hex')
 
-export const takeover: RecordChange = (project, cluster) => takenOver(project, newId(), cluster)
+export const takeover: ProjectCommand = (project, cluster) => takenOver(project, newId(), cluster)
 
 export async function restore(
   context: ProjectsContext,
   body: DataRestoreRequest,
   reply: FastifyReply,
-): Promise<RecordChange> {
+): Promise<ProjectCommand> {
   if ((body.snapshot === undefined) === (body.atMs === undefined))
     throw badRequest('give either snapshot or atMs')
   const listing = await listingFor(context, reply)
@@ -39,7 +39,7 @@ export async function rollbackWithData(
   context: ProjectsContext,
   { to, snapshot }: ProjectRollbackRequest,
   reply: FastifyReply,
-): Promise<RecordChange> {
+): Promise<ProjectCommand> {
   const listing = await listingFor(context, reply)
   return (project, cluster) => {
     const order = { id: newId(), to, by: authorOf(reply.request), snapshots: heldSnapshots(project, listing) }

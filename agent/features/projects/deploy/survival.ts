@@ -12,7 +12,7 @@ import type { DeployChange } from './effects.ts'
 import { knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
 
-type Verdict = Pick<SurvivalPlan, 'takeover' | 'lines'>
+type SurvivalVerdict = Pick<SurvivalPlan, 'takeover' | 'lines'>
 
 /** Returns the part of a standby that a user agrees to. The pool's name is random, and the rest changes by itself. */
 export function standbyTermsOf(project: Project | null): readonly unknown[] {
@@ -60,7 +60,7 @@ function tiedLines({ next, hosts }: DeployChange): string[] {
   ]
 }
 
-function withoutLocalData(project: Project, cluster: Cluster): Verdict {
+function withoutLocalData(project: Project, cluster: Cluster): SurvivalVerdict {
   if (!modeOf({ ...project, homes: [] }).isRelocatable)
     return {
       takeover: 'none',
@@ -79,7 +79,7 @@ function withStandby(
   { old, next, hosts }: DeployChange,
   standby: Standby,
   cluster: Cluster,
-): Verdict {
+): SurvivalVerdict {
   const isAuto = isAutomatic({ standby }, cluster)
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`

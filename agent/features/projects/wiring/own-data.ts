@@ -25,7 +25,7 @@ const ownPoolsModule = onFirstUse<typeof import('./own-pools.ts')>(import.meta, 
 /** Names the protocol of the standby's rounds. An incompatible one gets another name. */
 const ROUNDS_PURPOSE = 'project-pool/1'
 
-export interface OwnData {
+export interface OwnProjectData {
   readonly local: RunnerData
   /** Returns the status of this host's pools by project. */
   ownPools(): ReadonlyMap<string, PoolStatus>
@@ -37,7 +37,7 @@ export function setUpOwnData(
   store: ProjectStore,
   engine: DockerEngine,
   report: string,
-): OwnData {
+): OwnProjectData {
   const { node, log } = host
   const dataDir = () => host.options().dataDir
   const storage = new Storage(engine, node)

@@ -16,7 +16,7 @@ import { isRemoved } from '../../record.ts'
 import { LAG_MS, type PoolReport, ROUND_MS } from '../../standby.ts'
 import type { ProjectPool } from './project-pool.ts'
 import { prunableIn } from './pruning.ts'
-import { type HostDialer, SnapshotReceiver } from './receiver.ts'
+import { type HostDialer, PoolReceiver } from './receiver.ts'
 import type { PoolStatus } from './status.ts'
 
 interface PoolKeeperCollaborators {
@@ -38,7 +38,7 @@ const HISTORY_MS = 60_000
 /** Does what the record asks of this host's pool: as the holder, as a replica, or as a host that was one of those. */
 export class PoolKeeper {
   readonly pool: ProjectPool
-  readonly receiver: SnapshotReceiver
+  readonly receiver: PoolReceiver
   readonly #with: PoolKeeperCollaborators
   readonly #loop: Loop
   #project: Project
@@ -49,7 +49,7 @@ export class PoolKeeper {
 
   constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
     this.pool = pool
-    this.receiver = new SnapshotReceiver(pool, collaborators.connect)
+    this.receiver = new PoolReceiver(pool, collaborators.connect)
     this.#project = project
     this.#with = collaborators
     this.#loop = new Loop(

@@ -17,7 +17,7 @@ export type HostDialer = (node: string, signal: AbortSignal) => Promise<Socket>
 type Wishes = Pick<SnapshotRequest, 'wants' | 'isFinal' | 'isFull'>
 
 /** The replica's side of the rounds. Its methods throw ProjectError, PoolError, DockerError, or the error of a socket. */
-export class SnapshotReceiver {
+export class PoolReceiver {
   /** The compressed bytes that have arrived of the snapshot in transit; null if none is. */
   receivedBytes: number | null = null
   readonly #pool: ProjectPool
