@@ -58,9 +58,10 @@ export class Host {
   enter(): string[] {
     if (!isSystemd(this.#systemd)) this.#systemd = this.#power && systemdBelow(this.#power.pid)
     if (this.#systemd === undefined) throw new Error(`${this.name} is down`)
-    // The clock and the kernel belong to this machine.
+    // The clock and the kernel belong to this machine. setpriv must run before nsenter: it reads its capabilities from /proc/PID,
+    // and in the host's /proc its process id may be that of another process, such as the agent, which has none.
     const limited = ['setpriv', '--bounding-set=-sys_time,-sys_module']
-    return ['nsenter', '--target', String(this.#systemd), '--all', '--root', '--wd', ...limited]
+    return [...limited, 'nsenter', '--target', String(this.#systemd), '--all', '--root', '--wd']
   }
 
   /**
@@ -72,7 +73,7 @@ export class Host {
     // As a login does, the command gets a session of its own, and with it its own share of the processors.
     // setsid forks instead of nsenter. A shutdown briefly stops all processes, and nsenter would then stop itself for good and
     // leave a zombie, for which systemd waits three minutes.
-    return runCommand(program, ['--no-fork', ...words, 'setsid', '--fork', '--wait', 'sh', '-ec', command], {
+    return runCommand(program, [...words, '--no-fork', 'setsid', '--fork', '--wait', 'sh', '-ec', command], {
       env: { PATH, HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' },
       timeoutMs: COMMAND_MS_MAX,
       input,
