@@ -8,6 +8,7 @@ import { isTransient, NoData, NotYet } from './errors.ts'
 import { digestOf } from './folders.ts'
 import type { VersionPlan } from './plan/plan.ts'
 import { idOf } from './plan/versions.ts'
+import { createContainersAhead, createNetworksAhead } from './update/ahead.ts'
 import { removeCopy, restorePrevious } from './update/cleanup.ts'
 import { CopyUpdate, type OpenedVersion } from './update/update.ts'
 
@@ -85,6 +86,9 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
     .map((version) => context.versions.open(version, attempt.signal).catch(() => {}))
   for (const result of await Promise.allSettled([coming, running, ...prepared.values(), ...replaced]))
     if (result.status === 'rejected') throw result.reason
+  const latest = await prepared.get(newest)
+  if (latest !== undefined && context.isStandingBy)
+    await createNetworksAhead(context, latest.plan, attempt.signal)
   const mounts = (await context.containers.list(attempt.signal)).flatMap((each) => each.mounts)
   await context.versions.keepOnly(versions, [...mounts.map(({ source }) => source), ...context.oneOffs.files])
   if (project.wanted === 'removed-with-data' && !attempt.isRepair && assignment?.version == null) {
@@ -137,6 +141,7 @@ async function run(
     prepared.get(beside?.version ?? 0),
   ]).catch((error) => giveUp(context, error, false, signal))
   if (first === undefined) return
+  await createContainersAhead(context, first.plan, signal)
   if (context.isGuarded && !saved.now.isLeaseWaived) await awaitLease(context, attempt)
   else if (isPooled(context.project)) await unfence(context, attempt)
   const main = await open(first)

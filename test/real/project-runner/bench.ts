@@ -49,6 +49,8 @@ export class Bench {
   readonly bundles = new Map<string, Bundle>()
   /** Stands in for the pull of the images of a version. */
   pull = async (_version: number, _signal: AbortSignal): Promise<void> => {}
+  /** Stands in for the check of a pool. `standby-data.test.ts` has real pools. */
+  openPool = async (): Promise<object> => ({})
   readonly #real: RealEngine
   readonly #engine: DockerEngine
   readonly #containers: Containers
@@ -252,7 +254,13 @@ export class Bench {
       },
       subnets: SUBNETS.getOrInsertComputed(this.#real, () => new Subnets(engine)),
       images: { fetch: ({ number }, _logins, _tell, signal) => this.pull(number, signal) },
-      data: new LocalData({ node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) }),
+      data: new LocalData(
+        { node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) },
+        () => ({
+          open: () => this.openPool(),
+          keeperOf: () => ({ pool: { files: { cgroupParent: () => null } } }),
+        }),
+      ),
       traffic: {
         steer: async (_project, shares) => {
           this.shares = shares
@@ -273,6 +281,7 @@ export class Bench {
         onChange: (listener) => this.#fenceListeners.add(listener),
       },
       isServedElsewhere: () => this.isServedElsewhere,
+      isSuperseded: () => false,
       onSecretsKnown: () => {},
       timers: systemClock,
       log,

@@ -1,8 +1,25 @@
 import { ProjectError } from '../../errors.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { digestOf } from '../folders.ts'
-import type { VersionPlan } from '../plan/plan.ts'
-import type { UpdateProgress } from '../update/replacement.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+
+/** What a step calls before it stops containers. */
+export interface StopNotices {
+  readonly tell: (text: string) => void
+  /** Stops routing requests to the whole copy, if a copy on another host can take them. */
+  readonly drainCopy: (signal: AbortSignal) => Promise<void>
+}
+
+/** Creates the missing networks of these services, except those that `Subnets` leaves to Compose. @throws ProjectError, DockerError */
+export function createNetworks(
+  context: CopyContext,
+  plan: VersionPlan,
+  services: readonly ServicePlan[],
+  signal: AbortSignal,
+): Promise<void> {
+  const keys = new Set(services.flatMap(({ definition }) => Object.keys(definition.networks ?? {})))
+  return context.with.subnets.create(context.name, plan, [...keys], signal)
+}
 
 /**
  * Removes the project's networks whose definition has changed, together with their containers, because the engine cannot modify a
@@ -13,7 +30,7 @@ import type { UpdateProgress } from '../update/replacement.ts'
 export async function renewNetworks(
   context: CopyContext,
   plan: VersionPlan,
-  { tell, drainCopy }: Pick<UpdateProgress, 'tell' | 'drainCopy'>,
+  { tell, drainCopy }: StopNotices,
   signal: AbortSignal,
 ): Promise<number | null> {
   const { containers, saved } = context

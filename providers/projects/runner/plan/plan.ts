@@ -193,3 +193,8 @@ function restartOf({ restart, deploy }: ModelService): RestartPolicy {
 function refusal(service: string, what: string): ProjectError {
   return new ProjectError('PRJ_REFUSED', `the service "${service}" ${what}`)
 }
+
+/** Tells whether another service waits until this service is healthy or has completed. */
+export function isAwaited({ services }: VersionPlan, { name }: ServicePlan): boolean {
+  return services.some(({ after }) => after.some((each) => each.service === name && each.mustBeReady))
+}

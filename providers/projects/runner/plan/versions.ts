@@ -69,7 +69,7 @@ export class Versions {
     return this.#with.store.bundle(bundle) ?? unreadable(`the files of version ${number}`)
   }
 
-  /** Creates the containers that a model of one service lacks, and starts none. @throws NotYet, ProjectError */
+  /** Creates the containers that a model lacks, and starts none. @throws NotYet, ProjectError */
   create(modelOf: () => Promise<Model>, signal: AbortSignal): Promise<void> {
     return this.#queue.run(async () => {
       const model = await modelOf()
@@ -79,7 +79,7 @@ export class Versions {
         variables: { COMPOSE_IGNORE_ORPHANS: 'true' },
         input: modelText(model),
       }
-      await this.#run(call, `Compose cannot create "${Object.keys(model.services)[0]}"`, signal)
+      await this.#run(call, `Compose cannot create "${Object.keys(model.services).join('", "')}"`, signal)
     })
   }
 

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../../runtime/errors.ts'
+import { isPooled } from '../../pooled.ts'
 import type { Version } from '../../version.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
@@ -43,13 +44,14 @@ export async function removeCopy(context: CopyContext, signal: AbortSignal): Pro
   const leaving = all.filter(
     (each) => each.inputs !== null || (context.tracked(each) && !back.includes(each)),
   )
-  await context.drain(leaving, signal)
+  // No other host can take the requests of a project with a standby yet, so waiting for the Traefiks would only add downtime.
+  await (isPooled(context.project) ? context.steer(leaving, 'none') : context.drain(leaving, signal))
   await context.remove(leaving, signal)
   context.isDrained = false
   await giveBack(context, back, signal)
   await context.saved.change({ containers: {}, done: [] })
   await context.steer([], null)
-  await removeNetworks(context, [], signal)
+  if (!context.isStandingBy) await removeNetworks(context, [], signal)
 }
 
 /** Removes the containers of plain Compose that the copy has replaced. */

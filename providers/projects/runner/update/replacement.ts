@@ -4,9 +4,10 @@ import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { inTheWay } from '../decisions.ts'
-import { creationOf, type HostBindings, inputsOf } from '../plan/creation.ts'
-import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
-import { type ImageCheck, withStartInterval } from '../plan/start-interval.ts'
+import type { StopNotices } from '../networks/networks.ts'
+import { type HostBindings, inputsOf } from '../plan/creation.ts'
+import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
+import { createContainers } from './creating.ts'
 import { awaitKept, prove } from './trial.ts'
 
 /** The containers that one service of one version is to have. */
@@ -19,7 +20,7 @@ export interface ServiceGoal {
 }
 
 /** What the replacements of one update have in common. */
-export interface UpdateProgress {
+export interface UpdateProgress extends StopNotices {
   /** The values of `LABELS.inputs` that the target needs, as far as they have been computed. */
   readonly wanted: Set<string>
   /** The ids of the containers that must be replaced although their inputs are the wanted ones. */
@@ -28,9 +29,6 @@ export interface UpdateProgress {
   readonly started: Set<string>
   /** The update only recreates what is missing from a copy that was ready before. */
   readonly isRepair: boolean
-  readonly tell: (text: string) => void
-  /** Stops routing requests to the whole copy, if a copy on another host can take them. */
-  readonly drainCopy: (signal: AbortSignal) => Promise<void>
   readonly wasDown: (ms: number) => void
 }
 
@@ -57,12 +55,6 @@ export class Replacement {
     progress.wanted.add(this.inputs)
   }
 
-  /** Creates the missing containers ahead of `start`. @throws ProjectError, DockerError, NotYet */
-  async create(signal: AbortSignal): Promise<void> {
-    const all = await this.#context.containers.list(signal)
-    if (this.#among(all).length < this.#goal.service.replicas) await this.#create(all, signal)
-  }
-
   /** Creates and starts the missing containers. @throws ProjectError, DockerError, NotYet */
   async start(signal: AbortSignal): Promise<void> {
     const context = this.#context
@@ -73,7 +65,9 @@ export class Replacement {
     const isJoined = plan.services.some(({ joins }) => joins.includes(service.name))
     if (context.saved.now.done.includes(this.inputs) && (this.containers.length > 0 || !isJoined)) return
     if (this.containers.length < service.replicas) {
-      all = await this.#create(all, signal)
+      const scale = this.#othersIn(all).length + service.replicas
+      await createContainers(context, this.#goal, new Map([[service, scale]]), signal)
+      all = await context.containers.list(signal)
       this.containers = this.#among(all)
       if (this.containers.length < service.replicas)
         throw new ProjectError('PRJ_FAILED', `Compose has not created the containers of "${service.name}"`)
@@ -115,11 +109,8 @@ export class Replacement {
       upMs = Math.min(upMs, sinceMs)
     }
     // Dependent services also need the reused containers to be healthy, and those may still be starting after a reboot.
-    const isNeeded = plan.services.some(({ after }) =>
-      after.some((each) => each.service === service.name && each.mustBeReady),
-    )
     const kept = this.containers.filter((each) => !this.#onTrial.includes(each)).map(({ id }) => id)
-    if (isNeeded && !isRepair) await awaitKept(this.#context, kept, signal)
+    if (isAwaited(plan, service) && !isRepair) await awaitKept(this.#context, kept, signal)
     if (this.#downSinceMs !== null) wasDown(upMs - this.#downSinceMs)
     if (service.isJob && this.#onTrial.length > 0)
       await saved.change({ done: [...new Set([...saved.now.done, this.inputs])] })
@@ -165,47 +156,6 @@ export class Replacement {
   #othersIn(all: readonly ProjectContainer[]): ProjectContainer[] {
     const isOurs = ({ id }: ProjectContainer): boolean => this.containers.some((each) => each.id === id)
     return all.filter((each) => each.service === this.#goal.service.name && !isOurs(each))
-  }
-
-  async #create(all: readonly ProjectContainer[], signal: AbortSignal): Promise<ProjectContainer[]> {
-    const { name, containers, versions } = this.#context
-    const { plan, bindings } = this.#goal
-    const service = await this.#inCgroupOfPool(await this.#withEarlyChecks(signal), signal)
-    const scale = this.#othersIn(all).length + service.replicas
-    await versions.create(async () => {
-      await this.#context.with.subnets.create(
-        name,
-        plan,
-        Object.keys(service.definition.networks ?? {}),
-        signal,
-      )
-      const networks = new Set((await containers.networks(signal)).map(({ name }) => name))
-      return creationOf(plan, service, bindings, { scale, networks })
-    }, signal)
-    return containers.list(signal)
-  }
-
-  /**
-   * Returns the service, with early health checks if its data come from a snapshot. On empty data, an early check could pass against
-   * the temporary server with which a database image initialises itself.
-   */
-  async #withEarlyChecks(signal: AbortSignal): Promise<ServicePlan> {
-    const { service } = this.#goal
-    const { engine, hasStartInterval } = this.#context.with
-    if (this.#context.project.standby?.epochs.at(-1)?.base == null || !hasStartInterval()) return service
-    const { Config } = await engine.use(signal, (client, abortSignal) =>
-      client.getImage(service.definition.image ?? '').inspect({ abortSignal } as object),
-    )
-    const check = (Config as { Healthcheck?: ImageCheck } | null)?.Healthcheck ?? {}
-    return { ...service, definition: withStartInterval(service.definition, check) }
-  }
-
-  /** Returns the service with the control group that snapshots freeze, unless the file chooses its own. */
-  async #inCgroupOfPool(service: ServicePlan, signal: AbortSignal): Promise<ServicePlan> {
-    const parent = await this.#context.with.data.cgroupParentOf(this.#context.project, signal)
-    return parent === null
-      ? service
-      : { ...service, definition: { cgroup_parent: parent, ...service.definition } }
   }
 
   async #makeRoom(

@@ -7,7 +7,7 @@ import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { stopsFirst } from '../decisions.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
-import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
 import { Replacement, type UpdateProgress } from './replacement.ts'
 import { awaitKept } from './trial.ts'
@@ -139,6 +139,7 @@ export class CopyUpdate {
       each?.plan.services.find((one) => one.name === name),
     )
     const isRunning = before.some((each) => each.service === name && each.isUp)
+    if (service && !before.some(({ isUp }) => isUp)) await this.#awaitUrgentStarts(service, trials)
     const own = service && (await this.#main(service, isRunning, trials, signal))
     const mayRunTwice =
       !(service && this.#stopsFirst(service, main)) && other && beside && !this.#stopsFirst(other, beside)
@@ -167,11 +168,6 @@ export class CopyUpdate {
       const milestones = this.#milestones.get(each.service)
       return milestones === undefined ? [] : [{ ...each, ...milestones }]
     })
-    // In a takeover or a move each run of Compose is downtime, so it runs while the dependencies start.
-    if (isPooled(this.#context.project) && !isRunning && !service.isJob && service.joins.length === 0) {
-      for (const { started } of needs) await abortable(started.promise, trials)
-      await this.#replacement(service, this.#target.main, null, joined).create(trials)
-    }
     for (const { service: other, mustBeReady, started, serving } of needs) {
       const [first] = await abortable(started.promise, trials)
       const isJoined = service.joins.includes(other)
@@ -189,6 +185,17 @@ export class CopyUpdate {
     this.hasSwitched ||= this.#progress.started.has(service.name) && !service.isJob
     await this.#serve(replacement, signal)
     return replacement
+  }
+
+  /** Containers start one at a time, so a service for which others wait, such as a database, goes first and gets ready meanwhile. */
+  async #awaitUrgentStarts(service: ServicePlan, trials: AbortSignal): Promise<void> {
+    const { plan } = this.#target.main
+    const urgent = plan.services.filter((each) => each.after.length === 0 && isAwaited(plan, each))
+    if (urgent.includes(service)) return
+    await abortable(
+      Promise.all(urgent.map(({ name }) => this.#milestones.get(name)?.started.promise)),
+      trials,
+    )
   }
 
   /**

@@ -1,0 +1,47 @@
+import type { Test } from 'tap'
+import { safety } from '../../safety.ts'
+import type { RealEngine } from '../docker/engine.ts'
+import type { Bench } from './bench.ts'
+import { file, server } from './files.ts'
+
+/** A standby takes over, and hands the project back. */
+export async function standby(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
+  const networks = async () =>
+    (await engine.ask('GET /networks')).filter(({ Name }) => Name === 'standby_default').map(({ Id }) => Id)
+  const ids = async () => (await bench.containers()).map(({ id }) => id)
+  const web = server(1, {
+    depends_on: { cache: { condition: 'service_started' }, db: { condition: 'service_healthy' } },
+  })
+  const current = await bench.add(file({ cache: server(1), db: server(1), web }))
+  const orders = { isGuarded: true, prepare: [current] }
+  await bench.change({ current, standby: { epochs: [{ number: 1, base: null }] } })
+  await bench.run(null, orders)
+  const prepared = await networks()
+  t.same([prepared.length, await ids()], [1, []], 'a standby has the network, and no container')
+
+  await bench.change({ move: { kind: 'takeover', from: 'n2', to: 'n1', step: 'starting' } })
+  await bench.assign(current, orders)
+  await bench.reported(({ text }) => text === 'n2 holds the lease')
+  const created = await ids()
+  t.equal(created.length, 3, 'the containers are created before the lease arrives')
+  t.same(await bench.running(), [], safety('nothing runs without the lease'))
+
+  bench.openPool = () => Promise.reject(new Error('n2 has newer data'))
+  bench.lease('may-run')
+  t.has(await bench.reported(({ state }) => state !== 'working'), { state: 'no-data' })
+  t.same(await bench.running(), [], safety('the data are checked again under the lease'))
+
+  bench.openPool = async () => ({})
+  await bench.reported(({ state }) => state === 'ready')
+  t.same(await ids(), created, 'those containers run')
+  t.same(
+    bench.steps.filter((step) => step.startsWith('start')),
+    ['start db 1', 'start cache 1', 'start web 1'],
+  )
+
+  await bench.run(null, orders)
+  t.equal(bench.steps[0], 'stop web 1', 'the holder does not wait for Traefik')
+  t.same([await networks(), await ids()], [prepared, []])
+  await bench.run(null)
+  t.same(await networks(), [], 'the network goes with the project')
+}
