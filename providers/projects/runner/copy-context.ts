@@ -83,7 +83,13 @@ export class CopyContext {
 
   /** Whether this host runs nothing of a project with a standby, and is to stay ready for a start. */
   get isStandingBy(): boolean {
-    return isPooled(this.project) && this.assignment?.version === null && this.assignment.prepare.length > 0
+    const { project, assignment } = this
+    return (
+      isPooled(project) &&
+      project.wanted === 'running' &&
+      assignment?.version === null &&
+      assignment.prepare.length > 0
+    )
   }
 
   /** Whether the standby may have taken over in a recovered cluster. This host then gets neither a newer record nor a lease. */

@@ -12,6 +12,7 @@ import { CopyContext, type CopyOptions } from './copy-context.ts'
 import { isTransient, NoData, NotYet } from './errors.ts'
 import type { ProcessClient, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
+import { removeNetworks } from './networks/networks.ts'
 import { type CopyCondition, Supervisor } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
 import { dropPlain } from './update/cleanup.ts'
@@ -113,6 +114,16 @@ export class Copy {
   loseRecord(): void {
     if (!this.#context.saved.now.isUnrecorded)
       this.#context.saved.change({ isUnrecorded: true }).catch(() => {})
+  }
+
+  /** Removes the networks that no container uses, such as those of a standby whose project no longer has a record. Never rejects. */
+  async dropNetworks(): Promise<void> {
+    await removeNetworks(this.#context, [], this.#lifetime.signal).catch((err) =>
+      this.#context.with.log.warn(
+        { err },
+        `cannot remove the networks of the project "${this.#context.name}"`,
+      ),
+    )
   }
 
   /** Call it when its containers may have changed. @param hasEngineChanged the engine has gone or come back */

@@ -180,6 +180,7 @@ export class Runner {
     for (const [name, { copy, folders, saved }] of this.#copies) {
       if (!this.#records.has(name)) copy.loseRecord()
       if (!this.#isSpent(name, copy)) continue
+      if (Object.keys(saved.now.networks).length > 0) await copy.dropNetworks()
       await copy.stop()
       // Wait for pending writes, which would otherwise recreate the folder.
       await saved.change({}).catch(() => {})

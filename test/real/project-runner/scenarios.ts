@@ -5,7 +5,7 @@ import { commands } from './commands.ts'
 import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
 import { networks } from './networks.ts'
-import { standby } from './standby.ts'
+import { standby, unprepared } from './standby.ts'
 import { beside, dependencies, interrupted, outdated, rolling, stopFirst } from './updates.ts'
 
 const SCENARIOS = {
@@ -20,6 +20,7 @@ const SCENARIOS = {
   files,
   guarded,
   standby,
+  unprepared,
   leaving,
   adoption,
   neighbours,

@@ -2,7 +2,7 @@ import type { Test } from 'tap'
 import { safety } from '../../safety.ts'
 import type { RealEngine } from '../docker/engine.ts'
 import type { Bench } from './bench.ts'
-import { file, server } from './files.ts'
+import { file, script, server } from './files.ts'
 
 /** A standby takes over, and hands the project back. */
 export async function standby(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
@@ -44,4 +44,45 @@ export async function standby(t: Test, bench: Bench, engine: RealEngine): Promis
   t.same([await networks(), await ids()], [prepared, []])
   await bench.run(null)
   t.same(await networks(), [], 'the network goes with the project')
+}
+
+/** What a standby must not create or remove ahead of a takeover. */
+export async function unprepared(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
+  const standBy = async (services: object, more: object = {}) => {
+    const current = await bench.add(file(services, more))
+    await bench.change({ current, standby: { epochs: [{ number: 1, base: null }] } })
+    await bench.run(null, { prepare: [current] })
+    return current
+  }
+  const networks = async () =>
+    (await engine.ask('GET /networks')).filter(({ Name }) => Name.startsWith('unprepared_'))
+  const web = script('exec sleep 600')
+  await standBy(
+    { web: { ...web, networks: ['default', 'back'] } },
+    { networks: { back: { ipam: { config: [{ subnet: '172.29.0.0/16' }] } } } },
+  )
+  t.same(await networks(), [], 'no network can take the fixed subnet of another')
+
+  const sharing = { ...web, volumes: ['static:/www'] }
+  const shared = await standBy(
+    { app: sharing, proxy: { ...sharing, depends_on: ['app'] }, web },
+    { volumes: { static: {} } },
+  )
+  await bench.change({ move: { kind: 'takeover', from: 'n2', to: 'n1', step: 'starting' } })
+  await bench.assign(shared, { isGuarded: true })
+  await bench.reported(({ text }) => text === 'n2 holds the lease')
+  t.same(
+    (await bench.containers()).map(({ service }) => service),
+    ['web'],
+    'a shared volume is filled in order',
+  )
+
+  await standBy({ web })
+  await bench.loseRecord()
+  t.same(await networks(), [], 'a restore that removes the project removes its networks')
+
+  await standBy({ web })
+  await bench.plainUp(file({ web }))
+  await standBy({ web }, { networks: { default: { internal: true } } })
+  t.same(await bench.running(), ['web plain'], 'containers of plain Compose are left alone')
 }

@@ -7,7 +7,7 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { isPooled } from '../../pooled.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { createNetworks, removeNetworks, renewNetworks } from '../networks/networks.ts'
-import type { VersionPlan } from '../plan/plan.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 import { createContainers } from './creating.ts'
 
 /** The host has no containers of the project, so a changed network stops none. */
@@ -19,54 +19,57 @@ export function createNetworksAhead(
   plan: VersionPlan,
   signal: AbortSignal,
 ): Promise<void> {
-  return ifPossible(context, signal, async () => {
+  return ifPossible(context, plan, signal, async () => {
     await renewNetworks(context, plan, UNATTENDED, signal)
     await removeNetworks(context, [plan], signal)
     await createNetworks(context, plan, plan.services, signal)
   })
 }
 
-/** Creates the containers of the current version on a host that a move has just made the holder of a pool. It starts none. */
-export function createContainersAhead(
+/** Creates the containers of a project with a standby on a holder that has none. It does not start them. */
+export async function createContainersAhead(
   context: CopyContext,
   plan: VersionPlan,
   signal: AbortSignal,
 ): Promise<void> {
-  return ifPossible(context, signal, async () => {
-    const { name, project, containers } = context
-    // A new version may have empty volumes, which the images must fill in the order of the services' dependencies.
-    if (!isPooled(project) || project.move?.step !== 'starting' || project.rollout !== null) return
-    // A container that shares a namespace is created from the id of the other container.
-    const services = plan.services.filter(({ joins, replicas }) => joins.length === 0 && replicas > 0)
-    if (services.length === 0 || (await containers.list(signal)).length > 0) return
+  const { name, project, containers } = context
+  if (!isPooled(project) || project.current === null) return
+  const services = plan.services.filter((each) => each.replicas > 0 && !isCreatedInOrder(plan, each))
+  if (services.length === 0) return
+  await ifPossible(context, plan, signal, async () => {
     const places = await context.openData(plan.version, signal)
     await renewNetworks(context, plan, UNATTENDED, signal)
     const bindings = { project: name, places, labels: context.fenceLabels, joined: new Map() }
-    await createContainers(
-      context,
-      { plan, bindings },
-      new Map(services.map((each) => [each, each.replicas])),
-      signal,
-    )
+    const scales = new Map(services.map((each) => [each, each.replicas]))
+    await createContainers(context, { plan, bindings }, scales, signal)
+    const created = (await containers.list(signal)).filter(({ inputs }) => inputs !== null)
     // An update removes new containers that are not tracked, because Compose may not have finished them.
-    await context.saved.track(
-      (await containers.list(signal)).filter(({ inputs }) => inputs !== null),
-      {},
-    )
+    await context.saved.track(created, {})
   })
+}
+
+/** A container that joins another needs its id, and an empty volume is filled from the image of the first container that mounts it. */
+function isCreatedInOrder({ services }: VersionPlan, service: ServicePlan): boolean {
+  const others = services.filter((each) => each !== service).flatMap(({ data }) => data.map(({ key }) => key))
+  return (
+    service.joins.length > 0 ||
+    service.data.some(({ key, mount }) => mount.type === 'volume' && others.includes(key))
+  )
 }
 
 async function ifPossible(
   context: CopyContext,
+  plan: VersionPlan,
   signal: AbortSignal,
   work: () => Promise<void>,
 ): Promise<void> {
-  await work().catch((error) => {
+  // A network that is created out of turn could receive the addresses that the file gives to another network.
+  if (Object.values(plan.networks).some(({ ipam = {} }) => Object.keys(ipam).length > 0)) return
+  try {
+    if ((await context.containers.list(signal)).length === 0) await work()
+  } catch (error) {
     signal.throwIfAborted()
     const reason = context.versions.redact(messageOf(error))
-    context.with.log.debug(
-      { project: context.name, reason },
-      'networks or containers were not created ahead of their start',
-    )
-  })
+    context.with.log.debug({ project: context.name, reason }, 'nothing was created ahead of the start')
+  }
 }

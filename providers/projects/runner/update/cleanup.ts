@@ -1,5 +1,4 @@
 import { messageOf } from '../../../../runtime/errors.ts'
-import { isPooled } from '../../pooled.ts'
 import type { Version } from '../../version.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
@@ -45,7 +44,7 @@ export async function removeCopy(context: CopyContext, signal: AbortSignal): Pro
     (each) => each.inputs !== null || (context.tracked(each) && !back.includes(each)),
   )
   // No other host can take the requests of a project with a standby yet, so waiting for the Traefiks would only add downtime.
-  await (isPooled(context.project) ? context.steer(leaving, 'none') : context.drain(leaving, signal))
+  await (context.isStandingBy ? context.steer(leaving, 'none') : context.drain(leaving, signal))
   await context.remove(leaving, signal)
   context.isDrained = false
   await giveBack(context, back, signal)
