@@ -1,3 +1,4 @@
+import type { Host } from '../../real/hosts/host.ts'
 import { api } from '../contenders/constellation.ts'
 import { type GiteaDamage, type GiteaWrite, NEW_USER, Writer, type Writing } from '../gitea/writer.ts'
 import { quoted } from '../lab.ts'
@@ -99,6 +100,17 @@ export class Gitea extends Application {
       )
     }
     await this.armed()
+  }
+
+  /** Prints the part of the last downtime that has followed the start of Gitea's container. It varies most with the machine. */
+  async tellOwnStart(holder: Host): Promise<void> {
+    const startedMs = fromWallClock(
+      Date.parse(await holder.must(`docker inspect -f {{.State.StartedAt}} ${this.name}`)),
+    )
+    const writtenMs = this.writer.writes.find(({ atMs }) => atMs > startedMs)?.atMs ?? Number.NaN
+    this.site.options.tell(
+      `from the start of Gitea's container to its first write: ${seconds(writtenMs - startedMs)}`,
+    )
   }
 
   /** Lets the visitor write during `act`, and prints what it met. @throws Error if a write is lost, or as `verify` does */

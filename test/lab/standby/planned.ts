@@ -32,6 +32,7 @@ export const MOVES: Scene<ProjectSite> = {
         sleep(8000).then(() => act(holder, standby)),
       )
       if ((await gitea.armed()).holder !== standby) throw new Error(`${way} has not switched over`)
+      await gitea.tellOwnStart(standby)
       if (gapMs >= MOVE_MS_MAX) slow.push(`${seconds(gapMs)} for ${way}`)
     }
     if ((await digest()) !== before) throw new Error('the 2 GB have changed')

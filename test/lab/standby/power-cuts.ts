@@ -89,6 +89,7 @@ async function takeOver(gitea: Gitea): Promise<number> {
   site.options.tell(
     `power cut of ${holder.name}, ${role}: first container after ${seconds(startMs)}, first write after ${seconds(tookMs)}; ${lost.length} writes of the last ${seconds(lossMs)} lost`,
   )
+  await gitea.tellOwnStart(standby)
   if (lossMs > LOSS_MS_MAX) throw new Error(`the writes of ${seconds(lossMs)} are lost`)
 
   await gitea.losesNothing(`return of ${holder.name}`, async () => {
