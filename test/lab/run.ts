@@ -61,8 +61,10 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
 
   // Each lab has a queue of its own. They meet only for a row that burdens the whole machine, or that needs a quiet one.
   let queues = labs.map(() => Promise.resolve())
-  for (const row of rows) {
-    if (row.isTimed && !isShort) {
+  // The short form plays the timed rows first, so that no lab has to wait for the others later.
+  const first = rows.filter(({ isTimed }) => isTimed && isShort)
+  for (const row of new Set([...first, ...rows])) {
+    if (row.isTimed) {
       await Promise.all(queues)
       for (const lab of labs) {
         for (const each of labs) each.rest(each !== lab)
