@@ -9,6 +9,7 @@
  * - The mode (`mode.ts`) says what happens to a lost copy: a floating copy is replaced, a guarded copy is replaced once the project's
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
+ * - Backups (`backups/policy.ts`) keep the data and the version outside the cluster.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *
  * Invariants
@@ -44,6 +45,8 @@
  * - `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
  */
 
+import type { TargetAccess } from './backups/policy.ts'
+import type { StoredBackup } from './backups/tags.ts'
 import type { PoolMoveKind, Standby } from './standby.ts'
 import type { Version } from './version.ts'
 
@@ -76,6 +79,8 @@ export interface Home {
   readonly places: Readonly<Record<string, DataPlace>>
   /** When a user last accepted this host's data with `move --existing` or `--empty`. ISO 8601. */
   readonly acceptedAt?: string
+  /** The id of the move that has restored these data from a backup. */
+  readonly restoredBy?: string
 }
 
 /** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */
@@ -154,6 +159,19 @@ export interface Move {
   readonly snapshot?: string
   /** Of `rollback --with-data`: the version whose rollout waits for the restore. */
   readonly forVersion?: number
+  /** The data come from this backup, not from the host `from`. With a standby, `kind` is `restore`. */
+  readonly backup?: RestoredBackup
+}
+
+/** The backup that a move restores. */
+export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snapshot' | 'bytes'> {
+  readonly target: TargetAccess
+  /** The name of the project that was backed up. */
+  readonly repository: string
+  /** The version of this record that becomes current together with the data. */
+  readonly version: number
+  /** The host `from` was lost when the user asked for the restore, which vouches that it runs nothing. */
+  readonly isSourceWrittenOff: boolean
 }
 
 /** How a rollout or a move has ended. */

@@ -5,6 +5,8 @@ import { parseLike } from '../../consensus/records/json.ts'
 import { RecordMap } from '../../consensus/records/record-map.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { onFirstUse } from '../../runtime/on-first-use.ts'
+import type { JobState } from '../schedules/job.ts'
+import { type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
 import { ProjectError } from './errors.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
@@ -73,7 +75,13 @@ export function sealedNamesOf(project: Project, versions = project.versions): re
       ...Object.values(secrets).map((revision) => SEALED.secret + revision),
     ]),
     ...(project.follows ? [SEALED.given + project.follows.given] : []),
+    ...(project.move?.backup ? [SEALED.secret + project.move.backup.target.password] : []),
   ]
+}
+
+/** The names of the sealed passwords that a policy refers to. */
+export function sealedPasswordsOf(policy: BackupPolicy): readonly string[] {
+  return [policy, ...policy.targets].map(({ password }) => SEALED.secret + password)
 }
 
 /** Projects, secrets and the reports of hosts in the replicated state, as this node has them. */
@@ -88,11 +96,17 @@ export class ProjectStore {
   readonly moves: RecordMap<MoveReport>
   /** The hosts' reports about their pools, by `PROJECT/NODE`. */
   readonly pools: RecordMap<PoolReport>
+  /** By the name of the project. */
+  readonly backups: RecordMap<BackupPolicy>
+  /** By the name of the job. */
+  readonly jobs: RecordMap<JobState>
   /**
    * The key prefix of each kind of record. All are replicated and survive a failover; `keys.transient` only means that a restore does
    * not replace the keys.
    */
-  readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'reports' | 'moves' | 'pools', string>>
+  readonly prefixes: Readonly<
+    Record<'projects' | 'secrets' | 'reports' | 'moves' | 'pools' | 'backups' | 'jobs', string>
+  >
   /** Which sealed values the records of projects and secrets refer to. */
   readonly usage = new SealedUsage()
   readonly #with: StoreCollaborators
@@ -107,6 +121,8 @@ export class ProjectStore {
       reports: `${keys.transient}copies/`,
       moves: `${keys.transient}moves/`,
       pools: `${keys.transient}pools/`,
+      backups: `${keys.backedUp}backups/`,
+      jobs: `${keys.transient}jobs/`,
     }
     const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
       const onChange = (names: ReadonlySet<string>): void => {
@@ -129,6 +145,8 @@ export class ProjectStore {
     this.reports = records(this.prefixes.reports, { project: '', node: '', generation: 0, state: '' })
     this.moves = records(this.prefixes.moves, { id: '', state: '' })
     this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
+    this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, sealedPasswordsOf)
+    this.jobs = records(this.prefixes.jobs, { tasks: {} })
     collaborators.secrets.onChange((names) => {
       for (const name of names) this.#weigh(name)
       this.#listeners.notify()
@@ -236,6 +254,14 @@ export class ProjectStore {
   }
 
   get #maps(): readonly RecordMap<unknown>[] {
-    return [this.projects, this.secrets, this.reports, this.moves, this.pools] as RecordMap<unknown>[]
+    return [
+      this.projects,
+      this.secrets,
+      this.reports,
+      this.moves,
+      this.pools,
+      this.backups,
+      this.jobs,
+    ] as RecordMap<unknown>[]
   }
 }

@@ -92,6 +92,11 @@ export interface ProjectShape {
   readonly secrets: readonly string[]
   /** The sources that its services mount, by the key of the volume that stands for each. Absent if there is none. */
   readonly sources?: Readonly<Record<string, string>>
+  /**
+   * The project was restored beside its original, and shares no routes, ports, names or data with it, whatever its files say. That of
+   * a `verification` also reaches nothing outside itself, and is removed when it has got healthy or has failed.
+   */
+  readonly isolation?: 'copy' | 'verification'
 }
 
 /** An image that is the same on every host. */
@@ -117,6 +122,8 @@ export interface Version {
   readonly images: Readonly<Record<string, PinnedImage>>
   /** The revision of each secret, by name. */
   readonly secrets: Readonly<Record<string, string>>
+  /** The secrets whose values come from a backup, each with the cluster's revision at the restore. Only a later revision replaces them. */
+  readonly restoredSecrets?: Readonly<Record<string, string>>
   /** ISO 8601. */
   readonly at: string
   /** Who made it. */

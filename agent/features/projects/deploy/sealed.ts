@@ -93,5 +93,7 @@ export function sweepLoop(
 
 function unusedNames({ store }: ProjectRecords): readonly string[] {
   // A record of a later release may name any of them.
-  return store.projects.unreadable.size + store.secrets.unreadable.size > 0 ? [] : [...store.usage.unused]
+  return [store.projects, store.secrets, store.backups].some(({ unreadable }) => unreadable.size > 0)
+    ? []
+    : [...store.usage.unused]
 }

@@ -1,0 +1,101 @@
+import type { CallOptions } from '../../../../consensus/client.ts'
+import type {
+  BackupMethod,
+  BackupPolicy,
+  DatabaseDump,
+} from '../../../../providers/projects/backups/policy.ts'
+import type { StoredBackup } from '../../../../providers/projects/backups/tags.ts'
+import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Retention } from '../../../../providers/restic/repository.ts'
+
+/** A target as a user names it. What is omitted is taken from a policy that has the same target. */
+export interface NamedTarget {
+  readonly address: string
+  readonly secret?: string | undefined
+  readonly hostKey?: string | undefined
+  readonly password?: string | undefined
+}
+
+/** A change of a policy. Omitted fields keep their values. */
+export interface PolicyChange {
+  /** Adds or changes this target. Without it, the schedules and the retention apply to all targets. */
+  readonly to?: NamedTarget | undefined
+  /** Takes the target with this address out of the policy. Its repository stays. */
+  readonly remove?: string | undefined
+  readonly everyMs?: number | null | undefined
+  readonly verifyEveryMs?: number | null | undefined
+  readonly keep?: Retention | undefined
+  readonly anchorMs?: number | undefined
+  readonly dumps?: readonly DatabaseDump[] | undefined
+  readonly excludes?: readonly string[] | undefined
+  readonly dryRun?: boolean | undefined
+}
+
+/** What backups do under a policy. */
+export interface PolicyOutline {
+  readonly policy: BackupPolicy
+  /** Of a dry run: the cluster has no password yet, so the change needs `to.password`. No answer ever contains a password. */
+  readonly needsPassword: boolean
+  /** Null for the cluster's own policy and for a removed project. */
+  readonly method: BackupMethod | null
+  /** The keys of the data items whose files are saved. */
+  readonly saved: readonly string[]
+  readonly omitted: readonly {
+    readonly key: string
+    readonly reason: 'excluded' | 'dumped' | 'shared' | 'disposable'
+  }[]
+}
+
+export interface ListedBackup extends Omit<StoredBackup, 'snapshot'> {
+  /** The targets that have it. A path is given with the host on which it was found. */
+  readonly places: readonly { readonly address: string; readonly snapshot: string }[]
+}
+
+export interface BackupListing {
+  /** Oldest first. */
+  readonly backups: readonly ListedBackup[]
+  /** The targets that could not be read. */
+  readonly problems: readonly { readonly address: string; readonly text: string }[]
+}
+
+export interface BackupRestoreOrder {
+  /** Only this target is read. It need not be in a policy. */
+  readonly from?: NamedTarget | undefined
+  /** The id of a backup. By default the newest that is not later than `atMs`. */
+  readonly backup?: string | undefined
+  readonly atMs?: number | undefined
+  readonly on?: string | undefined
+  /** The name of a new project, which takes no routes or ports. */
+  readonly as?: string | undefined
+  readonly by: string
+  readonly dryRun?: boolean | undefined
+}
+
+export interface BegunRestore {
+  /** The record with the move that restores. */
+  readonly project: Project
+  readonly backup: ListedBackup
+  /** What the user should know before agreeing, in whole sentences. */
+  readonly notes: readonly string[]
+}
+
+/**
+ * What any node can do about backups. `name` is that of a policy. A call may wait a minute for a target, whatever `call.timeoutMs`
+ * allows a leader. All methods throw ProjectError or ConsensusError.
+ */
+export interface BackupOperations {
+  /** Checks that a new target can be reached, and commits the change. A new or changed target gets a backup at once. */
+  configure(name: string, change: PolicyChange, call: CallOptions): Promise<PolicyOutline>
+  /** Asks for a run now, for one target or for all. Returns the keys of the tasks. */
+  request(
+    name: string,
+    kind: BackupTask['kind'],
+    address: string | undefined,
+    call: CallOptions,
+  ): Promise<readonly string[]>
+  /** Reads the targets of a policy, or another target. It needs no leader. Without a policy the list is empty. */
+  list(name: string, from: NamedTarget | undefined, signal: AbortSignal): Promise<BackupListing>
+  /** Begins a restore. The project need not exist. */
+  restore(name: string, order: BackupRestoreOrder, call: CallOptions): Promise<BegunRestore>
+}

@@ -1,0 +1,41 @@
+/* The tags of a restic snapshot say all that a list of backups shows, so that a list takes one call for each target. */
+import type { ResticSnapshot } from '../../restic/repository.ts'
+import type { BackupMethod } from './policy.ts'
+
+export interface BackupFacts {
+  /** Eight hexadecimal digits, the same on all targets of one run. */
+  readonly id: string
+  /** The number that the version had at that time; 0 for a backup of the cluster. */
+  readonly version: number
+  readonly method: BackupMethod
+  /** The host whose data it has, if each copy had its own; otherwise "". */
+  readonly copy: string
+  /** The size of all its files. */
+  readonly bytes: number
+}
+
+/** A backup in one repository. */
+export interface StoredBackup extends BackupFacts {
+  /** The moment whose data it has, in milliseconds since 1970. */
+  readonly atMs: number
+  /** The id that restic knows. */
+  readonly snapshot: string
+}
+
+export const TAGS = { complete: 'complete', incomplete: 'incomplete' } as const
+
+export function tagsOf(facts: BackupFacts): readonly string[] {
+  return [
+    TAGS.complete,
+    ...Object.entries(facts).flatMap(([name, value]) => (value === '' ? [] : `${name}=${value}`)),
+  ]
+}
+
+/** Returns the snapshots that are backups, in the same order. */
+export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly StoredBackup[] {
+  return snapshots.flatMap(({ id: snapshot, atMs, tags }) => {
+    const { id, version, method, copy = '', bytes } = Object.fromEntries(tags.map((tag) => tag.split('=')))
+    if (!tags.includes(TAGS.complete) || id === undefined || method === undefined) return []
+    return [{ id, version: Number(version) || 0, method, copy, bytes: Number(bytes) || 0, atMs, snapshot }]
+  })
+}

@@ -1,0 +1,87 @@
+import { type JobState, type JobTask, taskStateOf } from '../../schedules/job.ts'
+import { modeOf } from '../mode.ts'
+import { isPooled } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { copiesOf, isRemoved } from '../record.ts'
+import { type Cluster, currentReport, statusOf } from '../schedule/cluster.ts'
+import { whyDown } from '../schedule/eligibility.ts'
+import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
+import { type BackupMethod, type BackupPolicy, type BackupTarget, CLUSTER_POLICY } from './policy.ts'
+
+export interface BackupTask extends JobTask {
+  readonly kind: 'backup' | 'verify'
+  readonly target: BackupTarget
+  /** The host whose data it is about, if each copy has its own; otherwise "". */
+  readonly copy: string
+}
+
+type TaskHost = Pick<JobTask, 'node' | 'obstacle'>
+
+/** A verification fetches the whole backup, which may cost money. */
+const RETRY_MS = { backup: 60_000, verify: 3_600_000 }
+
+/** Returns how the next backup makes the data consistent. A stopped project can run no dump, and needs none. */
+export function methodOf(project: Project, { dumps }: Pick<BackupPolicy, 'dumps'>): BackupMethod {
+  if (!modeOf(project).hasLocalData) return 'version'
+  if (isPooled(project)) return 'snapshot'
+  return dumps.length > 0 && project.wanted === 'running' ? 'dump' : 'stop'
+}
+
+/** Returns a backup and a verification for each target and each copy with data of its own; none once the project is removed. */
+export function backupTasksOf(
+  policy: BackupPolicy,
+  state: JobState,
+  cluster: Cluster,
+): readonly BackupTask[] {
+  const task = (kind: BackupTask['kind'], target: BackupTarget, copy: string, host: TaskHost): BackupTask => {
+    const everyMs = kind === 'backup' ? target.everyMs : target.verifyEveryMs
+    const schedule = everyMs === null ? null : { everyMs, anchorMs: policy.anchorMs }
+    const key = [kind, target.id, copy].join('/')
+    return { key, kind, target, copy, schedule, sinceMs: target.sinceMs, retryMs: RETRY_MS[kind], ...host }
+  }
+  if (policy.name === CLUSTER_POLICY)
+    return policy.targets.map((target) => task('backup', target, '', anyHost(cluster)))
+  const project = cluster.projects.find(({ name }) => name === policy.name)
+  if (project === undefined || isRemoved(project)) return []
+  const copies = modeOf(project).hasDataPerCopy ? project.homes.map(({ node }) => node) : ['']
+  const backups = copies.flatMap((copy) =>
+    policy.targets.map((target) => task('backup', target, copy, savingHost(project, target, copy, cluster))),
+  )
+  const verifications = backups.map(({ key, target, copy, schedule, node }) => {
+    const { isRequested, lastOk } = taskStateOf(state, key)
+    const isEarly = node !== null && (isRequested || (schedule !== null && lastOk === null))
+    return task('verify', target, copy, isEarly ? hindered('it waits for a backup') : anyHost(cluster))
+  })
+  return [...backups, ...verifications]
+}
+
+/** Returns the hosts that run projects and are up, in the same order on every node. */
+export function upHostsOf({ nodes }: Cluster): readonly string[] {
+  return nodes.flatMap(({ name, status }) => (status === 'up' ? [name] : [])).sort()
+}
+
+function savingHost(project: Project, { address }: BackupTarget, copy: string, cluster: Cluster): TaskHost {
+  const { current, rollout, move, homes } = project
+  if (move !== null) return hindered(move.backup ? 'a restore is under way' : 'a move is under way')
+  if (rollout !== null) return hindered(`version ${rollout.to} is rolling out`)
+  if (current === null) return hindered('no version has got healthy')
+  const copies = copiesOf(project)
+  const node = copy || (homes[0] ?? copies.find((each) => statusOf(cluster, each.node) === 'up'))?.node
+  if (node === undefined) return anyHost(cluster)
+  const down = whyDown(cluster, node)
+  if (down !== null) return hindered(down)
+  if (copies.some((each) => each.node === node && currentReport(project, each, cluster)?.state === 'no-data'))
+    return hindered(`${node} lacks the data`)
+  const usesStandby =
+    isPooled(project) && !address.startsWith('/') && hasCurrentCopy(project, project.standby.node, cluster)
+  return { node: usesStandby ? project.standby.node : node, obstacle: null }
+}
+
+function anyHost(cluster: Cluster): TaskHost {
+  const [node] = upHostsOf(cluster)
+  return node === undefined ? hindered('no host that runs projects is up') : { node, obstacle: null }
+}
+
+function hindered(obstacle: string): TaskHost {
+  return { node: null, obstacle }
+}

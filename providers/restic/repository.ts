@@ -1,0 +1,138 @@
+import type { HostPlace } from '../pools/pool.ts'
+
+/** All that is needed to open a repository. */
+export interface RepositoryAccess {
+  /** A target in the form that `parseTarget` reads. A path without a host is on this host. */
+  readonly address: string
+  /** The repository is the folder of this name below the target. */
+  readonly name: string
+  readonly password: string
+  /** The keys for S3, or the private key for SFTP. */
+  readonly credential: string | null
+  /** The public key that an SFTP server must have. Only `probe` accepts null for such a server. */
+  readonly hostKey: string | null
+}
+
+export interface RepositoryProbe {
+  /** `missing`: the target can be reached, and has no repository of this name. */
+  readonly state: 'missing' | 'opens'
+  /** The key that an SFTP server has shown. */
+  readonly hostKey: string | null
+}
+
+/** A volume, folder or file of the host, and its path below `SNAPSHOT_ROOT` in a snapshot. No such path lies within another. */
+export interface SnapshotPart {
+  readonly place: HostPlace
+  readonly path: string
+  readonly isFile?: boolean
+}
+
+export interface ResticSnapshot {
+  readonly id: string
+  /** Milliseconds since 1970. */
+  readonly atMs: number
+  readonly host: string
+  readonly tags: readonly string[]
+}
+
+/** Hears about once a second how many bytes are done. The total is null while it is unknown. */
+export type TransferListener = (bytes: number, totalBytes: number | null) => void
+
+export interface SaveOrder {
+  /** They must exist, and are mounted read-only. */
+  readonly parts: readonly SnapshotPart[]
+  /** Patterns of restic, relative to `SNAPSHOT_ROOT`. */
+  readonly excludes: readonly string[]
+  readonly host: string
+  readonly tags: readonly string[]
+  /** The moment whose data the snapshot has, in milliseconds since 1970. */
+  readonly atMs: number
+  /** Files that look as in this snapshot are not read. With null all files are read. */
+  readonly parent: string | null
+  /** Files may vanish meanwhile. Any other file that cannot be read is always a failure. */
+  readonly isLive: boolean
+  /** An application waits, so a target that stops answering is given up within half a minute. */
+  readonly isUrgent: boolean
+  readonly onProgress: TransferListener
+}
+
+export interface SavedSnapshot {
+  readonly id: string
+  readonly bytes: number
+  readonly addedBytes: number
+}
+
+/** For how many periods of each length the last snapshot is kept. */
+export type Retention = Readonly<
+  Partial<Record<'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly', number>>
+>
+
+/** The folder in which a snapshot has all its parts. */
+export const SNAPSHOT_ROOT = '/backup'
+
+/**
+ * A restic repository, as this host reaches it. A method settles only when restic has ended, also after an abort. Reading takes no
+ * lock, so it works on a full or read-only target. Writing clears the locks that are certainly stale. All methods throw ResticError or
+ * DockerError.
+ */
+export interface Repository {
+  /** Checks that the target can be reached, and that the password opens the repository if there is one. It changes nothing. */
+  probe(signal: AbortSignal): Promise<RepositoryProbe>
+  /** Creates the repository. A path that the target names must exist. */
+  create(signal: AbortSignal): Promise<void>
+  /** Oldest first. @throws ResticError `RESTIC_MISSING` without a repository */
+  snapshots(signal: AbortSignal): Promise<readonly ResticSnapshot[]>
+  save(order: SaveOrder, signal: AbortSignal): Promise<SavedSnapshot>
+  /** Replaces the tags of a snapshot, which changes its id. */
+  setTags(id: string, tags: readonly string[], signal: AbortSignal): Promise<void>
+  forget(ids: readonly string[], signal: AbortSignal): Promise<void>
+  /**
+   * Forgets the snapshots with this tag that the retention does not keep, for each host apart, and returns how many those were. All
+   * snapshots of the 24 hours before the newest stay.
+   */
+  expire(tag: string, keep: Retention, signal: AbortSignal): Promise<number>
+  /** Deletes the data that no snapshot needs. It also works on a target that is nearly full. */
+  prune(signal: AbortSignal): Promise<void>
+  /** Returns the paths below `SNAPSHOT_ROOT` of the files whose names match one of these patterns. */
+  find(id: string, names: readonly string[], signal: AbortSignal): Promise<readonly string[]>
+  /** Yields one file, and throws at the end unless it was complete. @param path below `SNAPSHOT_ROOT` */
+  read(id: string, path: string, signal: AbortSignal): AsyncIterable<Buffer>
+  /**
+   * Writes parts into empty volumes, which must exist, and to paths, which are created with their parents. Each place gets the owner
+   * and the mode that its part had. The files are on the disk when the promise resolves.
+   */
+  restore(
+    id: string,
+    parts: readonly SnapshotPart[],
+    onProgress: TransferListener,
+    signal: AbortSignal,
+  ): Promise<void>
+}
+
+/** The replacement of a file or folder of the host. It is plain JSON, so that it can be completed after a crash. */
+export interface PathSwap {
+  readonly path: string
+  /** Where the new contents are written first, on the same file system. */
+  readonly staged: string
+  /** Where the old contents are kept. */
+  readonly kept: string
+}
+
+/** restic on this host, and the work on files around it that needs root. All methods throw ResticError or DockerError. */
+export interface Restic {
+  open(access: RepositoryAccess): Repository
+  /**
+   * Call it before a pass over files that are in use, and call its result once their writers have stopped. The next pass then reads
+   * every file that was written in between, even through a memory mapping, which need not change the times of the file.
+   */
+  watchWrites(
+    places: readonly HostPlace[],
+    signal: AbortSignal,
+  ): Promise<(signal: AbortSignal) => Promise<void>>
+  /** Chooses the names for a swap, and changes nothing. The path may be missing, a link or a mount point. */
+  planSwap(path: string, id: string, signal: AbortSignal): Promise<PathSwap>
+  /** Puts the staged contents in place, durably. It may be repeated at any point, also after its end. */
+  completeSwap(swap: PathSwap, signal: AbortSignal): Promise<void>
+  /** Deletes the staged contents of a swap that has not begun, if there are any. */
+  discardSwap(swap: PathSwap, signal: AbortSignal): Promise<void>
+}

@@ -1,0 +1,137 @@
+/*
+ * Work that runs once in the cluster, on a schedule or on request.
+ *
+ * A job has tasks, and one replicated key with its state. Every host works out the same tasks from the records, each with the host
+ * that should run it. That host claims a due task by compare-and-set on the key, runs it, and records the result (`job-runner.ts`).
+ * So a job has one run at a time, and needs a quorum to begin one. A task that has missed several times runs once, as soon as it can.
+ * A run whose agent has restarted or whose host is lost counts as failed.
+ */
+import { backoffMs } from '../../runtime/backoff.ts'
+
+/** The times `anchorMs + n * everyMs`, in milliseconds since 1970. */
+export interface TaskSchedule {
+  readonly everyMs: number
+  readonly anchorMs: number
+}
+
+export interface JobTask {
+  /** Unique in its job. */
+  readonly key: string
+  /** Due tasks of the same kind and host run together. */
+  readonly kind: string
+  /** Null if it runs only on request. */
+  readonly schedule: TaskSchedule | null
+  /** When it was set up, in milliseconds since 1970. A scheduled task that has never succeeded is due since then. */
+  readonly sinceMs: number
+  /** The pause after a first failure. It doubles with each further failure, but ends at the next scheduled time. */
+  readonly retryMs: number
+  /** The host that should run it; null if it cannot run now. */
+  readonly node: string | null
+  /** Why it cannot run now. */
+  readonly obstacle: string | null
+}
+
+export interface TaskOutcome {
+  readonly isOk: boolean
+  /** One line for people. */
+  readonly text: string
+}
+
+export interface TaskResult extends TaskOutcome {
+  readonly node: string
+  readonly startedMs: number
+  readonly endedMs: number
+}
+
+export interface TaskState {
+  /** A user has asked for a run that has not begun yet. */
+  readonly isRequested: boolean
+  readonly last: TaskResult | null
+  readonly lastOk: TaskResult | null
+  /** In a row. */
+  readonly failures: number
+}
+
+export interface JobRun {
+  readonly id: string
+  readonly node: string
+  readonly tasks: readonly string[]
+  readonly startedMs: number
+  /** Its progress, in one line. */
+  readonly text: string
+}
+
+export interface JobState {
+  readonly running: JobRun | null
+  /** By key. */
+  readonly tasks: Readonly<Record<string, TaskState>>
+}
+
+export const NEW_JOB: JobState = { running: null, tasks: {} }
+const NEW_TASK: TaskState = { isRequested: false, last: null, lastOk: null, failures: 0 }
+/** A result that lies further in the future was recorded by a wrong clock, and must not put off the next run. */
+const SKEW_MS_MAX = 600_000
+
+export function taskStateOf({ tasks }: JobState, key: string): TaskState {
+  return tasks[key] ?? NEW_TASK
+}
+
+/** Returns the first scheduled time that no successful run has covered; null without a schedule. */
+export function owedSinceMs({ schedule, sinceMs }: JobTask, { lastOk }: TaskState): number | null {
+  return schedule && (lastOk === null ? sinceMs : timeAfter(schedule, lastOk.startedMs))
+}
+
+/** Returns when a task should run next, which may be in the past; null if it waits for a request. */
+export function nextRunMs({ schedule, retryMs }: JobTask, state: TaskState, nowMs: number): number | null {
+  const { isRequested, last, failures } = state
+  if (isRequested) return nowMs
+  if (schedule === null) return null
+  if (last === null || last.endedMs > nowMs + SKEW_MS_MAX) return nowMs
+  // The times that pass during a long run are skipped. Otherwise such a task would run without a break.
+  const scheduledMs = timeAfter(schedule, Math.max(last.startedMs, last.endedMs))
+  if (last.isOk) return scheduledMs
+  return Math.min(
+    scheduledMs,
+    last.endedMs + backoffMs({ firstMs: retryMs, maxMs: schedule.everyMs }, failures - 1),
+  )
+}
+
+/** Returns the state in which these tasks are requested. */
+export function withRequests(state: JobState, keys: readonly string[]): JobState {
+  return withTasks(state, keys, () => ({ isRequested: true }))
+}
+
+/** Returns the state in which a run has begun. */
+export function withRunBegun(state: JobState, running: JobRun): JobState {
+  return withTasks({ ...state, running }, running.tasks, () => ({ isRequested: false }))
+}
+
+/** Returns the state in which the current run has ended. */
+export function withRunEnded(
+  state: JobState,
+  outcomeOf: (key: string) => TaskOutcome,
+  endedMs: number,
+): JobState {
+  if (state.running === null) return state
+  const { node, startedMs, tasks } = state.running
+  return withTasks({ ...state, running: null }, tasks, (key, { failures }) => {
+    const last = { ...outcomeOf(key), node, startedMs, endedMs }
+    return last.isOk ? { last, lastOk: last, failures: 0 } : { last, failures: failures + 1 }
+  })
+}
+
+function timeAfter({ everyMs, anchorMs }: TaskSchedule, ms: number): number {
+  return anchorMs + (Math.floor((ms - anchorMs) / everyMs) + 1) * everyMs
+}
+
+function withTasks(
+  state: JobState,
+  keys: readonly string[],
+  change: (key: string, old: TaskState) => Partial<TaskState>,
+): JobState {
+  const changed = keys.map((key) => [
+    key,
+    { ...taskStateOf(state, key), ...change(key, taskStateOf(state, key)) },
+  ])
+  return { ...state, tasks: { ...state.tasks, ...Object.fromEntries(changed) } }
+}
