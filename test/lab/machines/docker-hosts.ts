@@ -9,7 +9,8 @@ import { type HostModel, Hosts, hostsUnavailable } from '../../real/hosts/hosts.
 
 /** Hosts reach no registry, so they have the Traefik of this machine under the name that `--traefik` asks for, whatever its release. */
 export const TRAEFIK_IMAGE = IMAGE
-const COMMON = ['docker.io', 'iptables', 'ca-certificates', 'keepalived', 'btrfs-progs', 'rsync']
+const FOR_DATA = ['btrfs-progs', 'rsync', 'restic', 'openssh-client', 'attr', 'acl']
+const COMMON = ['docker.io', 'iptables', 'ca-certificates', 'keepalived', ...FOR_DATA]
 /** nginx and BusyBox go into the images, which a host of this kind makes for all. */
 const DEBIAN_12 = [...COMMON, 'nginx', 'busybox-static']
 /** From Debian 13 on, Docker's client is a package of its own, and Compose is of version 2. */
