@@ -46,7 +46,7 @@ export interface Pool {
   /** Where the pool is mounted on the host. */
   readonly path: string
   contents(signal: AbortSignal): Promise<PoolContents>
-  /** Creates the writable subvolume of an epoch from a snapshot, or empty, unless it exists. Points the link `live` at it. */
+  /** Creates the writable subvolume of an epoch from a snapshot, or empty, unless it exists. Points the link `live` at it, except for epoch 0. */
   createLive(epoch: number, from: string | null, signal: AbortSignal): Promise<void>
   /** Deletes the writable subvolume of an epoch, and the link `live` if it leads there. */
   deleteLive(epoch: number, signal: AbortSignal): Promise<void>

@@ -170,6 +170,8 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
   readonly repository: string
   /** The version of this record that becomes current together with the data. */
   readonly version: number
+  /** False if neither the backup nor the project has local data, so that no copy has to stop. */
+  readonly hasData: boolean
   /** The host `from` was lost when the user asked for the restore, which vouches that it runs nothing. */
   readonly isSourceWrittenOff: boolean
 }
@@ -251,6 +253,9 @@ export interface Project {
   /** The pools that the project has given up, with their last epochs. A host deletes such a pool unless it has a later epoch. */
   readonly retiredPools?: readonly { readonly pool: string; readonly epoch: number }[]
 }
+
+/** The names that Compose allows, and that fit into a label of DNS. */
+export const PROJECT_NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/
 
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */
 export const RUNS_PROJECTS = 'projects'

@@ -1,4 +1,4 @@
-import type { Assignment, ChangeOutcome, Placement, Project } from './project.ts'
+import type { Assignment, ChangeOutcome, Move, Placement, Project } from './project.ts'
 import type { Version } from './version.ts'
 
 /* Pure functions that read the record of a project or return a changed record. They need no knowledge of the cluster. */
@@ -86,4 +86,9 @@ export function without<T extends object>(value: T, ...fields: readonly (keyof T
   const copy = { ...value }
   for (const field of fields) delete copy[field]
   return copy
+}
+
+/** Returns the kind by which users know a move. The restore of a backup has no `kind` unless the data are in a pool. */
+export function kindOfMove({ kind, backup }: Move): Move['kind'] {
+  return backup === undefined ? kind : 'restore'
 }

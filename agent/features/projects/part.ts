@@ -4,13 +4,16 @@ import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { ProjectsContext } from './api/context.ts'
 import { setUpApi } from './api/part.ts'
+import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFindings } from './findings/findings.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpMetrics, setUpPoolMetrics } from './metrics.ts'
 import type { ProjectsOptions } from './settings.ts'
+import { backupOperations, setUpOwnBackups } from './wiring/backups.ts'
 import { setUpData } from './wiring/data.ts'
 import { setUpImages } from './wiring/images.ts'
+import type { OwnBackups } from './wiring/own-backups.ts'
 import { setUpScheduling } from './wiring/scheduling.ts'
 
 const followModule = onFirstUse<typeof import('./following/follow.ts')>(import.meta, './following/follow.ts')
@@ -28,8 +31,8 @@ export function setUp(host: Host<ProjectsOptions>): void {
     followModule().followLoop(host, context, lease, signal),
   )
   const images = setUpImages(host, store)
-  const data = setUpData(host, store)
-  const runner = data.local && runningModule().setUpRunning(host, store, images, data.local)
+  const data = setUpData(host, store, () => (ownBackups as () => OwnBackups)())
+  const runner = data.own && runningModule().setUpRunning(host, store, images, data.own.local)
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     pin: images.pin,
@@ -37,7 +40,16 @@ export function setUp(host: Host<ProjectsOptions>): void {
     survey: data.survey,
     pools: data.pools,
     ownCopyOf: (name) => runner?.copyOf(name),
+    backups: backupOperations(() => backups),
   })
+  const backups: BackupsContext = {
+    ...context,
+    node: host.node,
+    membership: host.membership,
+    reports: host.reports,
+  }
+  const ownBackups: (() => OwnBackups) | null =
+    data.own && runner && setUpOwnBackups(host, backups, { data: data.own, runner, images })
   setUpExec(host, context, runner)
   setUpLogs(host, store)
   setUpFindings(host, store, scheduling.clusterOf)

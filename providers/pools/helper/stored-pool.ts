@@ -51,11 +51,13 @@ export class StoredPool {
   createLive(call: HelperCall, epoch: number, from: string | null): Promise<void> {
     const live = this.#live(epoch)
     const how = from === null ? ['create'] : ['snapshot', this.#snapshot(from)]
+    const activate = (): Promise<void> =>
+      epoch === 0 ? flush(this.#path) : this.#pointLiveAt(basename(live))
     return this.#change(call, async () => {
-      if (await exists(live)) return this.#pointLiveAt(basename(live))
+      if (await exists(live)) return activate()
       await this.#hiding(live, async () => {
         await run(['btrfs', 'subvolume', ...how, live])
-        await this.#pointLiveAt(basename(live))
+        await activate()
       })
     })
   }

@@ -54,7 +54,7 @@ export interface DatabaseDump {
   readonly load: string
   /**
    * The paths in the container for which the dump stands. They are left out of the backup, and `load` runs while the service does
-   * not. If this is empty, the dump stands for all data that only this service mounts, and `load` runs beside the started service.
+   * not. If this is empty, the dump stands for the data folder that only this service mounts, and `load` runs beside the started service.
    */
   readonly files: readonly string[]
 }

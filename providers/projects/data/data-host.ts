@@ -1,5 +1,7 @@
 import type { Logger } from 'pino'
+import type { Project, RestoredBackup } from '../project.ts'
 import type { DataMarks } from './marks.ts'
+import type { MoveAttempt, MoveSteps } from './move/steps.ts'
 import type { Storage } from './storage.ts'
 
 /** What the code that manages projects' data needs of this host. */
@@ -10,4 +12,12 @@ export interface DataHost {
   readonly storage: Storage
   readonly marks: DataMarks
   readonly log: Logger
+  readonly restores: () => HostRestores
+}
+
+/** This host's part in the restores of backups. */
+export interface HostRestores {
+  stepsOf(attempt: MoveAttempt, backup: RestoredBackup): MoveSteps
+  /** Puts restored data in place once the record has switched to them. */
+  complete(project: Project, signal: AbortSignal): Promise<void>
 }

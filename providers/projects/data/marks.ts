@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
+import type { PathSwap } from '../../restic/repository.ts'
 import type { DataPlace } from '../project.ts'
 import { type DataLocations, holds } from './places.ts'
 import { isMissingPath, type Storage, TOP } from './storage.ts'
@@ -45,6 +46,26 @@ export interface CopyMark {
   readonly isEqual: boolean
 }
 
+/** `ready`: all data are written. `switched`: the record has named them, so the swaps may have begun. */
+export const RESTORE_STATES = ['writing', 'ready', 'switched'] as const
+
+/** The marks of all restores are kept under this name, so that they are found when their project has no record any more. */
+export const RESTORE_MARKS = '_restores'
+
+/** What this host writes for the restore of a backup. */
+export interface RestoreMark {
+  /** Of the move. */
+  readonly id: string
+  readonly project: string
+  readonly state: (typeof RESTORE_STATES)[number]
+  /** Where the project has its data after the switch. */
+  readonly places: DataLocations
+  /** What it has had on this host before, apart from the swapped paths. */
+  readonly replaced: DataLocations
+  readonly created: readonly DataPlace[]
+  readonly swaps: readonly PathSwap[]
+}
+
 /** All marks of one project on this host. */
 export interface ProjectMarks {
   readonly used: UsedMark | null
@@ -52,10 +73,12 @@ export interface ProjectMarks {
   /** Oldest first. */
   readonly left: readonly LeftMark[]
   readonly copies: readonly CopyMark[]
+  /** In the order of their states. */
+  readonly restores: readonly RestoreMark[]
 }
 
-type Mark = UsedMark | DisksMark | LeftMark | CopyMark
-type MarkName = 'used' | 'disks' | `left-${string}` | `copy-${string}`
+type Mark = UsedMark | DisksMark | LeftMark | CopyMark | RestoreMark
+type MarkName = 'used' | 'disks' | `left-${string}` | `copy-${string}` | `restore-${string}`
 
 /** No project has a dot in its name. */
 const FOLDER = '.marks'
@@ -104,6 +127,9 @@ export class DataMarks {
       disks: named<DisksMark>('disks.')[0]?.disks ?? {},
       left: named<LeftMark>('left-').sort((a, b) => compareText(a.at, b.at)),
       copies: named<CopyMark>('copy-'),
+      restores: RESTORE_STATES.flatMap((state) =>
+        named<RestoreMark>('restore-').filter((mark) => mark.state === state),
+      ),
     }
   }
 

@@ -1,6 +1,6 @@
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { isPooled } from '../pooled.ts'
-import type { Project } from '../project.ts'
+import type { DataPlace, Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
 import { holds, splitKey, usualPlace } from './places.ts'
 import { deletePlace, homeOf, newestVersionAt } from './settle.ts'
@@ -36,7 +36,13 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
   const ofCompose = items.filter(
     ({ scope, volume }) => volume && (scope === 'disposable' || volume.hasDriver),
   )
-  const spared = [...foreign.map(usual), ...known.flatMap(([key, place]) => (isForeign(key) ? [place] : []))]
+  // An isolated project has its absolute binds in folders of its own.
+  const isPrivate = (key: string, place: DataPlace) =>
+    key.startsWith('path:') && !holds(place, { path: splitKey(key).rest })
+  const spared = [
+    ...foreign.map(usual),
+    ...known.flatMap(([key, place]) => (isForeign(key) && !isPrivate(key, place) ? [place] : [])),
+  ]
   const all = [...known.map(([, place]) => place), ...ofCompose.map(usual)]
   for (const place of new Map(all.map((each) => [JSON.stringify(each), each])).values()) {
     if (spared.some((each) => holds(place, each) || holds(each, place))) continue

@@ -21,8 +21,9 @@ export function homeOf({ homes, formerHomes = [] }: Project, node: string): Home
 export async function settle(host: DataHost, project: Project, signal: AbortSignal): Promise<ProjectMarks> {
   const { marks, node } = host
   const { name } = project
-  const before = await marks.read(name, signal)
   const home = homeOf(project, node)
+  if (home?.restoredBy !== undefined) await host.restores().complete(project, signal)
+  const before = await marks.read(name, signal)
   const isHome = (places: DataLocations) =>
     home !== undefined &&
     Object.entries(places).every(([key, place]) => isDeepStrictEqual(home.places[key], place))

@@ -53,6 +53,11 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
   if (isRemoved(project)) return idle
   if (assignment.role === 'leaving') return leavingOrders(project, assignment, cluster) ?? idle
   const { current, rollout, move } = project
+  // The version that a restore replaces may lack its files or images, which must not keep its host from reporting the stop.
+  if (move?.backup !== undefined && move.step !== 'starting') {
+    const mustStop = move.backup.hasData && move.from === assignment.node && move.step !== 'preparing'
+    if (mustStop || current === null) return idle
+  }
   const live = liveVersions(project).map(({ number }) => number)
   // During a rollback hosts no longer prepare the failed version, which could keep them from reporting that the old version runs
   // again.
@@ -69,6 +74,7 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
     // A holder that returns before an automatic takeover is recorded goes on.
     (move?.from === assignment.node &&
       move.kind !== 'takeover' &&
+      move.backup === undefined &&
       (move.step === 'stopping' || move.step === 'copying')) ||
     (assignment.version === null && awaitedBy(project, assignment.node, cluster) !== null)
   const runs = isHeld

@@ -1,5 +1,5 @@
 import type { Project } from '../project.ts'
-import { copiesOf, copiesWanted, versionOf } from '../record.ts'
+import { copiesOf, copiesWanted, kindOfMove, versionOf } from '../record.ts'
 import { POOL_MOVE_NAMES } from '../standby.ts'
 
 /** A change of a project, for the log and the event stream. `text` follows the project's name, as in "shop goes to n2". */
@@ -20,6 +20,7 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   if (after === null) return before === null ? [] : [{ type: 'project-changed', text: 'is removed' }]
   const changed = (text: string): ProjectEvent => ({ type: 'project-changed', text })
   const { rollout, move } = after
+  const moveKind = move === null ? undefined : kindOfMove(move)
   const events: ProjectEvent[] = []
   if (before !== null && before.wanted !== after.wanted) events.push(changed(WANTED[after.wanted]))
   for (const { of, kind, result, text } of after.outcomes) {
@@ -36,9 +37,9 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   if (move !== null && move.id !== before?.move?.id)
     events.push(
       changed(
-        move.kind === undefined
+        moveKind === undefined
           ? `moves from ${move.from} to ${move.to}`
-          : `begins ${POOL_MOVE_NAMES[move.kind]} on ${move.to}`,
+          : `begins ${POOL_MOVE_NAMES[moveKind]} on ${move.to}`,
       ),
     )
   if (before !== null && copiesWanted(before) !== copiesWanted(after))

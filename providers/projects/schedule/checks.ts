@@ -1,7 +1,7 @@
 import { ProjectError } from '../errors.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
-import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
+import { copiesOf, isRemoved, kindOfMove, liveVersions, without } from '../record.ts'
 import { POOL_MOVE_NAMES } from '../standby.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
@@ -15,6 +15,15 @@ export function requireNotRemoved(project: Project): void {
   if (isRemoved(project)) throw refused(`"${project.name}" is being removed; deploy it to have it again`)
 }
 
+/** Refuses a command during a rollout. @throws ProjectError `PRJ_BUSY` */
+export function requireNoRollout({ name, rollout }: Project): void {
+  if (rollout !== null)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `version ${rollout.to} of "${name}" is rolling out; wait for it, or end it with \`constellation projects rollback ${name}\``,
+    )
+}
+
 /** Refuses a command while the project is moving. @throws ProjectError `PRJ_BUSY` */
 export function requireNoMove({ name, move }: Project): void {
   if (move === null) return
@@ -22,8 +31,9 @@ export function requireNoMove({ name, move }: Project): void {
     move.step === 'starting'
       ? ''
       : `, or give it up with \`constellation projects move ${name} ${move.from}\``
+  const kind = kindOfMove(move)
   const doing =
-    move.kind === undefined ? `is moving to ${move.to}` : `is in the middle of ${POOL_MOVE_NAMES[move.kind]}`
+    kind === undefined ? `is moving to ${move.to}` : `is in the middle of ${POOL_MOVE_NAMES[kind]}`
   throw new ProjectError('PRJ_BUSY', `"${name}" ${doing}; wait for that${way}`)
 }
 

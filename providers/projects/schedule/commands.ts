@@ -8,6 +8,7 @@ import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
 import { endMove } from './moving.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
+import { withRestoreEnded } from './restoring.ts'
 import { endAbortedRollout } from './rollout.ts'
 import { requirePoolable } from './standby/wish.ts'
 import { secretChanged } from './versions.ts'
@@ -99,7 +100,11 @@ export function removed(
   const { move } = project
   const idle = interrupted(without(project, 'follows'), 'removed', cluster)
   const base =
-    move === null ? idle : endMove(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
+    move === null
+      ? idle
+      : move.backup && move.step !== 'starting'
+        ? withRestoreEnded(idle, 'given-up', 'the project was removed', cluster)
+        : endMove(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
   const unfinished = [...cluster.reportsOf(project.name).values()].filter(
     ({ generation, state, running }) => generation > 0 || state !== 'ready' || running !== null,
   )

@@ -141,7 +141,8 @@ function flagsOf(project: Project, { placement = {} }: Deploy): Partial<Placemen
   return hasOneWriter ? { ...placement, copies: placement.copies ?? project.placement.copies } : placement
 }
 
-function begun(name: string, removed: Project | null): Project {
+/** Returns the record of a project that has no version to run yet. */
+export function begun(name: string, removed: Project | null): Project {
   if (removed?.wanted === 'removed-with-data')
     throw new ProjectError(
       'PRJ_BUSY',

@@ -4,12 +4,13 @@ import { isPooled } from '../pooled.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
 import { copiesOf, newAssignment, withAssignment, without } from '../record.ts'
 import { GIVEN_UP } from '../wording.ts'
-import { requireNoMove, requireNotRemoved } from './checks.ts'
+import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
 import { endMove, withHostReplaced } from './moving.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
+import { withRestoreEnded } from './restoring.ts'
 import { endAbortedRollout } from './rollout.ts'
 import { poolReportOf } from './standby/choosing.ts'
 import { withPoolMove, withPoolMoveEnded } from './standby/switching.ts'
@@ -35,10 +36,20 @@ export interface MoveOrder {
  */
 export function moved(project: Project, order: MoveOrder, cluster: Cluster): Project {
   requireNotRemoved(project)
-  const { name, move, rollout } = project
+  const { name, move } = project
   const { id, to, data } = order
-  if (move?.kind !== undefined && move.from === to && move.step !== 'starting' && data === undefined)
-    return withPoolMoveEnded(project, 'given-up', 'a user has asked for that', cluster)
+  if (
+    (move?.kind ?? move?.backup) !== undefined &&
+    move?.from === to &&
+    move.step !== 'starting' &&
+    data === undefined
+  )
+    return (move.backup ? withRestoreEnded : withPoolMoveEnded)(
+      project,
+      'given-up',
+      'a user has asked for that',
+      cluster,
+    )
   if (move?.to === to && data === undefined) return project
   if (move?.from === to && move.step !== 'starting' && data === undefined)
     return endMove(
@@ -58,11 +69,7 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   requireFit(project, next, cluster)
   if (data !== undefined)
     return withoutCopying(project, next, data === 'empty' ? {} : data.places, source, cluster)
-  if (rollout !== null)
-    throw new ProjectError(
-      'PRJ_BUSY',
-      `version ${rollout.to} of "${name}" is rolling out; wait for it, or end it with \`constellation projects rollback ${name}\``,
-    )
+  requireNoRollout(project)
   const lack = whyUnreadable(project, project.current, cluster)
   if (lack !== null) throw refused(`"${name}" could not start on ${to}: ${lack}`)
   switch (modeOf(project).kind) {

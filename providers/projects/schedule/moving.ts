@@ -1,5 +1,5 @@
 import type { Assignment, ChangeOutcome, Move, Project } from '../project.ts'
-import { copiesOf, withOutcome } from '../record.ts'
+import { copiesOf, kindOfMove, withOutcome } from '../record.ts'
 import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
 import { isOverdue } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
@@ -14,8 +14,8 @@ export function advanceMove(project: Project, cluster: SchedulerView): Project {
   const { move } = project
   if (move === null) return project
   if (move.step === 'starting') return start(project, move, cluster)
-  // `standby/switching.ts` takes the earlier steps of the move of a pool.
-  if (move.kind !== undefined) return project
+  // `standby/switching.ts` takes the earlier steps of the move of a pool, and `restoring.ts` those of the restore of a backup.
+  if (move.kind !== undefined || move.backup !== undefined) return project
   const report = cluster.moveOf(project.name)?.id === move.id ? cluster.moveOf(project.name) : null
   const to = (step: Move['step']): Project => ({
     ...project,
@@ -58,10 +58,8 @@ export function endMove(
   text: string,
   atMs: number,
 ): Project {
-  return withOutcome(
-    { ...project, move: null },
-    { of: move.id, ...(move.kind && { kind: move.kind }), result, text, atMs },
-  )
+  const kind = kindOfMove(move)
+  return withOutcome({ ...project, move: null }, { of: move.id, ...(kind && { kind }), result, text, atMs })
 }
 
 /** Replaces `from` with `to` among the hosts that `--on` names, and forgets any former home on `to`, whose data are now stale. */

@@ -7,6 +7,7 @@ import { recordPlaces } from './homes.ts'
 import { failBack, retry } from './improving.ts'
 import { advanceMove } from './moving.ts'
 import { place } from './placing.ts'
+import { advanceRestore } from './restoring.ts'
 import { advanceRollout } from './rollout.ts'
 import { scale } from './scaling.ts'
 import { chooseStandby } from './standby/choosing.ts'
@@ -21,11 +22,12 @@ import { secretChanged } from './versions.ts'
  */
 const PASSES_MAX = 5
 
-const DECISIONS = [place, advanceMove, advanceRollout, secretChanged, improve]
+const DECISIONS = [place, advanceRestore, advanceMove, advanceRollout, secretChanged, improve]
 const DECISIONS_WITH_STANDBY = [
   recordEpoch,
   chooseStandby,
   place,
+  advanceRestore,
   advancePoolMove,
   advanceMove,
   advanceRollout,

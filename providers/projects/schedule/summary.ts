@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
-import { copiesOf, copiesWanted, isRemoved } from '../record.ts'
+import { copiesOf, copiesWanted, isRemoved, kindOfMove } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { POOL_MOVE_NAMES } from '../standby.ts'
 import { assign, awaitedBy } from './assigning.ts'
@@ -149,8 +149,10 @@ function activity(
     const report = cluster.moveOf(project.name)
     const isCopying = move.step === 'copying' || (move.step === 'preparing' && report?.state === 'copying')
     const detail = isCopying && report?.id === move.id ? report.text : move.step
-    const way = move.from === move.to && move.kind ? `on ${move.to}` : `from ${move.from} to ${move.to}`
-    return { state: 'moving', text: `${move.kind ? `${POOL_MOVE_NAMES[move.kind]} ` : ''}${way}: ${detail}` }
+    const kind = kindOfMove(move)
+    const way =
+      move.backup || (move.from === move.to && kind) ? `on ${move.to}` : `from ${move.from} to ${move.to}`
+    return { state: 'moving', text: `${kind ? `${POOL_MOVE_NAMES[kind]} ` : ''}${way}: ${detail}` }
   }
   if (rollout !== null) return rolling(project, rollout, facts, cluster)
   if (project.wanted === 'stopped') {

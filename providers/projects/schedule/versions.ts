@@ -9,7 +9,7 @@ import { isReadable, whyUnreadable } from './unreadable.ts'
 export const ROLLING: Strategy = { kind: 'rolling' }
 
 /** The fields of a version that determine what hosts run. */
-export type VersionContent = Pick<Version, 'bundle' | 'shape' | 'images' | 'secrets'>
+export type VersionContent = Pick<Version, 'bundle' | 'shape' | 'images' | 'secrets' | 'restoredSecrets'>
 
 /** Adds a version, and begins to roll it out. */
 export function withRollout(
@@ -57,16 +57,16 @@ export function secretChanged(project: Project, cluster: Cluster, isStarting = f
 }
 
 /** Returns the current revision of each secret that a version uses. A deleted secret keeps the version's revision. */
-export function presentSecrets({ secrets }: Version, cluster: Cluster): Version['secrets'] {
-  return Object.fromEntries(
-    Object.entries(secrets).map(([name, old]) => [name, cluster.secrets.get(name)?.revision ?? old]),
-  )
+export function presentSecrets({ secrets, restoredSecrets }: Version, cluster: Cluster): Version['secrets'] {
+  const presentOf = (name: string, old: string, revision = cluster.secrets.get(name)?.revision): string =>
+    revision === undefined || revision === restoredSecrets?.[name] ? old : revision
+  return Object.fromEntries(Object.entries(secrets).map(([name, old]) => [name, presentOf(name, old)]))
 }
 
 /** Tells whether two versions would run the same containers. The host from which an image originates is ignored. */
 export function isSameContent(a: VersionContent, b: VersionContent): boolean {
   // `reliesOn` is ignored: 0.2.0 did not store it, and its absence alone must not create a new version.
-  const essence = ({ shape, ...content }: VersionContent): unknown => ({
+  const essence = ({ shape, restoredSecrets: _held, ...content }: VersionContent): unknown => ({
     ...content,
     shape: { ...shape, services: shape.services.map(({ reliesOn: _, ...service }) => service) },
     images: Object.fromEntries(
@@ -77,6 +77,12 @@ export function isSameContent(a: VersionContent, b: VersionContent): boolean {
 }
 
 /** Extracts the content of a version in its stored form, without undefined fields. */
-export function contentOf({ bundle, shape, images, secrets }: VersionContent): VersionContent {
-  return JSON.parse(JSON.stringify({ bundle, shape, images, secrets }))
+export function contentOf({
+  bundle,
+  shape,
+  images,
+  secrets,
+  restoredSecrets,
+}: VersionContent): VersionContent {
+  return JSON.parse(JSON.stringify({ bundle, shape, images, secrets, restoredSecrets }))
 }

@@ -6,6 +6,7 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
@@ -21,6 +22,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
     options: { readonly signal: AbortSignal; readonly folder?: string },
   ): Promise<DataSurvey>
   readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
+  readonly backups: BackupOperations
   /** Returns what this host runs or prepares of a project. */
   ownCopyOf(name: string): Pick<Copy, 'waiveLease' | 'isLeaseWaived'> | undefined
   /** The names of the nodes that run projects, or did so when they last ran. */

@@ -19,7 +19,10 @@ const ROUTES_REPORT = 'project-routes'
 export function setUpApi(
   host: Host,
   store: ProjectStore,
-  parts: Pick<ProjectsContext, 'clusterOf' | 'pin' | 'volumesOf' | 'survey' | 'pools' | 'ownCopyOf'>,
+  parts: Pick<
+    ProjectsContext,
+    'clusterOf' | 'pin' | 'volumesOf' | 'survey' | 'pools' | 'ownCopyOf' | 'backups'
+  >,
 ): ProjectsContext {
   const { client, secrets, keys, levels } = host
   const docker = () => optionsOf(host.config(), DOCKER_SETTINGS)

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
+import { PROJECT_NAME } from '../../../../providers/projects/project.ts'
 import { mountedBy } from '../../../../providers/projects/record.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
@@ -30,8 +31,6 @@ const detailModule = onFirstUse<typeof import('./detail.ts')>(import.meta, './de
 
 /** The largest files of a project in Base64, with their paths. */
 const BODY_BYTES_MAX = 4 << 20
-/** What Compose allows, and short enough for the names of containers and volumes that begin with it. */
-const NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/
 
 export const DEPLOY_RESPONSES = {
   200: { description: 'The plan, and unless it was a dry run the project', json: DeployAnswer },
@@ -108,7 +107,7 @@ export function projectAt({ store }: ProjectsContext, name: string, mayBeStale =
   const project = store.projects.values.get(name)
   if (project !== undefined) return project
   const meant = suggest(name, [...store.projects.values.keys()])
-  const what = NAME.test(name) ? `project "${name}"` : 'such project'
+  const what = PROJECT_NAME.test(name) ? `project "${name}"` : 'such project'
   throw new ProjectError(
     'PRJ_NOT_FOUND',
     mayBeStale
@@ -144,7 +143,7 @@ export async function detailOf(
 /** What `:name` stands for. @throws HttpError 400 if no project can have that name */
 export function projectName(request: FastifyRequest): string {
   const name = nameIn(request)
-  if (!NAME.test(name))
+  if (!PROJECT_NAME.test(name))
     throw badRequest(
       'the name of a project has up to 63 small letters, digits, - and _, and begins with a letter or digit',
     )

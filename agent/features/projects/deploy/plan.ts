@@ -30,7 +30,7 @@ import { standbyRemarks } from './standby-remarks.ts'
 import { standbyTermsOf, survivalOf } from './survival.ts'
 
 /** Each node watches all records, and the scheduler looks at each in every step. */
-const PROJECTS_MAX = 256
+export const PROJECTS_MAX = 256
 
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
 export function planOf(

@@ -1,8 +1,8 @@
+import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import type { SurveyQuestion } from '../../../../providers/projects/data/host-survey.ts'
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
-import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { fieldsOf, isObject } from '../../../../runtime/json.ts'
@@ -11,6 +11,7 @@ import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import type { OwnProjectData } from './own-data.ts'
 import { ClusterPools } from './pools.ts'
 
 const ownDataModule = onFirstUse<typeof import('./own-data.ts')>(import.meta, './own-data.ts')
@@ -18,7 +19,7 @@ const ownDataModule = onFirstUse<typeof import('./own-data.ts')>(import.meta, '.
 /** The data of projects, on this host and on all. */
 export interface ProjectsData {
   /** Null on a host that runs no projects. */
-  readonly local: RunnerData | null
+  readonly own: OwnProjectData | null
   readonly pools: ClusterPools
   /** Returns the status of this host's own pools by project, for metrics. */
   ownPools(): ReadonlyMap<string, PoolStatus>
@@ -37,7 +38,11 @@ const REPORT = 'project-data'
 const SURVEY_MS = 20_000
 
 /** Has a host that runs projects answer surveys and take part in moves. */
-export function setUpData(host: Host<ProjectsOptions>, store: ProjectStore): ProjectsData {
+export function setUpData(
+  host: Host<ProjectsOptions>,
+  store: ProjectStore,
+  restores: DataHost['restores'],
+): ProjectsData {
   const engine = optionsOf(host.config(), DOCKER_SETTINGS)?.projects
     ? host.views.containers?.engine
     : undefined
@@ -60,9 +65,9 @@ export function setUpData(host: Host<ProjectsOptions>, store: ProjectStore): Pro
       hosts.filter((member) => !answers.has(member)).map((member) => member.name),
     )
   }
-  const own = engine && ownDataModule().setUpOwnData(host, store, engine, REPORT)
+  const own = engine && ownDataModule().setUpOwnData(host, store, engine, REPORT, restores)
   return {
-    local: own?.local ?? null,
+    own: own ?? null,
     pools: new ClusterPools(host),
     ownPools: () => own?.ownPools() ?? new Map(),
     survey,

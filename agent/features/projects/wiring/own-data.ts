@@ -8,6 +8,7 @@ import { Mover } from '../../../../providers/projects/data/move/mover.ts'
 import { MoveSource } from '../../../../providers/projects/data/move/source.ts'
 import { PURPOSE } from '../../../../providers/projects/data/move/wire.ts'
 import type { HostDialer } from '../../../../providers/projects/data/standby/receiver.ts'
+import type { Standbys } from '../../../../providers/projects/data/standby/standbys.ts'
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { Storage } from '../../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
@@ -27,6 +28,9 @@ const ROUNDS_PURPOSE = 'project-pool/1'
 
 export interface OwnProjectData {
   readonly local: RunnerData
+  readonly host: DataHost
+  readonly engine: DockerEngine
+  readonly standbys: () => Standbys
   /** Returns the status of this host's pools by project. */
   ownPools(): ReadonlyMap<string, PoolStatus>
 }
@@ -37,11 +41,12 @@ export function setUpOwnData(
   store: ProjectStore,
   engine: DockerEngine,
   report: string,
+  restores: DataHost['restores'],
 ): OwnProjectData {
   const { node, log } = host
   const dataDir = () => host.options().dataDir
   const storage = new Storage(engine, node)
-  const own: DataHost = { node, log, dataDir, storage, marks: new DataMarks(storage, dataDir) }
+  const own: DataHost = { node, log, dataDir, storage, restores, marks: new DataMarks(storage, dataDir) }
   let started: OwnPools | null = null
   const pools = (): OwnPools =>
     (started ??= ownPoolsModule().startOwnPools(host, {
@@ -88,6 +93,7 @@ export function setUpOwnData(
   )
   host.run('moves of data', new Mover(own, { store, standbys, connect: dialerOf(host, PURPOSE) }))
   return {
+    ...{ host: own, engine, standbys },
     local: new LocalData(own, standbys),
     ownPools: () =>
       new Map(
@@ -98,7 +104,8 @@ export function setUpOwnData(
   }
 }
 
-function dialerOf({ membership, mesh }: Host, purpose: string): HostDialer {
+/** Returns the function that opens sockets of a protocol to other hosts. */
+export function dialerOf({ membership, mesh }: Host, purpose: string): HostDialer {
   return async (name, signal) => {
     const peer = membership
       .members()
@@ -109,7 +116,7 @@ function dialerOf({ membership, mesh }: Host, purpose: string): HostDialer {
     const endIfFailed = ({ id, status }: Member): void => {
       if (id === peer.id && status === 'failed') socket.destroy(new Error(`${name} is away`))
     }
-    if (purpose === ROUNDS_PURPOSE) socket.once('close', membership.onChange(endIfFailed))
+    if (purpose !== PURPOSE) socket.once('close', membership.onChange(endIfFailed))
     return socket
   }
 }

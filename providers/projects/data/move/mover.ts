@@ -9,7 +9,8 @@ import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
 import { settle } from '../settle.ts'
 import type { Standbys } from '../standby/standbys.ts'
-import { type MoveProgress, MoveTarget, type TargetCollaborators } from './target.ts'
+import type { MoveAttempt, MoveProgress, MoveSteps } from './steps.ts'
+import { MoveTarget, type TargetCollaborators } from './target.ts'
 import { isLasting } from './wire.ts'
 
 interface MoverCollaborators extends Pick<TargetCollaborators, 'connect'> {
@@ -34,7 +35,7 @@ interface Task {
 const TIMES: MoverTimes = { retryMs: 1_000, patienceMs: { preparing: 20_000, copying: 120_000 } }
 const ATTEMPTS_MIN = 4
 const CALL_MS = 10_000
-const PROGRESS_MS = 3_000
+const PROGRESS_MS = 1_000
 const SETTLE_RETRY_MS = 5_000
 
 /** Follows the moves of all projects: it fetches the data of those that come here, and tidies up after those that have ended. */
@@ -157,6 +158,14 @@ export class Mover {
       await pause(this.#times.retryMs, signal)
   }
 
+  #stepsOf(attempt: MoveAttempt): MoveSteps {
+    const { project, move, tell, signal } = attempt
+    if (move.backup) return this.#host.restores().stepsOf(attempt, move.backup)
+    if (move.kind)
+      return this.#with.standbys().stepsOf(move.kind, { ...attempt, project: project as PooledProject })
+    return new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)
+  }
+
   async #attempts(
     project: Project,
     move: Move,
@@ -166,9 +175,7 @@ export class Mover {
   ): Promise<MoveProgress> {
     let failedAtMs: number | undefined
     for (let attempt = 1; ; attempt++) {
-      const target = move.kind
-        ? this.#with.standbys().stepsOf(move.kind, { project: project as PooledProject, move, tell, signal })
-        : new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)
+      const target = this.#stepsOf({ project, move, tell, signal })
       try {
         return await (step === 'preparing' ? target.check() : target.copy())
       } catch (err) {

@@ -58,7 +58,7 @@ export async function partsOf(
 export async function demandRest(
   { storage, node }: DataHost,
   name: string,
-  parts: readonly MovedItem[],
+  parts: readonly Pick<MovedItem, 'place'>[],
   mayRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {

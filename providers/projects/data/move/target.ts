@@ -5,7 +5,6 @@ import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace, Move, Project } from '../../project.ts'
-import type { MoveReport } from '../../report.ts'
 import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
@@ -17,18 +16,8 @@ import { digestOf } from '../tar.ts'
 import { refusal } from './parts.ts'
 import { demandRoom } from './room.ts'
 import { demandDocker, topOf } from './source.ts'
+import type { MoveProgress, MoveSteps } from './steps.ts'
 import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
-
-/** What the target says; the id of the move is added to it. */
-export type MoveProgress = Omit<MoveReport, 'id'>
-
-/** One attempt of the target at the steps of a move. */
-export interface MoveSteps {
-  /** The step `preparing`, in which the project still runs. */
-  check(): Promise<MoveProgress>
-  /** The step `copying`. */
-  copy(): Promise<MoveProgress>
-}
 
 export interface TargetCollaborators {
   /** Opens a socket to a host, by its name. */

@@ -7,10 +7,11 @@ import { itemText } from '../changes.ts'
 import { syncDisks } from '../file-systems.ts'
 import { demandRest, partsOf, refusal } from '../move/parts.ts'
 import { demandRoom } from '../move/room.ts'
-import type { MoveSteps } from '../move/target.ts'
+import type { MoveSteps } from '../move/steps.ts'
 import { type DataLocations, leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
 import { demandMounted } from '../presence.ts'
 import { pathInPool, readIndex, writeIndex } from './layout.ts'
+import type { ProjectPool } from './project-pool.ts'
 import { offering, type PoolMoveAttempt, progressOf } from './switch-target.ts'
 
 /* Copies a project's data into its pool or out of it: first while the project runs, and then what has changed once it has stopped. */
@@ -20,7 +21,7 @@ interface ItemCopy extends Pick<CopyOrder, 'place' | 'path'> {
 }
 
 /** The subvolume of epoch 0. */
-const STAGING = 'live-0'
+export const STAGING = 'live-0'
 
 /** Copies the volumes and folders into the pool. The originals stay, and are marked as outdated. */
 export function adoption(attempt: PoolMoveAttempt): MoveSteps {
@@ -35,16 +36,7 @@ export function adoption(attempt: PoolMoveAttempt): MoveSteps {
       .map(({ key, place }) => ({ key, place, path: posix.join(STAGING, pathInPool(key)) }))
     await pool.alone(signal, async () => {
       if (pool.newestEpoch > 0) throw refusal(`the pool on ${host.node} has newer data already`)
-      if (!pool.exists)
-        await host.pools.create(
-          pool.name,
-          await host.pools.measure(
-            copies.map(({ place }) => place),
-            signal,
-          ),
-          signal,
-        )
-      await pool.files.createLive(0, null, signal)
+      await createStaging(pool, copies, signal)
     })
     await copyAll(attempt, copies, { direction: 'in', isFinal })
     const paths = parts.map(({ key, within }) => [
@@ -67,6 +59,18 @@ export function adoption(attempt: PoolMoveAttempt): MoveSteps {
       return offering(attempt, leftBehindText(host.node, places), snapshot)
     },
   }
+}
+
+/** Creates the subvolume `STAGING`, and first a pool with room for these items if there is none. Call it within `ProjectPool.alone`. */
+export async function createStaging(
+  pool: ProjectPool,
+  copies: readonly ItemCopy[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { pools } = pool.host
+  const places = copies.map(({ place }) => place)
+  if (!pool.exists) await pools.create(pool.name, await pools.measure(places, signal), signal)
+  await pool.files.createLive(0, null, signal)
 }
 
 /** Copies the data out of the pool into new volumes and folders. Their mark has them deleted if the move fails. */
@@ -127,7 +131,8 @@ async function demandFree(
   await demandRoom(host, needs, signal)
 }
 
-async function copyAll(
+/** Copies items into the pool or out of it. */
+export async function copyAll(
   { keeper, tell, signal }: PoolMoveAttempt,
   copies: readonly ItemCopy[],
   how: Pick<CopyOrder, 'direction' | 'isFinal'>,

@@ -40,6 +40,8 @@ export class ProjectPool {
   pauseMs: number | null = null
   /** The snapshots and parents of the streams that are being sent. btrfs refuses to delete them. */
   readonly sending = new Set<{ readonly name: string; readonly parent: string | null }>()
+  /** The snapshot that a backup is reading. */
+  backedUp: string | null = null
   readonly #queue = new SerialQueue()
   /** The epoch at which the link `live` is known to point. Setting the link flushes the pool, which is too dear for every round. */
   #activeEpoch: number | null = null
@@ -110,9 +112,10 @@ export class ProjectPool {
   /** Deletes the subvolumes of epochs that have ended on this host. Writes that no other host has are kept as a snapshot. */
   async retire(project: PooledProject, signal: AbortSignal): Promise<void> {
     const { node, log } = this.host
+    const isStaging = project.move?.backup !== undefined && project.move.step !== 'starting'
     const lastEnded = epochOf(project) - Number(dataHolderOf(project) === node)
-    for (const epoch of this.live.filter((each) => each <= lastEnded)) {
-      await this.requireNoWriter(signal)
+    for (const epoch of this.live.filter((each) => each <= lastEnded && !(each === 0 && isStaging))) {
+      if (epoch > 0) await this.requireNoWriter(signal)
       const kept = this.snapshots.findLast((each) => each.epoch === epoch && each.kind === 'unsent')?.name
       const unlessSameAs = kept ?? project.standby.epochs.find(({ number }) => number > epoch)?.last ?? null
       const unsent =

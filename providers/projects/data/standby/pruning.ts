@@ -11,6 +11,7 @@ export function neededIn(pool: ProjectPool, project: PooledProject): ReadonlySet
     return new Set([
       pool.bestCopy(project)?.name,
       sync.confirmed?.snapshot,
+      space?.pressure === 'full' ? null : pool.backedUp,
       ...(sync.confirmed?.epoch === epoch?.number ? [] : origin),
     ])
   const inUse = [
@@ -23,7 +24,7 @@ export function neededIn(pool: ProjectPool, project: PooledProject): ReadonlySet
     const base = sync.baseOf(replica)
     return [...(base?.snapshots ?? []), ...(base?.epoch === epochOf(project) ? [] : origin)]
   })
-  return new Set([...inUse, ...bases, pool.snapshots.at(-1)?.name])
+  return new Set([...inUse, ...bases, pool.backedUp, pool.snapshots.at(-1)?.name])
 }
 
 /**

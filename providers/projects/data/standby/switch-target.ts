@@ -1,20 +1,16 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { epochOf, type PooledProject } from '../../pooled.ts'
-import type { Move } from '../../project.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../standby.ts'
 import { refusal } from '../move/parts.ts'
-import type { MoveProgress, MoveSteps } from '../move/target.ts'
+import type { MoveAttempt, MoveProgress, MoveSteps } from '../move/steps.ts'
 import { placesIn, readIndex } from './layout.ts'
 import type { PoolKeeper } from './pool-keeper.ts'
 
 /** One attempt of the target at a step of a move. */
-export interface PoolMoveAttempt {
+export interface PoolMoveAttempt extends MoveAttempt {
   readonly keeper: PoolKeeper
   readonly project: PooledProject
-  readonly move: Move
-  readonly tell: (progress: MoveProgress) => void
-  readonly signal: AbortSignal
 }
 
 /** A switchover stops the project once a round is this short, since the last round takes about as long. */
@@ -32,7 +28,7 @@ export async function offering(
   { keeper: { pool }, project, signal }: PoolMoveAttempt,
   text: string,
   base: string,
-  last = base,
+  last: string | null = base,
 ): Promise<MoveProgress> {
   const places = placesIn(pool, project.name, await readIndex(pool, `snapshots/${base}`, signal))
   return { ...progressOf('equal', text), places, epoch: { number: pool.newestEpoch + 1, base, last } }

@@ -3,7 +3,7 @@ import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../poole
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type DataSnapshot, snapshotBeforeVersion } from '../../snapshots.ts'
-import { requireNoMove, requireNotRemoved } from '../checks.ts'
+import { requireNoMove, requireNoRollout, requireNotRemoved } from '../checks.ts'
 import { type Cluster, isLost, statusOf, troubleOf } from '../cluster.ts'
 import { rolledBack } from '../deploy.ts'
 import { whyDown } from '../eligibility.ts'
@@ -104,12 +104,8 @@ export function rolledBackWithData(
 function requireRestorable(project: Project, cluster: Cluster): asserts project is PooledProject {
   requirePooled(project)
   requireNoMove(project)
-  const { name, rollout } = project
-  if (rollout !== null)
-    throw new ProjectError(
-      'PRJ_BUSY',
-      `version ${rollout.to} of "${name}" is rolling out; wait for it, or end it with \`constellation projects rollback ${name}\``,
-    )
+  requireNoRollout(project)
+  const { name } = project
   const down = whyDown(cluster, dataHolderOf(project))
   if (down !== null)
     throw refused(`${down}; bring it back, or first run \`constellation projects takeover ${name}\``)

@@ -83,6 +83,7 @@ export function advancePoolMove(project: Project, cluster: SchedulerView): Proje
   if (project.move?.kind === undefined || project.move.step === 'starting' || standby === undefined)
     return project
   const move = project.move as PoolMove
+  if (move.backup !== undefined) return project
   const report = cluster.moveOf(project.name)?.id === move.id ? cluster.moveOf(project.name) : null
   if (move.kind === 'takeover' && cluster.holderOf(project.name) === move.from)
     return withPoolMoveEnded(project, 'given-up', `${move.from} is back`, cluster)
@@ -156,7 +157,12 @@ function withEpoch(project: PooledProject, epoch: DataEpoch): PooledProject {
 }
 
 /** Returns the record in which the target is the holder of a new epoch, and the old holder is the standby. */
-function switched(project: PooledProject, move: PoolMove, report: MoveReport, cluster: Cluster): Project {
+export function switched(
+  project: PooledProject,
+  move: PoolMove,
+  report: MoveReport,
+  cluster: Cluster,
+): Project {
   const { from, to } = move
   const { rollout, standby } = project
   const starting: PooledProject = {

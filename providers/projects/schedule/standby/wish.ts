@@ -63,7 +63,7 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     [...project.homes, ...(project.formerHomes ?? [])].every(({ places }) => Object.keys(places).length === 0)
   const epochs = isNew ? [{ number: 1, base: null, last: null, isCreated: false }] : []
   const standby: Standby = {
-    ...(old ?? { ...BLANK, pool: poolName(project.name, order.id), epochs }),
+    ...(old ?? { ...NEW_STANDBY, pool: poolName(project.name, order.id), epochs }),
     isWanted,
     ...(takeover && { takeover }),
     includes: [...new Set([...(old?.includes ?? []), ...includes])],
@@ -109,7 +109,7 @@ export function requirePoolable(project: Project): void {
   }
 }
 
-const BLANK: Omit<Standby, 'pool' | 'epochs'> = {
+export const NEW_STANDBY: Omit<Standby, 'pool' | 'epochs'> = {
   isWanted: true,
   takeover: 'auto',
   includes: [],
@@ -143,7 +143,7 @@ function withFoundPool(
   return {
     ...project,
     homes: [{ node, places }],
-    standby: { ...BLANK, pool, includes, epochs, inheritedUntilMs: newestAtMs },
+    standby: { ...NEW_STANDBY, pool, includes, epochs, inheritedUntilMs: newestAtMs },
   }
 }
 

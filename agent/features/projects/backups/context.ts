@@ -1,0 +1,23 @@
+import type { ResticErrorCode } from '../../../../providers/restic/errors.ts'
+import type { RepositoryAccess } from '../../../../providers/restic/repository.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { ProjectRecords } from '../deploy/records.ts'
+
+export const REPOSITORY_REPORT = 'project-repository'
+
+/** What one agent asks a host that has restic. The mesh encrypts it. */
+export type RepositoryQuestion = { readonly access: RepositoryAccess } & (
+  | { readonly kind: 'probe' | 'list' }
+  | { readonly kind: 'manifest'; readonly snapshot: string }
+)
+
+export type RepositoryAnswer =
+  | { readonly result: unknown }
+  | { readonly code: ResticErrorCode; readonly message: string }
+
+/** What the operations on backups work with. */
+export interface BackupsContext
+  extends ProjectRecords,
+    Pick<ProjectsContext, 'clusterOf' | 'pools' | 'levels'>,
+    Pick<Host, 'node' | 'membership' | 'reports'> {}

@@ -1,0 +1,95 @@
+import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
+import type { StoredBackup } from '../../../../providers/projects/backups/tags.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import type { BackupsContext } from './context.ts'
+import type { BackupListing, NamedTarget } from './operations.ts'
+import { askRepository, type ResolvedTarget, resolveTarget } from './targets.ts'
+
+/** A backup, and how it was reached. */
+export interface FoundBackup extends StoredBackup, ResolvedTarget {
+  /** The address by which any host reaches it. */
+  readonly address: string
+}
+
+export interface BackupSearch extends Pick<BackupListing, 'problems'> {
+  /** Oldest first. A backup is there once for each target that has it, with the nearest target last. */
+  readonly found: readonly FoundBackup[]
+}
+
+/** Reads the targets of a policy, or one other target. @throws ProjectError `PRJ_REFUSED` if that other target cannot be read */
+export async function searchBackups(
+  context: BackupsContext,
+  name: string,
+  from: NamedTarget | undefined,
+  signal: AbortSignal | undefined,
+): Promise<BackupSearch> {
+  const { store } = context
+  const targets = from
+    ? [resolveTarget(context, name, from)]
+    : (store.backups.values.get(name)?.targets ?? []).map((target) => ({ target }))
+  const homes = store.projects.values.get(name)?.homes ?? []
+  // Each copy writes to a path on its own host.
+  const reads = targets.flatMap((resolved) => {
+    const { address } = resolved.target
+    const addresses =
+      address.startsWith('/') && homes.length > 1 ? homes.map(({ node }) => `${node}:${address}`) : [address]
+    return addresses.map((each) => ({ resolved, address: each }))
+  })
+  const problems: BackupListing['problems'][number][] = []
+  const lists = await Promise.all(
+    reads.map(({ resolved, address }) =>
+      readTarget(context, name, resolved, address, signal).catch((error) => {
+        if (!(error instanceof ProjectError) || (from && reads.length === 1)) throw error
+        problems.push({ address, text: error.message })
+        return []
+      }),
+    ),
+  )
+  const nearness = ({ address }: FoundBackup): number => Number(parseTarget(address).kind === 'peer')
+  return { found: lists.flat().sort((a, b) => a.atMs - b.atMs || nearness(a) - nearness(b)), problems }
+}
+
+/** Joins the targets that have the same backup, and leaves out how they were opened. */
+export function listingOf({ found, problems }: BackupSearch): BackupListing {
+  const backups = [...Map.groupBy(found, ({ id }) => id).values()].map((same) => {
+    const { id, atMs, version, method, copy, bytes } = same[0] as FoundBackup
+    return {
+      id,
+      atMs,
+      version,
+      method,
+      copy,
+      bytes,
+      places: same.map(({ address, snapshot }) => ({ address, snapshot })),
+    }
+  })
+  return { backups, problems }
+}
+
+async function readTarget(
+  context: BackupsContext,
+  name: string,
+  resolved: ResolvedTarget,
+  address: string,
+  signal: AbortSignal | undefined,
+): Promise<readonly FoundBackup[]> {
+  const given = repositoryAccessOf(context.store, name, { ...resolved.target, address }, resolved.newPassword)
+  const isNewServer = given.hostKey === null && parseTarget(address).kind === 'sftp'
+  const { hostKey } = isNewServer
+    ? (await askRepository<RepositoryProbe>(context, { kind: 'probe', access: given }, signal)).result
+    : given
+  const { node, result } = await askRepository<readonly StoredBackup[]>(
+    context,
+    { kind: 'list', access: { ...given, hostKey } },
+    signal,
+  )
+  const { address: stored, secret, password } = resolved.target
+  const way = {
+    ...resolved,
+    target: { address: stored, secret, password, hostKey },
+    address: address.startsWith('/') ? `${node}:${address}` : address,
+  }
+  return result.map((backup) => ({ ...backup, ...way }))
+}

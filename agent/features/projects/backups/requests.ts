@@ -1,0 +1,92 @@
+import type { CallOptions } from '../../../../consensus/client.ts'
+import {
+  type BackupPolicy,
+  type BackupTarget,
+  backupJobOf,
+  CLUSTER_POLICY,
+} from '../../../../providers/projects/backups/policy.ts'
+import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { type JobState, NEW_JOB, taskStateOf, withRequests } from '../../../../providers/schedules/job.ts'
+import { refresh } from '../deploy/records.ts'
+import type { BackupsContext } from './context.ts'
+import { addressOf } from './targets.ts'
+
+/** As `BackupOperations.request`. */
+export async function requestRun(
+  context: BackupsContext,
+  name: string,
+  kind: BackupTask['kind'],
+  address: string | undefined,
+  call: CallOptions,
+): Promise<readonly string[]> {
+  const { store, clusterOf } = context
+  await refresh(context, call)
+  const policy = requirePolicy(store.backups.values.get(name), name)
+  const target = address === undefined ? undefined : targetIn(policy, address)
+  const tasks = backupTasksOf(
+    policy,
+    store.jobs.values.get(backupJobOf(name)) ?? NEW_JOB,
+    clusterOf(),
+  ).filter((task) => task.kind === kind && task.target === (target ?? task.target))
+  if (tasks.length === 0)
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `there is no project "${name}"; \`constellation projects restore ${name}\` brings it back`,
+    )
+  if (tasks.every(({ node }) => node === null))
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `no ${kind === 'backup' ? kind : 'verification'} of "${name}" can begin now: ${tasks[0]?.obstacle}`,
+    )
+  const keys = tasks.map(({ key }) => key)
+  await markRequested(context, name, () => keys, call)
+  return keys
+}
+
+/** Requests a backup to a target that was just added or changed. A new schedule is due by itself, and its run may have begun already. */
+export function requestUnlessDue(
+  context: BackupsContext,
+  policy: BackupPolicy,
+  address: string,
+  call: CallOptions,
+): Promise<void> {
+  const keysIn = (state: JobState): readonly string[] =>
+    backupTasksOf(policy, state, context.clusterOf())
+      .filter(({ kind, target }) => kind === 'backup' && target.address === address)
+      .flatMap(({ key }) =>
+        state.running?.tasks.includes(key) && taskStateOf(state, key).last === null ? [] : key,
+      )
+  return markRequested(context, policy.name, keysIn, call)
+}
+
+/** @throws ProjectError `PRJ_NOT_FOUND` unless the policy has a target */
+export function requirePolicy(policy: BackupPolicy | undefined, name: string): BackupPolicy {
+  if (policy?.targets.length) return policy
+  throw new ProjectError(
+    'PRJ_NOT_FOUND',
+    `${name === CLUSTER_POLICY ? 'the cluster' : `"${name}"`} has no target for backups; add one with --to`,
+  )
+}
+
+/** @throws ProjectError `PRJ_NOT_FOUND` */
+export function targetIn({ targets }: BackupPolicy, address: string): BackupTarget {
+  const target = targets.find((each) => each.address === addressOf(address))
+  if (target !== undefined) return target
+  throw new ProjectError(
+    'PRJ_NOT_FOUND',
+    `${addressOf(address)} is not among the targets: ${targets.map((each) => each.address).join(', ')}`,
+  )
+}
+
+async function markRequested(
+  { store }: BackupsContext,
+  name: string,
+  keysIn: (state: JobState) => readonly string[],
+  call: CallOptions,
+): Promise<void> {
+  const record = store.jobs.at(backupJobOf(name))
+  if (!(await record.update(({ value }) => withRequests(value ?? NEW_JOB, keysIn(value ?? NEW_JOB)), call)))
+    throw new ProjectError('PRJ_BUSY', `others keep changing the backups of "${name}"; try again`)
+  await store.refresh(call)
+}

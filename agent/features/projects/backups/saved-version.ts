@@ -1,0 +1,75 @@
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { KvOperation } from '../../../../consensus/client.ts'
+import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { mountedBy, versionOf } from '../../../../providers/projects/record.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'
+import { flawOf } from '../../../../providers/projects/spec/bounds.ts'
+import { isolated } from '../../../../providers/projects/spec/isolation.ts'
+import type { SecretRecord } from '../../../../providers/projects/store.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import { refuseIf } from '../api/requests.ts'
+import { keyRefusal } from '../deploy/sealed.ts'
+import type { BackupsContext } from './context.ts'
+
+/** The version of a backup in terms of this cluster. */
+export interface ImportedVersion {
+  readonly content: VersionContent
+  /** They seal the files and the values that the cluster lacks. */
+  readonly operations: readonly KvOperation[]
+}
+
+/**
+ * Gives a version the files and secrets of its backup, since the data may open only with those values. A secret that the cluster
+ * lacks is created, unless the project is isolated. No secret of the cluster changes.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function importVersion(
+  context: BackupsContext,
+  manifest: BackupManifest,
+  {
+    old,
+    by,
+    isolation,
+  }: { readonly old: Project | null; readonly by: string; readonly isolation: ProjectShape['isolation'] },
+): ImportedVersion {
+  const { store, sources } = context
+  const { shape, images } = manifest.version
+  const flaw = flawOf(manifest.bundle)
+  if (flaw !== null) throw refused(`the files in that backup cannot be used: ${flaw}`)
+  const gone = mountedBy([{ shape }]).find((name) => sources.get(name) === undefined)
+  if (gone !== undefined)
+    throw refused(`the backup mounts the source "${gone}", which this cluster lacks; add or restore it first`)
+  refuseIf(keyRefusal(context))
+  const current = old === null ? undefined : versionOf(old, old.current)
+  const hasBundle = current !== undefined && isDeepStrictEqual(store.bundle(current.bundle), manifest.bundle)
+  const bundle = hasBundle ? current.bundle : randomUUID()
+  const operations = hasBundle ? [] : [store.storingBundle(bundle, manifest.bundle)]
+  const [secrets, restoredSecrets]: [Record<string, string>, Record<string, string>] = [{}, {}]
+  for (const [name, base64] of Object.entries(manifest.secrets)) {
+    const value = Buffer.from(base64, 'base64')
+    const present = store.secrets.values.get(name)?.revision
+    const known = [present, current?.secrets[name]].find(
+      (each) => each !== undefined && store.secretValue(each)?.equals(value),
+    )
+    const revision = known ?? randomUUID()
+    secrets[name] = revision
+    if (known === undefined) operations.push(store.storingSecret(revision, value))
+    if (present !== undefined && present !== revision) restoredSecrets[name] = present
+    if (present !== undefined || isolation !== undefined) continue
+    const record: SecretRecord = { revision, by, at: new Date(context.clusterOf().nowMs).toISOString() }
+    operations.push({
+      verb: 'set',
+      key: store.prefixes.secrets + name,
+      value: Buffer.from(JSON.stringify(record)),
+      flags: 0n,
+    })
+  }
+  const held = Object.keys(restoredSecrets).length > 0 && { restoredSecrets }
+  return {
+    content: { bundle, images, secrets, ...held, shape: isolation ? isolated(shape, isolation) : shape },
+    operations,
+  }
+}

@@ -1,0 +1,135 @@
+import { randomUUID } from 'node:crypto'
+import type { KvOperation } from '../../../../consensus/client.ts'
+import { backupJobOf, type TargetAccess } from '../../../../providers/projects/backups/policy.ts'
+import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import type { RepositoryAccess } from '../../../../providers/restic/repository.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import { byName } from '../../../../runtime/text.ts'
+import { refuseIf } from '../api/requests.ts'
+import { keyRefusal } from '../deploy/sealed.ts'
+import {
+  type BackupsContext,
+  REPOSITORY_REPORT,
+  type RepositoryAnswer,
+  type RepositoryQuestion,
+} from './context.ts'
+import type { NamedTarget } from './operations.ts'
+
+/** A target that a user has named, completed from the policies. */
+export interface ResolvedTarget {
+  /** Its `password` is "" if neither the user nor the cluster has one. */
+  readonly target: TargetAccess
+  /** The password that the user has given, if the cluster does not have it yet. */
+  readonly newPassword?: string
+}
+
+const ASK_MS = 90_000
+/** How many hosts are searched for a path, or for restic. */
+const ASKED_MAX = 5
+
+/** Returns a target in its stored form. @throws ProjectError `PRJ_REFUSED` */
+export function addressOf(text: string): string {
+  try {
+    return parseTarget(text).address
+  } catch (error) {
+    throw refused(messageOf(error))
+  }
+}
+
+/** Fills in what the user has left out: from the same target of this policy or of another, and else the password of the cluster. */
+export function resolveTarget({ store }: BackupsContext, name: string, named: NamedTarget): ResolvedTarget {
+  const address = addressOf(named.address)
+  const policies = [
+    store.backups.values.get(name) ?? [],
+    [...store.backups.values.values()].sort(byName),
+  ].flat()
+  const targets = policies.flatMap((policy) => policy.targets)
+  const known = targets.find((each) => each.address === address)
+  const password = [known ?? [], policies, targets]
+    .flat()
+    .map((each) => each.password)
+    .find((revision) => {
+      const value = store.secretValue(revision)?.toString()
+      return value !== undefined && value === (named.password ?? value)
+    })
+  const target = {
+    address,
+    secret: named.secret ?? known?.secret ?? null,
+    hostKey: named.hostKey ?? known?.hostKey ?? null,
+  }
+  if (password !== undefined || named.password === undefined)
+    return { target: { ...target, password: password ?? '' } }
+  return { target: { ...target, password: randomUUID() }, newPassword: named.password }
+}
+
+/** Returns the operations that seal a new password. @throws ProjectError `PRJ_REFUSED` without a cluster key */
+export function sealingPassword(
+  context: BackupsContext,
+  { target, newPassword }: ResolvedTarget,
+): readonly KvOperation[] {
+  refuseIf(keyRefusal(context))
+  return newPassword === undefined
+    ? []
+    : [context.store.storingSecret(target.password, Buffer.from(newPassword))]
+}
+
+/**
+ * Asks a host about a repository, and returns the answer with the name of that host.
+ * @param hosts those to try in turn; by default the host of the target, those with the data, this one, and others
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export async function askRepository<Result>(
+  context: BackupsContext,
+  question: RepositoryQuestion,
+  signal: AbortSignal | undefined,
+  hosts = hostsFor(context, question.access),
+): Promise<{ readonly node: string; readonly result: Result }> {
+  const failures: string[] = []
+  for (const node of hosts) {
+    const member = context.membership
+      .members()
+      .find(({ name, status }) => name === node && status === 'alive')
+    const answer = (await context.reports
+      .ask(member?.id ?? '', REPOSITORY_REPORT, question, { timeoutMs: ASK_MS, ...(signal && { signal }) })
+      .catch((error) => ({
+        code: 'RESTIC_UNSUPPORTED',
+        message: `${node}: ${messageOf(error)}`,
+      }))) as RepositoryAnswer
+    signal?.throwIfAborted()
+    if ('result' in answer) return { node, result: answer.result as Result }
+    const isOfHost =
+      answer.code === 'RESTIC_UNSUPPORTED' ||
+      (question.access.address.startsWith('/') && answer.code !== 'RESTIC_WRONG_PASSWORD')
+    if (!isOfHost) throw refused(answer.message)
+    failures.push(answer.message)
+  }
+  throw refused(
+    failures[0] ?? 'no host that runs projects is up; `sudo constellation setup --projects` adds one',
+  )
+}
+
+/** Refuses a target on a host that cannot serve it now. @throws ProjectError `PRJ_REFUSED` */
+export function requirePeerUp(cluster: Cluster, address: string): void {
+  const { node } = parseTarget(address)
+  const down = node === null ? null : whyDown(cluster, node)
+  if (down !== null) throw refused(`${down}; \`constellation members\` lists the hosts`)
+}
+
+function hostsFor(
+  { clusterOf, store, node }: BackupsContext,
+  { address, name }: RepositoryAccess,
+): readonly string[] {
+  const cluster = clusterOf()
+  requirePeerUp(cluster, address)
+  const up = upHostsOf(cluster)
+  const homes = store.projects.values.get(name)?.homes.map((home) => home.node) ?? []
+  const writers = Object.values(store.jobs.values.get(backupJobOf(name))?.tasks ?? {}).flatMap(
+    ({ lastOk }) => lastOk?.node ?? [],
+  )
+  const wanted = new Set([parseTarget(address).node ?? '', ...homes, ...writers, node, ...up])
+  return [...wanted].filter((each) => up.includes(each)).slice(0, ASKED_MAX)
+}

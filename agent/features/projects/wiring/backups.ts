@@ -1,0 +1,50 @@
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import type { Host } from '../../../contract/host.ts'
+import { type BackupsContext, REPOSITORY_REPORT, type RepositoryQuestion } from '../backups/context.ts'
+import type { BackupOperations } from '../backups/operations.ts'
+import type { BackupParts, OwnBackups } from './own-backups.ts'
+
+const ownBackupsModule = onFirstUse<typeof import('./own-backups.ts')>(import.meta, './own-backups.ts')
+
+/** Names the protocol by which a host stores the repositories of others. An incompatible one gets another name. */
+const PEER_PURPOSE = 'project-backup/1'
+
+/** Returns the operations, each of which loads its code at its first call. */
+export function backupOperations(contextOf: () => BackupsContext): BackupOperations {
+  return {
+    configure: async (...given) => (await import('../backups/policies.ts')).configure(contextOf(), ...given),
+    request: async (...given) => (await import('../backups/requests.ts')).requestRun(contextOf(), ...given),
+    restore: async (...given) => (await import('../backups/restore.ts')).restoreBackup(contextOf(), ...given),
+    async list(...given) {
+      const { listingOf, searchBackups } = await import('../backups/listing.ts')
+      return listingOf(await searchBackups(contextOf(), ...given))
+    },
+  }
+}
+
+/** Has a host that runs projects take part in backups, from the moment when the cluster first needs that. */
+export function setUpOwnBackups(host: Host, context: BackupsContext, parts: BackupParts): () => OwnBackups {
+  const { store } = context
+  let started: OwnBackups | null = null
+  const own = (): OwnBackups =>
+    (started ??= ownBackupsModule().startOwnBackups(host, context, parts, PEER_PURPOSE))
+  const startIfNeeded = (): void => {
+    if (store.backups.values.size > 0) own()
+  }
+  let unsubscribe = (): void => {}
+  host.run('the backups of projects', {
+    start: async () => {
+      unsubscribe = store.onChange(startIfNeeded)
+      startIfNeeded()
+    },
+    stop: async () => {
+      unsubscribe()
+      await started?.stop()
+    },
+  })
+  host.reports.offer(REPOSITORY_REPORT, (question, _from, signal) =>
+    own().answer(question as RepositoryQuestion, signal),
+  )
+  host.mesh.sockets.accept(PEER_PURPOSE, (_from, socket) => void own().serve(socket))
+  return own
+}

@@ -1,0 +1,141 @@
+import { rm } from 'node:fs/promises'
+import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
+import { readManifest } from '../../../../providers/projects/backups/manifest.ts'
+import { type BackupPolicy, backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
+import { restoreSteps } from '../../../../providers/projects/backups/restore/steps.ts'
+import { ProjectBackup } from '../../../../providers/projects/backups/save/project-backup.ts'
+import { backupsIn } from '../../../../providers/projects/backups/tags.ts'
+import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import type { HostRestores } from '../../../../providers/projects/data/data-host.ts'
+import { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Images } from '../../../../providers/projects/runner/collaborators.ts'
+import type { Runner } from '../../../../providers/projects/runner/runner.ts'
+import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
+import { ResticError } from '../../../../providers/restic/errors.ts'
+import { HostRestic } from '../../../../providers/restic/host-restic.ts'
+import type { Restic } from '../../../../providers/restic/repository.ts'
+import { JobRunner, type ScheduledJob } from '../../../../providers/schedules/job-runner.ts'
+import { StoreDisk } from '../../../../providers/sources/store/disk.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import { fixedDelayLoop } from '../../../../runtime/loop.ts'
+import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { BackupsContext, RepositoryAnswer, RepositoryQuestion } from '../backups/context.ts'
+import { removeLeftovers, verify } from '../backups/verification.ts'
+import { refresh } from '../deploy/records.ts'
+import { dialerOf, type OwnProjectData } from './own-data.ts'
+
+/** The part of this host in backups, at work. */
+export interface OwnBackups extends HostRestores {
+  answer(question: RepositoryQuestion, signal: AbortSignal): Promise<RepositoryAnswer>
+  serve(socket: Socket): Promise<void>
+  stop(): Promise<void>
+}
+
+/** The parts of this host that backups use. */
+export interface BackupParts {
+  readonly data: OwnProjectData
+  readonly runner: Runner
+  readonly images: Images
+}
+
+const SWEEP_MS = 5_000
+
+/** Starts to run the backups and verifications that are due on this host. */
+export function startOwnBackups(
+  host: Host,
+  context: BackupsContext,
+  { data, runner, images }: BackupParts,
+  peerPurpose: string,
+): OwnBackups {
+  const { node, log, clock } = host
+  const { store, clusterOf } = context
+  const { engine, standbys } = data
+  const { dataDir } = host.config()
+  const memory = runtimeDirectory(process.env) ?? dataDir
+  const restic = new HostRestic(
+    {
+      node,
+      dataDir: data.host.dataDir,
+      stateDir: join(dataDir, 'restic'),
+      runtimeDir: join(memory, 'restic-runs'),
+    },
+    { engine, log, connect: dialerOf(host, peerPurpose) },
+  )
+  const disk = new StoreDisk(dataDir, node)
+  const own: BackupHost = {
+    ...{ ...data.host, restic, store, runner, standbys, images },
+    engineImages: new EngineImages(engine),
+    spoolRoots: { durable: join(dataDir, 'backup-spool'), volatile: join(memory, 'backup-secrets') },
+    demandSpoolRoom: (bytes) => disk.demandRoom(bytes),
+    refresh: (signal) => refresh(context, { signal }),
+    wall: () => clock.wall(),
+  }
+  // An agent that was killed has left its spool behind.
+  const cleared = Promise.allSettled(
+    Object.values(own.spoolRoots).map((root) => rm(root, { recursive: true, force: true })),
+  )
+  const jobOf = (policy: BackupPolicy, cluster: Cluster): ScheduledJob<BackupTask> => ({
+    name: backupJobOf(policy.name),
+    tasks: (state) => backupTasksOf(policy, state, cluster),
+    async run(tasks, run) {
+      await cleared
+      if (tasks[0]?.kind === 'verify') return verify(context, policy.name, tasks, run)
+      const project = cluster.projects.find(({ name }) => name === policy.name) as Project
+      return new ProjectBackup(own, project, policy, run).saveTo(tasks)
+    },
+  })
+  const jobs = new JobRunner(node, {
+    ...{ clock, log, states: store.jobs, refresh: own.refresh },
+    jobs: () => {
+      const cluster = clusterOf()
+      return [...store.backups.values.values()].map((policy) => jobOf(policy, cluster))
+    },
+    isLost: (name) => isLost(clusterOf(), name),
+    onChange: (listener) => store.onChange(listener),
+  })
+  const pending = new PendingRestores(own)
+  const sweeping = fixedDelayLoop(SWEEP_MS, {
+    step: (signal) => removeLeftovers(context, signal),
+    failed: (err) => log.debug({ err }, 'the project of an interrupted verification cannot be removed yet'),
+  })
+  const loops = [jobs, pending, sweeping]
+  for (const loop of loops) loop.start()
+  return {
+    stepsOf: (attempt, backup) => restoreSteps({ ...attempt, host: own, pending, backup }),
+    complete: (project, signal) => pending.complete(project, signal),
+    answer: (question, signal) =>
+      resultFor(restic, question, signal).then(
+        (result) => ({ result }),
+        (error) => ({
+          code: error instanceof ResticError ? error.code : 'RESTIC_FAILED',
+          message: messageOf(error),
+        }),
+      ),
+    serve: (socket) => restic.serve(socket),
+    async stop() {
+      await Promise.all(loops.map((loop) => loop.stop()))
+      await restic.stop()
+    },
+  }
+}
+
+async function resultFor(
+  restic: Restic,
+  question: RepositoryQuestion,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const repository = restic.open(question.access)
+  switch (question.kind) {
+    case 'probe':
+      return repository.probe(signal)
+    case 'list':
+      return backupsIn(await repository.snapshots(signal))
+    case 'manifest':
+      return readManifest(repository, question.snapshot, signal)
+  }
+}

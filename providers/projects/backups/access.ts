@@ -1,0 +1,27 @@
+import type { RepositoryAccess } from '../../restic/repository.ts'
+import { refused } from '../schedule/placement-change.ts'
+import type { ProjectStore } from '../store.ts'
+import type { TargetAccess } from './policy.ts'
+
+/**
+ * Adds the decrypted password and credential to a target.
+ * @param password replaces the sealed one
+ * @throws ProjectError `PRJ_REFUSED` if this node cannot read them
+ */
+export function repositoryAccessOf(
+  store: Pick<ProjectStore, 'secrets' | 'secretValue'>,
+  name: string,
+  target: TargetAccess,
+  password = store.secretValue(target.password)?.toString(),
+): RepositoryAccess {
+  const { address, secret, hostKey } = target
+  const credential =
+    secret === null ? null : store.secretValue(store.secrets.values.get(secret)?.revision ?? '')?.toString()
+  if (credential === undefined)
+    throw refused(
+      `the secret "${secret}" for ${address} is missing or locked; run \`constellation secrets set ${secret}\``,
+    )
+  if (password === undefined)
+    throw refused(`this cluster has no password for ${address}; name that target with --password-file`)
+  return { address, name, password, credential, hostKey }
+}

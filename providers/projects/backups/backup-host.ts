@@ -1,0 +1,26 @@
+import type { Restic } from '../../restic/repository.ts'
+import type { DataHost } from '../data/data-host.ts'
+import type { Standbys } from '../data/standby/standbys.ts'
+import type { EngineImages } from '../images/engine-images.ts'
+import type { Images } from '../runner/collaborators.ts'
+import type { Roots } from '../runner/folders.ts'
+import type { Runner } from '../runner/runner.ts'
+import type { ProjectStore } from '../store.ts'
+
+/** What the code that creates and restores backups needs of this host. */
+export interface BackupHost extends DataHost {
+  readonly restic: Restic
+  readonly store: ProjectStore
+  readonly runner: Pick<Runner, 'copyOf' | 'loadDump' | 'sweepLoads'>
+  readonly standbys: () => Standbys
+  readonly images: Images
+  readonly engineImages: EngineImages
+  /** The folders in which files wait for restic. */
+  readonly spoolRoots: Roots
+  /** Throws unless the disk of the agent can take so many more bytes. */
+  readonly demandSpoolRoom: (bytes: number) => Promise<void>
+  /** Resolves when the records and the sealed values show every write that has ended. */
+  readonly refresh: (signal: AbortSignal) => Promise<void>
+  /** Milliseconds since 1970. */
+  readonly wall: () => number
+}

@@ -1,0 +1,87 @@
+/*
+ * The files of a backup, below /backup:
+ *
+ *   volumes/NAME, folders/PATH, paths/ABSOLUTE   the data, laid out as in a pool
+ *   dumps/N-SERVICE                              the output of each dump command
+ *   images/N.tar                                 the images that no registry has, for `docker load`
+ *   version/manifest.json                        all else that a restore needs
+ *   version/files/, version/secrets/             the Compose files and the secrets once more, for people
+ */
+
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import { readUpTo } from '../../../runtime/read.ts'
+import type { Repository } from '../../restic/repository.ts'
+import { ProjectError } from '../errors.ts'
+import type { Project } from '../project.ts'
+import { pathBelow } from '../spec/mounts.ts'
+import type { Standby } from '../standby.ts'
+import type { Bundle, Version } from '../version.ts'
+import type { BackupPolicy, DatabaseDump } from './policy.ts'
+
+/** A local data item of the version. */
+export interface BackupItem {
+  readonly key: string
+  /** Where the backup has it, which may be within another item. */
+  readonly path: string
+  readonly isFile: boolean
+  /** The user has excluded it as a whole. */
+  readonly isExcluded: boolean
+}
+
+/** It holds secrets. */
+export interface BackupManifest
+  extends Pick<Project, 'placement' | 'healthyWithinMs'>,
+    Pick<BackupPolicy, 'dumps' | 'excludes'> {
+  readonly format: typeof MANIFEST_FORMAT
+  /** The host that had the data. */
+  readonly node: string
+  readonly standby: Pick<Standby, 'takeover'> | null
+  readonly version: Version
+  readonly bundle: Bundle
+  /** The values in Base64, by name. */
+  readonly secrets: Readonly<Record<string, string>>
+  readonly items: readonly BackupItem[]
+}
+
+export const MANIFEST_FORMAT = 1
+export const MANIFEST_PATH = 'version/manifest.json'
+const MANIFEST_BYTES_MAX = 32 * 2 ** 20
+
+/** Returns the path of each dump. */
+export function dumpFilesOf(dumps: readonly DatabaseDump[]): ReadonlyMap<DatabaseDump, string> {
+  return new Map(dumps.map((dump, at) => [dump, `dumps/${at + 1}-${dump.service}`]))
+}
+
+/** Returns the path of each image that no registry has, by its tag. */
+export function imageFilesOf({ images }: Version): ReadonlyMap<string, string> {
+  const tags = Object.values(images).flatMap(({ digest, reference }) =>
+    digest === undefined ? reference : [],
+  )
+  return new Map([...new Set(tags)].sort().map((tag, at) => [tag, `images/${at + 1}.tar`]))
+}
+
+/** Returns the items that lie within no other. */
+export function outermost<Item extends Pick<BackupItem, 'path'>>(items: readonly Item[]): readonly Item[] {
+  return items.filter(({ path }) => !items.some((other) => pathBelow(other.path, path)))
+}
+
+/** @throws ProjectError `PRJ_REFUSED` if this release cannot read it; ResticError, DockerError */
+export async function readManifest(
+  repository: Repository,
+  snapshot: string,
+  signal: AbortSignal,
+): Promise<BackupManifest> {
+  const unreadable = (): Error =>
+    new ProjectError(
+      'PRJ_REFUSED',
+      'this release cannot read that backup; upgrade it, or get the files with restic',
+    )
+  const bytes = await readUpTo(
+    repository.read(snapshot, MANIFEST_PATH, signal),
+    MANIFEST_BYTES_MAX,
+    unreadable,
+  )
+  const manifest = parseJson(bytes.toString())
+  if (fieldsOf(manifest).format !== MANIFEST_FORMAT) throw unreadable()
+  return manifest as BackupManifest
+}

@@ -1,0 +1,11 @@
+import type { MoveAttempt } from '../../data/move/steps.ts'
+import type { RestoredBackup } from '../../project.ts'
+import type { BackupHost } from '../backup-host.ts'
+import type { PendingRestores } from './pending.ts'
+
+/** One attempt of the target at a step of a restore. */
+export interface RestoreAttempt extends MoveAttempt {
+  readonly host: BackupHost
+  readonly pending: PendingRestores
+  readonly backup: RestoredBackup
+}

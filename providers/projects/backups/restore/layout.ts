@@ -1,0 +1,95 @@
+import { posix } from 'node:path'
+import type { PathSwap, SnapshotPart } from '../../../restic/repository.ts'
+import type { RestoreMark } from '../../data/marks.ts'
+import { type DataLocations, holds, splitKey, usualPlace } from '../../data/places.ts'
+import { demandMounted } from '../../data/presence.ts'
+import { homeOf, settle } from '../../data/settle.ts'
+import { pathInPool } from '../../data/standby/layout.ts'
+import type { DataPlace } from '../../project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { BackupHost } from '../backup-host.ts'
+import { type BackupItem, outermost } from '../manifest.ts'
+import { localKeysOf } from '../selection.ts'
+import type { RestoreAttempt } from './attempt.ts'
+
+/** Where a restore puts the data on this host. */
+export interface RestoreLayout {
+  readonly mark: Omit<RestoreMark, 'state'>
+  readonly parts: readonly SnapshotPart[]
+  /** Where the items are written. Until the switch that is never a place that the project uses. */
+  readonly written: DataLocations
+}
+
+/**
+ * Chooses new volumes and folders for all items. An absolute bind is staged beside its path, unless the data go into a pool or to an
+ * isolated project. What the backup lacks stays as it is if this host has it, and otherwise begins empty.
+ * @throws ProjectError, ResticError, DockerError
+ */
+export async function layoutOf(
+  { host, project, move, signal }: RestoreAttempt,
+  saved: readonly BackupItem[],
+  shape: ProjectShape,
+): Promise<RestoreLayout> {
+  const { name } = project
+  const isPrivate = move.kind !== undefined || shape.isolation !== undefined
+  const others = localKeysOf(shape, undefined).filter((key) => !saved.some((item) => item.key === key))
+  const items = [
+    ...saved,
+    ...others.map((key) => ({ key, path: pathInPool(key), isFile: false, isExcluded: true })),
+  ]
+  const marks = await host.marks.alone(name, () => settle(host, project, signal))
+  const present =
+    move.kind === undefined ? await existing(host, homeOf(project, host.node)?.places ?? {}, signal) : {}
+  const restored = outermost(saved).filter(({ isExcluded }) => !isExcluded)
+  const overlaps = (key: string): boolean =>
+    restored.some(
+      ({ path }) => pathBelow(path, pathInPool(key)) !== null || pathBelow(pathInPool(key), path) !== null,
+    )
+  const untouched = Object.fromEntries(Object.entries(present).filter(([key]) => !overlaps(key)))
+  const folder = posix.join(host.dataDir(), `${name}.${move.id}`)
+  const fresh = ({ key, path }: BackupItem): DataPlace =>
+    isPrivate && key.startsWith('path:')
+      ? { path: posix.join(folder, `_${path}`) }
+      : usualPlace(name, { key }, host.dataDir(), move.id)
+  const added = items.filter(({ key }) => !(key in untouched))
+  const swaps: PathSwap[] = []
+  for (const item of isPrivate ? [] : added.filter(({ key }) => key.startsWith('path:'))) {
+    const path = splitKey(item.key).rest
+    demandMounted(host, name, path, marks)
+    if (restored.includes(item)) swaps.push(await host.restic.planSwap(path, move.id, signal))
+  }
+  const places = { ...untouched, ...Object.fromEntries(added.map((item) => [item.key, fresh(item)])) }
+  const isReplaced = ([key, old]: readonly [string, DataPlace]): boolean =>
+    overlaps(key) && !Object.values(places).some((place) => holds(place, old) || holds(old, place))
+  const before =
+    move.kind === undefined ? { ...(await existing(host, marks.used?.places ?? {}, signal)), ...present } : {}
+  const replaced = Object.fromEntries(Object.entries(before).filter(isReplaced))
+  const created = [{ path: folder }, ...added.map(fresh).filter((place) => 'volume' in place)]
+  const stagedAt = (item: BackupItem): DataPlace =>
+    item.key.startsWith('path:') ? staged(fresh(item), swaps) : fresh(item)
+  return {
+    mark: { id: move.id, project: name, places, replaced, created, swaps },
+    parts: restored.map((item) => ({ place: stagedAt(item), path: item.path, isFile: item.isFile })),
+    written: Object.fromEntries(added.map((item) => [item.key, stagedAt(item)])),
+  }
+}
+
+function staged(place: DataPlace, swaps: readonly PathSwap[]): DataPlace {
+  for (const swap of swaps) {
+    const below = 'path' in place ? pathBelow(swap.path, place.path) : null
+    if (below !== null) return { path: posix.join(swap.staged, below) }
+  }
+  return place
+}
+
+/** Returns those of the places that this host has. @throws DockerError */
+async function existing(
+  { storage }: BackupHost,
+  places: DataLocations,
+  signal: AbortSignal,
+): Promise<DataLocations> {
+  const found: Record<string, DataPlace> = {}
+  for (const [key, place] of Object.entries(places)) if (await storage.has(place, signal)) found[key] = place
+  return found
+}

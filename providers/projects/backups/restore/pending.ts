@@ -1,0 +1,152 @@
+import { Loop } from '../../../../runtime/loop.ts'
+import { syncDisks } from '../../data/file-systems.ts'
+import { RESTORE_MARKS, RESTORE_STATES, type RestoreMark } from '../../data/marks.ts'
+import { deletePlace, homeOf, usedMark } from '../../data/settle.ts'
+import type { Project } from '../../project.ts'
+import { versionOf } from '../../record.ts'
+import type { BackupHost } from '../backup-host.ts'
+
+const RETRY_MS = 5_000
+
+/**
+ * The restores that have written something on this host, and are neither completed nor discarded. No project has started on their
+ * data, so discarding one loses nothing. Its methods throw ResticError, ProjectError or DockerError.
+ */
+export class PendingRestores {
+  readonly #host: BackupHost
+  readonly #loop: Loop
+  /** By the id of the move; null until the marks are read. */
+  #marks: Promise<Map<string, RestoreMark>> | null = null
+  /** The ids of the restores that are being written. */
+  readonly #busy = new Set<string>()
+
+  constructor(host: BackupHost) {
+    this.#host = host
+    this.#loop = new Loop(
+      { retryMs: RETRY_MS },
+      {
+        step: (signal) => this.#sweep(signal),
+        failed: (err) => host.log.debug({ err }, 'the remains of restores cannot be deleted yet'),
+        watch: (wake) => [host.store.onChange(wake)],
+      },
+    )
+  }
+
+  start(): void {
+    this.#loop.start()
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop()
+  }
+
+  async find(id: string, signal: AbortSignal): Promise<RestoreMark | undefined> {
+    return (await this.#all(signal)).get(id)
+  }
+
+  /** Notes the places of a restore, has `fill` write them, and notes that they are ready. */
+  async write(
+    mark: Omit<RestoreMark, 'state'>,
+    signal: AbortSignal,
+    fill: () => Promise<void>,
+  ): Promise<void> {
+    this.#busy.add(mark.id)
+    try {
+      await this.#save({ ...mark, state: 'writing' }, signal)
+      await fill()
+      await syncDisks(signal)
+      await this.#save({ ...mark, state: 'ready' }, signal)
+    } finally {
+      this.#busy.delete(mark.id)
+      this.#loop.wake()
+    }
+  }
+
+  /** Deletes what a restore has written. */
+  async discard(mark: RestoreMark, signal: AbortSignal): Promise<void> {
+    const host = this.#host
+    await host.runner.sweepLoads(signal)
+    for (const swap of mark.swaps) await host.restic.discardSwap(swap, signal)
+    for (const place of mark.created) await deletePlace(host, mark.project, place, signal)
+    await this.#erase(mark, signal)
+  }
+
+  /** Puts the data in place if the record has switched to them, and marks the replaced data as outdated. Call it within `DataMarks.alone`. */
+  async complete(project: Project, signal: AbortSignal): Promise<void> {
+    const { marks, node } = this.#host
+    const { name } = project
+    const mark = await this.find(homeOf(project, node)?.restoredBy ?? '', signal)
+    if (mark === undefined) return
+    await this.#swap(mark, signal)
+    const { id, places, replaced } = mark
+    const { used, left } = await marks.read(name, signal)
+    await marks.reuse(name, left, Object.values(places), signal)
+    if (Object.keys(replaced).length > 0)
+      await marks.write(
+        name,
+        `left-${id}`,
+        { id, at: new Date().toISOString(), to: node, places: replaced, isFinal: true },
+        signal,
+      )
+    await marks.write(
+      name,
+      'used',
+      usedMark(project, used, places, versionOf(project, project.current)?.shape.data ?? []),
+      signal,
+    )
+    await syncDisks(signal)
+    await this.#erase(mark, signal)
+  }
+
+  async #swap(mark: RestoreMark, signal: AbortSignal): Promise<void> {
+    if (mark.state !== 'switched') await this.#save({ ...mark, state: 'switched' }, signal)
+    for (const swap of mark.swaps) await this.#host.restic.completeSwap(swap, signal)
+  }
+
+  async #sweep(signal: AbortSignal): Promise<number> {
+    const { store, marks, node } = this.#host
+    const isAbandoned = ({ id, project: name }: RestoreMark): boolean => {
+      const project = store.projects.values.get(name)
+      const isNamed =
+        project !== undefined && [project.move?.id, homeOf(project, node)?.restoredBy].includes(id)
+      return !isNamed && !this.#busy.has(id) && !store.projects.unreadable.has(name)
+    }
+    for (const { id, project } of [...(await this.#all(signal)).values()].filter(isAbandoned)) {
+      // After a start this node replays old records.
+      await store.refresh({ signal })
+      await marks.alone(project, async () => {
+        const mark = await this.find(id, signal)
+        if (mark === undefined || !isAbandoned(mark)) return
+        if (mark.state !== 'switched') return this.discard(mark, signal)
+        await this.#swap(mark, signal)
+        await this.#erase(mark, signal)
+      })
+    }
+    return Number.POSITIVE_INFINITY
+  }
+
+  #all(signal: AbortSignal): Promise<Map<string, RestoreMark>> {
+    this.#marks ??= this.#host.marks.read(RESTORE_MARKS, signal).then(
+      ({ restores }) => new Map(restores.map((mark) => [mark.id, mark])),
+      (error) => {
+        this.#marks = null
+        throw error
+      },
+    )
+    return this.#marks
+  }
+
+  async #save(mark: RestoreMark, signal: AbortSignal): Promise<void> {
+    const all = await this.#all(signal)
+    // Each state has a file of its own, because a power cut may leave the newest file empty.
+    await this.#host.marks.write(RESTORE_MARKS, `restore-${mark.id}-${mark.state}`, mark, signal)
+    await syncDisks(signal)
+    all.set(mark.id, mark)
+  }
+
+  async #erase({ id }: RestoreMark, signal: AbortSignal): Promise<void> {
+    for (const state of RESTORE_STATES)
+      await this.#host.marks.erase(RESTORE_MARKS, `restore-${id}-${state}`, signal)
+    ;(await this.#all(signal)).delete(id)
+  }
+}

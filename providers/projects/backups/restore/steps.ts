@@ -1,0 +1,175 @@
+import { Readable } from 'node:stream'
+import { Garbage } from '../../../../runtime/garbage.ts'
+import { fixedDelayLoop } from '../../../../runtime/loop.ts'
+import { ResticError } from '../../../restic/errors.ts'
+import type { PathSwap, SnapshotPart, TransferListener } from '../../../restic/repository.ts'
+import { demandRest, refusal } from '../../data/move/parts.ts'
+import { demandRoom } from '../../data/move/room.ts'
+import type { MoveProgress, MoveSteps } from '../../data/move/steps.ts'
+import { leftBehindText, volumeLabels } from '../../data/places.ts'
+import { homeOf } from '../../data/settle.ts'
+import { type PoolMoveAttempt, progressOf } from '../../data/standby/switch-target.ts'
+import { ProjectError } from '../../errors.ts'
+import type { PooledProject } from '../../pooled.ts'
+import type { DataPlace } from '../../project.ts'
+import { versionOf } from '../../record.ts'
+import type { Version } from '../../version.ts'
+import { repositoryAccessOf } from '../access.ts'
+import { dumpFilesOf, imageFilesOf, readManifest } from '../manifest.ts'
+import { transferMeter } from '../progress.ts'
+import type { RestoreAttempt } from './attempt.ts'
+import { offerStaged, stageInPool } from './into-pool.ts'
+import { layoutOf } from './layout.ts'
+
+const ROOM_CHECK_MS = 500
+
+/** Returns the steps of a restore. All long work is done in the first, while the project still runs. */
+export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
+  return {
+    check: () =>
+      prepare(attempt).catch((error) => {
+        // restic has retried by itself, so only a run that was cut off is worth another attempt.
+        throw error instanceof ResticError && error.code !== 'RESTIC_FAILED' ? refusal(error.message) : error
+      }),
+    copy: () => offer(attempt),
+  }
+}
+
+async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
+  const { host, pending, project, move, backup, signal } = attempt
+  const checked = progressOf('checked', `${host.node} has the data of the backup`, backup.bytes)
+  const earlier = await pending.find(move.id, signal)
+  if (earlier?.state === 'ready') return checked
+  const tell = (text: string): void => attempt.tell(progressOf('copying', text))
+  tell(`opening ${backup.target.address}`)
+  if (earlier !== undefined) await pending.discard(earlier, signal)
+  await host.refresh(signal)
+  const repository = host.restic.open(repositoryAccessOf(host.store, backup.repository, backup.target))
+  const manifest = await readManifest(repository, backup.snapshot, signal)
+  const version = versionOf(project, backup.version) as Version
+  const { mark, parts, written } = await layoutOf(attempt, manifest.items, version.shape)
+  await requireNoOtherWriter(attempt, mark.swaps)
+  await requireRoom(attempt, parts)
+  for (const [tag, path] of imageFilesOf(manifest.version)) {
+    if ((await host.engineImages.inspect(tag, signal)) !== null) continue
+    const file = metered(
+      repository.read(backup.snapshot, path, signal),
+      transferMeter('loading an image', tell),
+    )
+    await host.engineImages.load(Readable.from(file, { objectMode: false }), signal)
+  }
+  await host.images.fetch(version, manifest.bundle.logins, tell, signal)
+  await pending.write(mark, signal, async () => {
+    const create = async (kind: 'volume' | 'path'): Promise<void> => {
+      for (const [key, place] of Object.entries(written))
+        if (kind in place) await host.storage.create(place, volumeLabels(project.name, key), signal)
+    }
+    await create('volume')
+    const meter = transferMeter(`restoring from ${backup.target.address}`, tell)
+    if (parts.length > 0)
+      await whileRoomLasts(attempt, parts, (until) =>
+        repository.restore(backup.snapshot, parts, meter, until),
+      )
+    // The folders that the backup has left out begin empty.
+    await create('path')
+    for (const [dump, path] of dumpFilesOf(manifest.dumps)) {
+      const input = metered(
+        repository.read(backup.snapshot, path, signal),
+        transferMeter(`loading the dump of "${dump.service}"`, tell),
+      )
+      await whileRoomLasts(attempt, parts, (until) =>
+        host.runner.loadDump({ project: project.name, version, places: written, dump, input, signal: until }),
+      )
+    }
+    if (move.kind !== undefined) await stageInPool(poolAttemptOf(attempt), manifest.items, written)
+  })
+  return checked
+}
+
+async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
+  const { host, pending, project, move, backup, signal } = attempt
+  const mark = await pending.find(move.id, signal)
+  if (mark?.state !== 'ready') throw refusal(`the restored data have gone from ${host.node}`)
+  const text = `it has the data of the backup ${backup.id}`
+  if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text)
+  await requireNoOtherWriter(attempt, mark.swaps)
+  const kept: Record<string, DataPlace> = { ...mark.replaced }
+  for (const swap of mark.swaps)
+    if (await host.storage.has({ path: swap.path }, signal)) kept[swap.path] = { path: swap.kept }
+  const left = new Map([
+    [move.from, homeOf(project, move.from)?.places ?? {}],
+    [host.node, kept],
+  ])
+  const remarks = [...left].flatMap(([node, places]) =>
+    Object.keys(places).length > 0 ? leftBehindText(node, places) : [],
+  )
+  return { ...progressOf('equal', [text, ...remarks].join('; '), backup.bytes), places: mark.places }
+}
+
+function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): PoolMoveAttempt {
+  return {
+    keeper: host.standbys().keeperOf(project as PooledProject),
+    project: project as PooledProject,
+    move,
+    tell,
+    signal,
+  }
+}
+
+/** A container of another project would go on writing to the replaced folder. */
+function requireNoOtherWriter(
+  { host, project, signal }: RestoreAttempt,
+  swaps: readonly PathSwap[],
+): Promise<void> {
+  return demandRest(
+    host,
+    project.name,
+    swaps.map(({ path }) => ({ place: { path } })),
+    true,
+    signal,
+  )
+}
+
+/** Only the size of the whole backup is known, so it has to fit on one of the disks that it goes to. */
+async function requireRoom(
+  { host, backup: { bytes }, signal }: RestoreAttempt,
+  parts: readonly SnapshotPart[],
+): Promise<void> {
+  if (parts.length > 0)
+    await Promise.any(parts.map(({ place }) => demandRoom(host, [{ place, bytes }], signal))).catch(
+      ({ errors }) => Promise.reject(errors[0]),
+    )
+}
+
+/** Aborts `work` before it fills a disk, on which the running project and the Raft log may lie too. */
+async function whileRoomLasts(
+  { host, signal }: RestoreAttempt,
+  parts: readonly SnapshotPart[],
+  work: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const full = new AbortController()
+  const watch = fixedDelayLoop(ROOM_CHECK_MS, {
+    step: (until) =>
+      demandRoom(
+        host,
+        parts.map(({ place }) => ({ place, bytes: 0 })),
+        until,
+      ),
+    failed: (error) => error instanceof ProjectError && full.abort(error),
+  })
+  watch.start()
+  await work(AbortSignal.any([signal, full.signal]))
+    .catch((error) => Promise.reject(full.signal.reason ?? error))
+    .finally(() => watch.stop())
+}
+
+async function* metered(file: AsyncIterable<Buffer>, onProgress: TransferListener): AsyncGenerator<Buffer> {
+  const garbage = new Garbage()
+  let bytes = 0
+  for await (const chunk of file) {
+    garbage.add(chunk.length)
+    bytes += chunk.length
+    onProgress(bytes, null)
+    yield chunk
+  }
+}

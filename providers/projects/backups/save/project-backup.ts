@@ -1,0 +1,186 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { SnapshotPart } from '../../../restic/repository.ts'
+import type { TaskOutcome } from '../../../schedules/job.ts'
+import type { RunContext } from '../../../schedules/job-runner.ts'
+import { itemText } from '../../data/changes.ts'
+import type { DataLocations } from '../../data/places.ts'
+import { noData } from '../../data/presence.ts'
+import { ProjectError } from '../../errors.ts'
+import { dataHolderOf, isPooled } from '../../pooled.ts'
+import type { DataPlace, Project } from '../../project.ts'
+import { versionOf } from '../../record.ts'
+import type { Copy } from '../../runner/copy.ts'
+import { refused } from '../../schedule/placement-change.ts'
+import type { Version } from '../../version.ts'
+import type { BackupHost } from '../backup-host.ts'
+import { dumpFilesOf, outermost } from '../manifest.ts'
+import type { BackupMethod, BackupPolicy } from '../policy.ts'
+import { transferMeter } from '../progress.ts'
+import { type BackupSelection, localKeysOf, selectionOf } from '../selection.ts'
+import { type BackupTask, methodOf } from '../tasks.ts'
+import { livePlacesOf, withSnapshotPlaces } from './sources.ts'
+import { BackupSpool } from './spool.ts'
+import { type BackupPass, Uploads } from './uploads.ts'
+import { spoolImages, spoolManifest } from './version-files.ts'
+
+/** The files that show a running PostgreSQL, MariaDB or MySQL, MongoDB, or SQLite with a write-ahead log. */
+const SIGNS_OF_DATABASES = ['postmaster.pid', 'ibtmp1', 'WiredTiger.lock', '*-shm']
+
+type PassFiles = Pick<BackupPass, 'parts' | 'excludes'>
+
+/** One backup of a project on this host. */
+export class ProjectBackup {
+  readonly #host: BackupHost
+  readonly #project: Project
+  readonly #version: Version
+  readonly #method: BackupMethod
+  readonly #choices: Pick<BackupPolicy, 'dumps' | 'excludes'>
+  readonly #run: RunContext
+  readonly #uploads: Uploads
+  readonly #spool: BackupSpool
+
+  /** @param project has a current version, and neither a rollout nor a move */
+  constructor(host: BackupHost, project: Project, policy: BackupPolicy, run: RunContext) {
+    this.#host = host
+    this.#project = project
+    this.#version = versionOf(project, project.current) as Version
+    this.#method = methodOf(project, policy)
+    this.#choices = { dumps: this.#method === 'dump' ? policy.dumps : [], excludes: policy.excludes }
+    this.#run = run
+    this.#uploads = new Uploads(host, project.name, run)
+    this.#spool = new BackupSpool(host, run.id)
+  }
+
+  /** Returns the outcome of each task, and never rejects. */
+  saveTo(tasks: readonly BackupTask[]): Promise<ReadonlyMap<string, TaskOutcome>> {
+    return this.#uploads.perform(tasks, async () => {
+      await using spool = this.#spool
+      await spoolImages(this.#host, spool, this.#version, this.#run)
+      await this.#write()
+      return { version: this.#version.number, method: this.#method }
+    })
+  }
+
+  async #write(): Promise<void> {
+    const [host, project, { shape }, { signal, tell }] = [this.#host, this.#project, this.#version, this.#run]
+    const home = project.homes.find(({ node }) => node === this.#dataHost)
+    const selection = selectionOf(shape, localKeysOf(shape, home), this.#choices)
+    const still = { doing: 'saving', atMs: host.wall(), isLive: false, isUrgent: false }
+    if (isPooled(project)) {
+      tell('taking a snapshot')
+      return withSnapshotPlaces(host, project, signal, async (places) => {
+        await this.#requireUnchanged()
+        await this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, places)) }, signal)
+      })
+    }
+    if (home === undefined)
+      return this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, {})) }, signal)
+    const keys = selection.items.flatMap(({ key, isExcluded }) => (isExcluded ? [] : key))
+    const places = await livePlacesOf(host, project, keys, signal)
+    if (this.#method === 'dump') return this.#withDumps(selection, places)
+    return this.#withStop(
+      await this.#filesOf(selection, places),
+      keys.flatMap((key) => places[key] ?? []),
+    )
+  }
+
+  /** Sends most of the data while the project runs, and what has changed since then while it is stopped. */
+  async #withStop(files: PassFiles, places: readonly DataPlace[]): Promise<void> {
+    const [{ restic, wall }, { signal, tell }] = [this.#host, this.#run]
+    const runs = this.#project.wanted === 'running'
+    const noteWrites = runs ? await restic.watchWrites(places, signal) : null
+    if (runs)
+      await this.#uploads.pass(
+        { ...files, doing: 'saving', atMs: wall(), isLive: true, isUrgent: false },
+        signal,
+      )
+    await this.#requireUnchanged()
+    if (runs) tell('stopping the project')
+    await this.#copy.whileStopped(async (held) => {
+      const atMs = wall()
+      await noteWrites?.(held)
+      await this.#uploads.pass(
+        { ...files, doing: runs ? 'saving the last changes' : 'saving', atMs, isLive: false, isUrgent: runs },
+        held,
+      )
+      if (runs) tell('starting the project')
+    }, signal)
+  }
+
+  /** The dumps come first, so that the backup has every file to which a database refers. */
+  async #withDumps(selection: BackupSelection, places: DataLocations): Promise<void> {
+    const { signal, tell } = this.#run
+    const atMs = this.#host.wall()
+    for (const [dump, path] of dumpFilesOf(this.#choices.dumps))
+      await this.#spool.writeLarge(
+        path,
+        (write) => this.#copy.dump(dump, write, signal),
+        transferMeter(`dumping "${dump.service}"`, tell),
+      )
+    await this.#uploads.pass(
+      { ...(await this.#filesOf(selection, places)), doing: 'saving', atMs, isLive: true, isUrgent: false },
+      signal,
+    )
+    await this.#requireUnchanged()
+    await this.#uploads.inspect(SIGNS_OF_DATABASES, refuseLiveDatabase, signal)
+  }
+
+  /** Spools the manifest, and returns all that a pass reads. */
+  async #filesOf({ items: selected, excludes }: BackupSelection, places: DataLocations): Promise<PassFiles> {
+    const { storage, node } = this.#host
+    const parts: SnapshotPart[] = []
+    for (const { key, path } of outermost(selected).filter(({ isExcluded }) => !isExcluded)) {
+      const place = places[key]
+      if (place === undefined) throw noData(`${itemText(key)} is missing on ${node}`)
+      parts.push({
+        place,
+        path,
+        isFile: 'path' in place && (await storage.look(place.path, this.#run.signal)) === 'file',
+      })
+    }
+    const items = selected.map((item) => ({
+      ...item,
+      isFile: parts.some(({ path, isFile }) => isFile && path === item.path),
+    }))
+    await spoolManifest(this.#host, this.#spool, this.#project, {
+      ...this.#choices,
+      node: this.#dataHost,
+      version: this.#version,
+      items,
+    })
+    return { parts: [...parts, ...this.#spool.parts], excludes }
+  }
+
+  /** The data must be those of the version in the manifest. Without a quorum nothing changes, so this node's own record then decides. */
+  async #requireUnchanged(): Promise<void> {
+    const { store } = this.#host
+    await store.refresh({ signal: this.#run.signal }).catch(() => {})
+    const essence = ({ current, rollout, move, outcomes, wanted }: Partial<Project> = {}) => [
+      current,
+      rollout,
+      move,
+      outcomes,
+      wanted,
+    ]
+    if (!isDeepStrictEqual(essence(store.projects.values.get(this.#project.name)), essence(this.#project)))
+      throw new ProjectError('PRJ_BUSY', 'a change of the project has interrupted it')
+  }
+
+  get #dataHost(): string {
+    return isPooled(this.#project) ? dataHolderOf(this.#project) : this.#host.node
+  }
+
+  get #copy(): Copy {
+    const copy = this.#host.runner.copyOf(this.#project.name)
+    if (copy === undefined)
+      throw new ProjectError('PRJ_BUSY', `${this.#host.node} has not taken up the project yet`)
+    return copy
+  }
+}
+
+function refuseLiveDatabase([path]: readonly string[]): void {
+  if (path !== undefined)
+    throw refused(
+      `${JSON.stringify(path)} shows a running database without a dump, and a copy of its files is no backup; add a --dump for it, or use --stop`,
+    )
+}

@@ -1,0 +1,69 @@
+import { mkdir, open, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { Garbage } from '../../../../runtime/garbage.ts'
+import type { SnapshotPart, TransferListener } from '../../../restic/repository.ts'
+import type { Roots } from '../../runner/folders.ts'
+import { refused } from '../../schedule/placement-change.ts'
+import { isPlainPath } from '../../spec/bounds.ts'
+import type { BackupHost } from '../backup-host.ts'
+
+const ROOM_STEP_BYTES = 32 * 2 ** 20
+
+/** The files of one backup that the agent itself writes for restic. Only the agent and root can read them. */
+export class BackupSpool {
+  readonly #host: BackupHost
+  readonly #id: string
+  /** The folder on the host of each top folder of the backup. */
+  readonly #folders = new Map<string, string>()
+
+  constructor(host: BackupHost, id: string) {
+    this.#host = host
+    this.#id = id
+  }
+
+  get parts(): readonly SnapshotPart[] {
+    return [...this.#folders].map(([path, folder]) => ({ path, place: { path: folder } }))
+  }
+
+  /** Writes a small file into memory, because it may hold secrets. @param path in the backup, within a folder */
+  async writeSecret(path: string, content: Buffer | string, mode = 0o600): Promise<void> {
+    await writeFile(await this.#prepare('volatile', path), content, { mode })
+  }
+
+  /** Writes what `fill` hands over to the disk, as long as that has room. @param path in another top folder than the secret files */
+  async writeLarge(
+    path: string,
+    fill: (write: (bytes: Buffer) => Promise<void>) => Promise<void>,
+    onProgress: TransferListener,
+  ): Promise<void> {
+    await using file = await open(await this.#prepare('durable', path), 'w', 0o600)
+    const garbage = new Garbage()
+    let [written, allowed] = [0, 0]
+    await fill(async (bytes) => {
+      if (written >= allowed) {
+        // Gigabytes of unwritten pages would delay the syncs of the Raft log on the same disk.
+        await file.datasync()
+        await this.#host.demandSpoolRoom(ROOM_STEP_BYTES)
+        allowed = written + ROOM_STEP_BYTES
+      }
+      await file.appendFile(bytes)
+      garbage.add(bytes.length)
+      written += bytes.length
+      onProgress(written, null)
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const root of Object.values(this.#host.spoolRoots))
+      await rm(join(root, this.#id), { recursive: true, force: true })
+  }
+
+  async #prepare(root: keyof Roots, path: string): Promise<string> {
+    const [top = ''] = path.split('/')
+    const folder = join(this.#host.spoolRoots[root], this.#id)
+    if (!isPlainPath(path)) throw refused(`${JSON.stringify(path)} is not a plain relative path`)
+    this.#folders.set(top, join(folder, top))
+    await mkdir(dirname(join(folder, path)), { recursive: true, mode: 0o700 })
+    return join(folder, path)
+  }
+}

@@ -1,0 +1,168 @@
+import { sizeText } from '../../../../runtime/text.ts'
+import { ResticError } from '../../../restic/errors.ts'
+import type { Repository, ResticSnapshot, SavedSnapshot, SaveOrder } from '../../../restic/repository.ts'
+import { type TaskOutcome, taskStateOf } from '../../../schedules/job.ts'
+import { failureOf, type RunContext } from '../../../schedules/job-runner.ts'
+import { ProjectError } from '../../errors.ts'
+import { refused } from '../../schedule/placement-change.ts'
+import { repositoryAccessOf } from '../access.ts'
+import type { BackupHost } from '../backup-host.ts'
+import { transferMeter } from '../progress.ts'
+import { type BackupFacts, backupsIn, TAGS, tagsOf } from '../tags.ts'
+import type { BackupTask } from '../tasks.ts'
+
+/** One pass of restic over the files of a backup. */
+export interface BackupPass extends Pick<SaveOrder, 'parts' | 'excludes' | 'atMs' | 'isLive' | 'isUrgent'> {
+  /** Begins the line of progress, such as `saving`. */
+  readonly doing: string
+}
+
+/** The part of a backup that goes to one target. */
+interface Upload {
+  readonly task: BackupTask
+  readonly repository: Repository
+  /** What the repository had before. */
+  readonly earlier: readonly ResticSnapshot[]
+  readonly passes: SavedSnapshot[]
+}
+
+const DAY_MS = 86_400_000
+
+/** Writes one backup to several targets at once. A target that fails drops out, and the others continue. */
+export class Uploads {
+  readonly #host: BackupHost
+  readonly #name: string
+  readonly #run: RunContext
+  readonly #outcomes = new Map<string, TaskOutcome>()
+  readonly #active = new Set<Upload>()
+  /** The uploads that have failed for lack of room. */
+  readonly #full: Upload[] = []
+
+  /** @param name of the policy */
+  constructor(host: BackupHost, name: string, run: RunContext) {
+    this.#host = host
+    this.#name = name
+    this.#run = run
+  }
+
+  /**
+   * Opens the repositories, has `write` make its passes, and turns the last pass into a backup unless `write` throws. Then it applies
+   * the retention. Returns the outcome of each task, and never rejects.
+   */
+  async perform(
+    tasks: readonly BackupTask[],
+    write: () => Promise<Pick<BackupFacts, 'version' | 'method'>>,
+  ): Promise<ReadonlyMap<string, TaskOutcome>> {
+    const { tell, signal } = this.#run
+    try {
+      tell(`opening ${tasks.map(({ target }) => target.address).join(', ')}`)
+      await Promise.all(
+        tasks.map((task) =>
+          this.#open(task).catch((error) => this.#outcomes.set(task.key, failureOf(error))),
+        ),
+      )
+      this.#requireActive()
+      const facts = await write()
+      tell('completing the backup')
+      await this.#each((upload) => this.#complete(upload, facts), signal)
+    } catch (error) {
+      for (const { key } of tasks) this.#outcomes.getOrInsert(key, failureOf(error))
+    }
+    // The remains of this attempt would otherwise keep the target full, and a shorter retention could never take effect.
+    await Promise.all(this.#full.map((upload) => this.#tidy(upload, true)))
+    return this.#outcomes
+  }
+
+  /** Saves the files to all targets. It reads only what has changed since the last pass or backup. @throws if no target is left */
+  pass({ doing, ...order }: BackupPass, signal: AbortSignal): Promise<void> {
+    const lines = new Map<Upload, string>()
+    return this.#each(async (upload) => {
+      const { task, repository, earlier, passes } = upload
+      const onProgress = transferMeter(`${doing} to ${task.target.address}`, (line) =>
+        this.#run.tell([...lines.set(upload, line).values()].join('; ')),
+      )
+      const parent =
+        passes.at(-1)?.id ?? backupsIn(earlier).findLast(({ copy }) => copy === task.copy)?.snapshot ?? null
+      // A fixed host keeps the backups in one group for the retention, wherever the project runs.
+      const host = task.copy || this.#name
+      const saving = repository.save({ ...order, host, tags: [TAGS.incomplete], parent, onProgress }, signal)
+      passes.push(await saving.finally(() => lines.delete(upload)))
+    }, signal)
+  }
+
+  /** Calls `check` with the files of the last pass that have one of these names. @throws if no target is left */
+  inspect(
+    names: readonly string[],
+    check: (paths: readonly string[]) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#each(
+      async ({ repository, passes }) => check(await repository.find(passes.at(-1)?.id ?? '', names, signal)),
+      signal,
+    )
+  }
+
+  async #open(task: BackupTask): Promise<void> {
+    const { state, signal } = this.#run
+    const { address } = task.target
+    const repository = this.#host.restic.open(repositoryAccessOf(this.#host.store, this.#name, task.target))
+    const earlier = await repository.snapshots(signal).catch(async (error) => {
+      if (!(error instanceof ResticError && error.code === 'RESTIC_MISSING')) throw error
+      if (taskStateOf(state, task.key).lastOk !== null)
+        throw refused(
+          `${this.#host.node} no longer finds the earlier backups in ${address}; mount their disk, or name the target again with --to to begin a new repository`,
+        )
+      await repository.create(signal)
+      return []
+    })
+    this.#active.add({ task, repository, earlier, passes: [] })
+  }
+
+  async #complete(upload: Upload, facts: Pick<BackupFacts, 'version' | 'method'>): Promise<void> {
+    const { task, repository, passes } = upload
+    const { id, signal } = this.#run
+    const added = passes.reduce((sum, { addedBytes }) => sum + addedBytes, 0)
+    const { id: snapshot, bytes } = passes.at(-1) as SavedSnapshot
+    await repository.setTags(snapshot, tagsOf({ id, ...facts, copy: task.copy, bytes }), signal)
+    passes.pop()
+    const problem = await this.#tidy(upload, false)
+    const text = `backup ${id} has ${sizeText(bytes)}, of which ${sizeText(Math.min(added, bytes))} were new`
+    this.#outcomes.set(task.key, {
+      isOk: true,
+      text: problem === null ? text : `${text}; old backups were not removed: ${problem}`,
+    })
+  }
+
+  /** Removes incomplete snapshots and expired backups. Returns why that has failed, or null. */
+  async #tidy({ task, repository, earlier, passes }: Upload, isFull: boolean): Promise<string | null> {
+    const { tell, signal } = this.#run
+    const incomplete = [...earlier.filter(({ tags }) => tags.includes(TAGS.incomplete)), ...passes].map(
+      ({ id }) => id,
+    )
+    const mayExpire = backupsIn(earlier).some(({ atMs }) => this.#host.wall() - atMs > DAY_MS)
+    try {
+      tell('removing old backups')
+      if (incomplete.length > 0) await repository.forget(incomplete, signal)
+      const expired = mayExpire ? await repository.expire(TAGS.complete, task.target.keep, signal) : 0
+      if (expired > 0 || isFull) await repository.prune(signal)
+      return null
+    } catch (error) {
+      return failureOf(error).text
+    }
+  }
+
+  async #each(work: (upload: Upload) => Promise<void>, signal: AbortSignal): Promise<void> {
+    const attempt = (upload: Upload): Promise<void> =>
+      work(upload).catch((error) => {
+        this.#active.delete(upload)
+        this.#outcomes.set(upload.task.key, failureOf(signal.reason ?? error))
+        if (error instanceof ResticError && error.code === 'RESTIC_FULL') this.#full.push(upload)
+      })
+    await Promise.all([...this.#active].map(attempt))
+    this.#requireActive()
+  }
+
+  #requireActive(): void {
+    if (this.#active.size === 0) throw new ProjectError('PRJ_FAILED', 'all targets have failed')
+  }
+}

@@ -1,0 +1,58 @@
+import type { RunContext } from '../../../schedules/job-runner.ts'
+import type { Project } from '../../project.ts'
+import { refused } from '../../schedule/placement-change.ts'
+import type { Version } from '../../version.ts'
+import type { BackupHost } from '../backup-host.ts'
+import { type BackupManifest, imageFilesOf, MANIFEST_FORMAT, MANIFEST_PATH } from '../manifest.ts'
+import { transferMeter } from '../progress.ts'
+import type { BackupSpool } from './spool.ts'
+
+/** Spools the manifest, the files and the secrets of a version. @throws ProjectError `PRJ_REFUSED` if this host cannot read them */
+export async function spoolManifest(
+  { store }: BackupHost,
+  spool: BackupSpool,
+  { placement, healthyWithinMs, standby }: Project,
+  contents: Pick<BackupManifest, 'node' | 'version' | 'items' | 'dumps' | 'excludes'>,
+): Promise<void> {
+  const { version } = contents
+  const unreadable = (): never => {
+    throw refused(`the files or secrets of version ${version.number} are gone or locked; deploy it again`)
+  }
+  const bundle = store.bundle(version.bundle) ?? unreadable()
+  const secrets = Object.entries(version.secrets).map(
+    ([name, revision]) => [name, store.secretValue(revision) ?? unreadable()] as const,
+  )
+  const manifest: BackupManifest = {
+    format: MANIFEST_FORMAT,
+    ...{ ...contents, placement, healthyWithinMs, bundle },
+    standby: standby?.isWanted ? { takeover: standby.takeover } : null,
+    secrets: Object.fromEntries(secrets.map(([name, value]) => [name, value.toString('base64')])),
+  }
+  await spool.writeSecret(MANIFEST_PATH, `${JSON.stringify(manifest, null, 2)}\n`)
+  for (const [name, value] of secrets) await spool.writeSecret(`version/secrets/${name}`, value)
+  for (const { path, base64, isExecutable } of bundle.files)
+    await spool.writeSecret(
+      `version/files/${path}`,
+      Buffer.from(base64, 'base64'),
+      isExecutable ? 0o700 : 0o600,
+    )
+}
+
+/** Spools the images that no registry has, and first fetches them if this host lacks them. @throws ProjectError, DockerError */
+export async function spoolImages(
+  { images, engineImages }: BackupHost,
+  spool: BackupSpool,
+  version: Version,
+  { tell, signal }: Pick<RunContext, 'tell' | 'signal'>,
+): Promise<void> {
+  const files = imageFilesOf(version)
+  const own = Object.entries(version.images).filter(([, { reference }]) => files.has(reference))
+  await images.fetch({ ...version, images: Object.fromEntries(own) }, [], tell, signal)
+  for (const [tag, path] of files) {
+    const name = own.find(([, { reference }]) => reference === tag)?.[0]
+    const fill = async (write: (bytes: Buffer) => Promise<void>): Promise<void> => {
+      for await (const chunk of await engineImages.save(tag, signal)) await write(chunk)
+    }
+    await spool.writeLarge(path, fill, transferMeter(`exporting the image "${name}"`, tell))
+  }
+}

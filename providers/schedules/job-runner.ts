@@ -1,0 +1,219 @@
+import { randomBytes } from 'node:crypto'
+import type { Logger } from 'pino'
+import type { RecordMap } from '../../consensus/records/record-map.ts'
+import type { Clock, Timers } from '../../runtime/clock.ts'
+import { messageOf } from '../../runtime/errors.ts'
+import { fixedDelayLoop, Loop } from '../../runtime/loop.ts'
+import { shorten } from '../../runtime/text.ts'
+import { pause } from '../../runtime/wait.ts'
+import {
+  type JobRun,
+  type JobState,
+  type JobTask,
+  NEW_JOB,
+  nextRunMs,
+  type TaskOutcome,
+  taskStateOf,
+  withRunBegun,
+  withRunEnded,
+} from './job.ts'
+
+/** What a run gets besides its tasks. */
+export interface RunContext {
+  /** Eight random hexadecimal digits. */
+  readonly id: string
+  /** The state of the job when the run began. */
+  readonly state: JobState
+  /** Receives a line of progress, as often as the run likes. */
+  readonly tell: (text: string) => void
+  readonly signal: AbortSignal
+}
+
+export interface ScheduledJob<Task extends JobTask = JobTask> {
+  readonly name: string
+  tasks(state: JobState): readonly Task[]
+  /** Returns the outcome of each task by its key. If it throws, all tasks have failed. */
+  run(tasks: readonly Task[], context: RunContext): Promise<ReadonlyMap<string, TaskOutcome>>
+}
+
+interface JobRunnerCollaborators {
+  readonly states: RecordMap<JobState>
+  readonly jobs: () => readonly ScheduledJob[]
+  /** Tells whether the cluster has stopped waiting for a host. */
+  readonly isLost: (node: string) => boolean
+  /** Resolves when `jobs` reflects every write that was committed before this call. */
+  readonly refresh: (signal: AbortSignal) => Promise<void>
+  /** Subscribes to changes of the jobs and their states. */
+  readonly onChange: (listener: () => void) => () => void
+  readonly clock: Clock & Timers
+  readonly log: Logger
+}
+
+/** Nothing announces that a time has come or that a host is lost. */
+const LOOK_MS = 2_000
+const PROGRESS_MS = 1_000
+
+/** Runs the tasks that are due on this host. Scheduled runs of one kind take turns, and requested runs begin at once. */
+export class JobRunner {
+  readonly #node: string
+  readonly #with: JobRunnerCollaborators
+  readonly #loop: Loop
+  /** By the name of the job. */
+  readonly #runs = new Map<string, { readonly kind: string; readonly ended: Promise<void> }>()
+
+  constructor(node: string, collaborators: JobRunnerCollaborators) {
+    this.#node = node
+    this.#with = collaborators
+    this.#loop = new Loop(
+      { retryMs: LOOK_MS },
+      {
+        step: (signal) => this.#step(signal),
+        failed: (err) => collaborators.log.debug({ err }, 'scheduled work cannot begin now'),
+        watch: (wake) => [collaborators.onChange(wake)],
+        timers: collaborators.clock,
+      },
+    )
+  }
+
+  start(): void {
+    this.#loop.start()
+  }
+
+  /** Aborts the runs. The next start, or another host, records them as failed. */
+  async stop(): Promise<void> {
+    await this.#loop.stop()
+    await Promise.all(this.#runs.values().map(({ ended }) => ended))
+  }
+
+  async #step(signal: AbortSignal): Promise<number> {
+    for (const job of this.#with.jobs()) {
+      if (this.#runs.has(job.name)) continue
+      const state = this.#with.states.values.get(job.name) ?? NEW_JOB
+      if (state.running !== null) await this.#endIfOrphaned(job.name, state.running, signal)
+      else if (this.#dueIn(job, state).length > 0) await this.#claim(job.name, signal)
+    }
+    return LOOK_MS
+  }
+
+  async #endIfOrphaned(name: string, { id, node }: JobRun, signal: AbortSignal): Promise<void> {
+    if (node !== this.#node && !this.#with.isLost(node)) return
+    const text = `it was interrupted, because ${node === this.#node ? `the agent on ${node} has restarted` : `${node} is away`}`
+    await this.#end(name, id, () => ({ isOk: false, text }), signal)
+  }
+
+  #dueIn(job: ScheduledJob, state: JobState): readonly JobTask[] {
+    const nowMs = this.#with.clock.wall()
+    const lastMs = ({ key }: JobTask): number => taskStateOf(state, key).last?.startedMs ?? 0
+    const due = job
+      .tasks(state)
+      .filter(
+        (task) =>
+          task.node !== null && (nextRunMs(task, taskStateOf(state, task.key), nowMs) ?? Infinity) <= nowMs,
+      )
+    // The task that has waited longest goes first, so that a frequent task cannot keep another from running.
+    const [first] = due.toSorted((a, b) => lastMs(a) - lastMs(b))
+    if (first?.node !== this.#node) return []
+    const hasTurn =
+      due.some(({ key }) => taskStateOf(state, key).isRequested) ||
+      !this.#runs.values().some(({ kind }) => kind === first.kind)
+    return hasTurn ? due.filter(({ node, kind }) => node === first.node && kind === first.kind) : []
+  }
+
+  async #claim(name: string, signal: AbortSignal): Promise<void> {
+    const { states, refresh, clock } = this.#with
+    await refresh(signal)
+    const { value, index } = await states.at(name).read('consistent', { signal })
+    const [job, old] = [this.#jobOf(name), value ?? NEW_JOB]
+    const tasks = job !== undefined && old.running === null ? this.#dueIn(job, old) : []
+    if (job === undefined || tasks[0] === undefined) return
+    const current = Object.fromEntries(job.tasks(old).map(({ key }) => [key, taskStateOf(old, key)]))
+    const id = randomBytes(4).toString('hex')
+    const running = {
+      id,
+      node: this.#node,
+      tasks: tasks.map(({ key }) => key),
+      startedMs: clock.wall(),
+      text: 'beginning',
+    }
+    const state = withRunBegun({ ...old, tasks: current }, running)
+    if (!(await states.at(name).write(state, { signal }, index))) return
+    const ended = this.#run(job, tasks, { id, state, signal }).finally(() => {
+      this.#runs.delete(name)
+      this.#loop.wake()
+    })
+    this.#runs.set(name, { kind: tasks[0].kind, ended })
+  }
+
+  /** Never rejects. */
+  async #run(job: ScheduledJob, tasks: readonly JobTask[], context: Omit<RunContext, 'tell'>): Promise<void> {
+    const { id, signal: stopping } = context
+    const { clock, log } = this.#with
+    const cancelled = new AbortController()
+    let text = 'beginning'
+    const tell = (line: string): void => {
+      text = line
+    }
+    const step = (signal: AbortSignal): Promise<void> =>
+      this.#publish(job.name, { id, text }, cancelled, signal)
+    // A run continues without a quorum.
+    const progress = fixedDelayLoop(PROGRESS_MS, { step, failed: () => {}, timers: clock })
+    progress.start(PROGRESS_MS / 4)
+    const outcomes = await job
+      .run(tasks, { ...context, tell, signal: AbortSignal.any([stopping, cancelled.signal]) })
+      .catch((error) => new Map(tasks.map(({ key }) => [key, failureOf(error)])))
+    await progress.stop()
+    for (const { isOk, text: result } of outcomes.values())
+      log[isOk ? 'info' : 'warn']({ job: job.name, result }, `a run has ${isOk ? 'succeeded' : 'failed'}`)
+    const outcomeOf = (key: string): TaskOutcome => outcomes.get(key) ?? failureOf('it has not run')
+    while (!stopping.aborted && !(await this.#end(job.name, id, outcomeOf, stopping).catch(() => false)))
+      await pause(LOOK_MS, stopping)
+  }
+
+  /** Writes the progress of a run, or cancels the run if the cluster has written it off or has none of its tasks any more. */
+  async #publish(
+    name: string,
+    { id, text }: Pick<JobRun, 'id' | 'text'>,
+    cancelled: AbortController,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#with.states.at(name).update(
+      ({ value: state }) => {
+        const running = state?.running
+        if (
+          state &&
+          running?.id === id &&
+          this.#jobOf(name)
+            ?.tasks(state)
+            .some(({ key }) => running.tasks.includes(key))
+        )
+          return running.text === text ? undefined : { ...state, running: { ...running, text } }
+        return void cancelled.abort(new Error('it was cancelled'))
+      },
+      { signal },
+    )
+  }
+
+  #end(
+    name: string,
+    id: string,
+    outcomeOf: (key: string) => TaskOutcome,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { states, clock } = this.#with
+    return states
+      .at(name)
+      .update(
+        ({ value }) => (value?.running?.id === id ? withRunEnded(value, outcomeOf, clock.wall()) : undefined),
+        { signal },
+      )
+  }
+
+  #jobOf(name: string): ScheduledJob | undefined {
+    return this.#with.jobs().find((job) => job.name === name)
+  }
+}
+
+/** Returns the outcome of a task that has thrown. */
+export function failureOf(error: unknown): TaskOutcome {
+  return { isOk: false, text: shorten(messageOf(error), 1_000) }
+}
