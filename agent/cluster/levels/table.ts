@@ -10,15 +10,23 @@ export const LEVEL = {
   levels: 3,
   /** It knows projects with a standby. An older scheduler or host would treat their pools as ordinary volumes. */
   standby: 4,
+  /** It knows backups. An older node would delete their sealed passwords as unused, and take a restore for an ordinary move. */
+  backups: 5,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 
 /** The level of this release. */
-export const OWN_LEVEL: Level = LEVEL.standby
+export const OWN_LEVEL: Level = LEVEL.backups
 
 /** The first release of each level. */
-const RELEASES: Readonly<Record<Level, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' }
+const RELEASES: Readonly<Record<Level, string>> = {
+  1: '0.1.0',
+  2: '0.2.0',
+  3: '0.3.0',
+  4: '0.4.0',
+  5: '0.5.0',
+}
 
 /** The keys that may be written only at a level, by prefix, the highest level first. */
 export const KEY_LEVELS: readonly (readonly [prefix: string, level: Level])[] = [
