@@ -2,6 +2,7 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
+import type { DatabaseDump } from '../backups/policy.ts'
 import { ProjectError } from '../errors.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
@@ -9,7 +10,8 @@ import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
 import { CopyContext, type CopyOptions } from './copy-context.ts'
-import { isTransient, NoData, NotYet } from './errors.ts'
+import { isTransient, NoData } from './errors.ts'
+import { explain, Interruptions } from './exec/interruptions.ts'
 import type { ProcessClient, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
 import { removeNetworks } from './networks/networks.ts'
@@ -36,8 +38,8 @@ export class Copy {
   #doing = 'preparing'
   /** Why the last attempt failed, if it will be retried. */
   #lastFailure: CopyCondition | null = null
-  /** The `projects restart` in progress. A new task aborts the restart and waits for its end. */
-  #restart: { readonly ending: AbortController; readonly done: Promise<unknown> } | null = null
+  /** A new task aborts the interruption in progress, and waits for its end. */
+  readonly #interruptions: Interruptions
 
   /** @param onChange called when `report`, `claims` or `isOver` may have changed */
   constructor(
@@ -61,6 +63,16 @@ export class Copy {
       }
     }
     this.#supervisor = new Supervisor(this.#context, { onChange, onLoss })
+    const busyWith = (): string | null =>
+      this.#isChecked || options.saved.now.failed?.task === this.#task
+        ? null
+        : (this.#lastFailure?.text ?? this.#doing)
+    this.#interruptions = new Interruptions({
+      context: this.#context,
+      supervisor: this.#supervisor,
+      busyWith,
+      onChange,
+    })
     this.#fencing = fencingOf(this.#context, () => {
       this.#supervisor.forgetRuns()
       this.#attempt.abort()
@@ -75,10 +87,10 @@ export class Copy {
 
   /** Stops the loops of the copy and removes its one-off containers. All other containers keep running. */
   async stop(): Promise<void> {
+    await this.#interruptions.close()
     const stopped = Promise.all([this.#loop.stop(), this.#supervisor.stop(), this.#fencing.stop()])
     this.#lifetime.abort()
-    this.#restart?.ending.abort(new NotYet('its agent is shutting down'))
-    await Promise.all([stopped, this.#restart?.done, this.#context.oneOffs.close()])
+    await Promise.all([stopped, this.#interruptions.done, this.#context.oneOffs.close()])
   }
 
   /** Accepts a record that a leader has confirmed. If the task has changed, the current attempt is aborted and a new attempt begins. */
@@ -94,7 +106,7 @@ export class Copy {
     this.#context.oneOffs.review()
     const task = taskOf(this.#context)
     if (task !== this.#task) {
-      this.#restart?.ending.abort(new NotYet('a change of the project has interrupted the restart'))
+      this.#interruptions.abort('a change of the project has interrupted it')
       if (saved.now.isLeaseWaived) saved.change({ isLeaseWaived: false }).catch(() => {})
       this.#task = task
       this.#isChecked = false
@@ -139,7 +151,7 @@ export class Copy {
   /** Runs a command of a user, and returns its exit code. @throws ProjectError */
   async execute(verb: 'exec' | 'run', asked: ServiceInvocation, client: ProcessClient): Promise<number> {
     const processes = await import('./exec/processes.ts')
-    return processes[verb](this.#context, asked, client).catch((error) => this.#explain(error))
+    return processes[verb](this.#context, asked, client).catch((error) => explain(this.#context, error))
   }
 
   /**
@@ -147,23 +159,26 @@ export class Copy {
    * disconnects.
    * @throws ProjectError
    */
-  async restart(service: string | undefined): Promise<string[]> {
-    const { restart } = await import('./exec/restart.ts')
-    const { name, saved } = this.#context
-    const isSettled = this.#isChecked || saved.now.failed?.task === this.#task
-    if (this.#restart !== null || !isSettled) {
-      const doing = this.#restart === null ? (this.#lastFailure?.text ?? this.#doing) : 'restarting'
-      throw new ProjectError(
-        'PRJ_BUSY',
-        `its copy is busy (${doing}); see \`constellation projects ${name}\`, and try again`,
-      )
-    }
-    const ending = new AbortController()
-    const work = restart(this.#context, this.#supervisor, service, ending.signal).finally(() => {
-      this.#restart = null
-    })
-    this.#restart = { ending, done: work.catch(() => {}) }
-    return work.catch((error) => this.#explain(ending.signal.reason ?? error))
+  restart(service: string | undefined): Promise<string[]> {
+    return this.#interruptions.restart(service)
+  }
+
+  /**
+   * Stops the containers, runs `work`, starts them again, and waits a bounded time for their health. A new task or a shutdown aborts `work`.
+   * @throws ProjectError if the copy is busy (`PRJ_BUSY`), or a container has run meanwhile; DockerError, NoData; what `work` throws
+   */
+  whileStopped<T>(work: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
+    return this.#interruptions.whileStopped(work, signal)
+  }
+
+  /** Passes the dump of a running database to `write`. @throws ProjectError, DockerError, what `write` throws */
+  async dump(
+    dump: DatabaseDump,
+    write: (bytes: Buffer) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { saveDump } = await import('../backups/dumps/dump.ts')
+    await saveDump(this.#context, dump, write, signal)
   }
 
   /** Whether `waiveLease` is in force. */
@@ -199,15 +214,6 @@ export class Copy {
     this.#attempt.abort()
     this.#loop.wake()
     this.#supervisor.forgetRuns()
-  }
-
-  /** Throws an error in a form that a user may see. */
-  #explain(error: unknown): never {
-    if (error instanceof ProjectError) throw error
-    throw new ProjectError(
-      error instanceof NotYet ? 'PRJ_BUSY' : 'PRJ_FAILED',
-      this.#context.versions.redact(messageOf(error)),
-    )
   }
 
   /** Returns the secrets that a container may have from this project; null while they are not known. */
@@ -273,6 +279,7 @@ export class Copy {
     const { reached, failed } = this.#context.saved.now
     if (failed?.task === this.#task) return { state: 'failed', text: failed.text }
     if (reached !== this.#task) return this.#lastFailure ?? { state: 'working', text: this.#doing }
+    if (this.#interruptions.condition !== null) return this.#interruptions.condition
     return (this.#lastFailure?.state === 'working' ? null : this.#lastFailure) ?? this.#supervisor.condition
   }
 
@@ -313,7 +320,7 @@ export class Copy {
       if (this.#lastFailure?.state === 'working') this.#lastFailure = null
       this.#onChange()
     }
-    await this.#restart?.done
+    await this.#interruptions.done
     await context.oneOffs.sweep()
     await perform(context, { isRepair, tell, onChange: this.#onChange, signal })
     signal.throwIfAborted()

@@ -23,6 +23,7 @@ import { exists } from '../../../runtime/atomic-file.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
+import type { DumpLoad, DumpLoads } from '../backups/dumps/loads.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
@@ -61,6 +62,7 @@ export class Runner {
   /** The projects that have no copy here, and whose folder is kept for its `FAILED_LOG` until their record is deleted. */
   readonly #logsOnly = new Set<string>()
   #claimed: ReadonlySet<string> | null = null
+  #loads: DumpLoads | null = null
   #isRunning = false
   #unsubscribe = (): void => {}
 
@@ -75,6 +77,7 @@ export class Runner {
   async load(): Promise<void> {
     const { roots } = this.#options
     for (const name of await readdir(roots.durable).catch(() => [])) {
+      if (!NAME.test(name)) continue
       const folders = new Folders(roots, name)
       const saved = await SavedState.load(folders.home, this.#with.log)
       if (saved?.now.project.name === name) this.#add(folders, saved)
@@ -150,6 +153,22 @@ export class Runner {
   /** Returns the copy of a project, once the runner has started. */
   copyOf(name: string): Copy | undefined {
     return this.#isRunning ? this.#copies.get(name)?.copy : undefined
+  }
+
+  /** Loads a dump into new data, in a temporary container. The project needs no copy here. @throws as `DumpLoads.load` */
+  async loadDump(load: DumpLoad): Promise<void> {
+    await (await this.#dumpLoads()).load(load)
+  }
+
+  /** Removes the temporary containers and files that a crash during `loadDump` has left. @throws DockerError */
+  async sweepLoads(signal: AbortSignal): Promise<void> {
+    await (await this.#dumpLoads()).sweep(signal)
+  }
+
+  async #dumpLoads(): Promise<DumpLoads> {
+    const { DumpLoads } = await import('../backups/dumps/loads.ts')
+    this.#loads ??= new DumpLoads(this.#options.node, this.#options.roots, this.#with)
+    return this.#loads
   }
 
   #concerns({ name, assignments }: Project): boolean {

@@ -29,6 +29,11 @@ export interface TrackedContainer {
   readonly isStopped?: boolean
   /** Identifies the runs of the engine and the container during which that stop happened; null if `engineRun` is unknown. */
   readonly stoppedIn?: string | null
+  /**
+   * Until this time, in milliseconds since 1970, an exit counts as the agent's own stop for a restart or a backup. The engine completes
+   * a stop after a crash of the agent, whose next run would otherwise take it for a user's.
+   */
+  readonly interruptedUntilMs?: number
   /** For a container of plain Compose: its original restart policy. */
   readonly plainPolicy?: object
 }

@@ -2,6 +2,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { readLabels } from '../../docker/labels/labels.ts'
+import { stopMs } from '../../docker/stops.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { ProjectContainer } from './containers.ts'
@@ -111,12 +112,25 @@ export class Supervisor {
 
   /** Stops containers, and has them started as after a reboot. If the agent dies in between, its next run starts them. @throws DockerError */
   restart(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    return this.#turns.run(() => this.#interrupt(containers, signal))
+  }
+
+  /** Starts nothing until `work` has settled. `work` receives a function that stops containers as `restart` does. */
+  suspended<T>(
+    work: (interrupt: (containers: readonly ProjectContainer[]) => Promise<void>) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
     return this.#turns.run(async () => {
-      signal.throwIfAborted()
-      for (const { id } of containers) this.#histories.delete(id)
-      await this.#context.saved.track(containers, { isStopped: false, isFinished: false })
-      await this.#context.interrupt(containers, signal).finally(() => this.wake())
+      // Records recent stops by users and ends of jobs, which could not be told from the interruption after a crash of the agent.
+      this.wake()
+      await this.#step(signal)
+      return work((containers) => this.#interrupt(containers, signal))
     })
+  }
+
+  /** Starts the containers that wait only for the dependencies with these ids. @throws DockerError */
+  async startWithout(ids: readonly string[], signal: AbortSignal): Promise<void> {
+    await this.#turns.run(() => this.#step(signal, ids))
   }
 
   /** Returns how often in a row a container has ended or failed to start. */
@@ -124,7 +138,17 @@ export class Supervisor {
     return this.#histories.get(id)?.attempts ?? 0
   }
 
-  async #step(signal: AbortSignal): Promise<number> {
+  async #interrupt(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    const { saved } = this.#context
+    signal.throwIfAborted()
+    for (const { id } of containers) this.#histories.delete(id)
+    const interruptedUntilMs = containers.reduce((sum, each) => sum + stopMs(each), Date.now())
+    await saved.track(containers, { isStopped: false, isFinished: false, interruptedUntilMs })
+    await this.#context.interrupt(containers, signal).finally(() => this.wake())
+    await saved.track(containers, { interruptedUntilMs: 0 })
+  }
+
+  async #step(signal: AbortSignal, unawaited: readonly string[] = []): Promise<number> {
     const context = this.#context
     const kept = Object.keys(context.saved.now.containers).filter((id) => context.tracked({ id })?.isKept)
     for (const id of this.#histories.keys()) if (!kept.includes(id)) this.#histories.delete(id)
@@ -146,8 +170,9 @@ export class Supervisor {
     if (standing === 'must-stop')
       return this.#found([{ state: 'working', text: fence.note(context.name) }], LOOK_MS.well)
     const conditions: CopyCondition[] = []
+    const awaited = containers.filter(({ id }) => !unawaited.includes(id))
     for (const container of containers) {
-      const condition = await this.#keep(container, containers, signal)
+      const condition = await this.#keep(container, awaited, signal)
       // The first of equal conditions is reported, and a stopped database explains why the services that use it are sick.
       if (context.tracked(container)?.isStopped) conditions.unshift(condition)
       else conditions.push(condition)
@@ -216,6 +241,10 @@ export class Supervisor {
     const { timers, log } = context.with
     const history = this.#historyOf(container.id)
     const endedMs = timers.now()
+    if (Date.now() < (tracked.interruptedUntilMs ?? 0)) {
+      history.upSinceMs = null
+      await context.saved.track([container], { interruptedUntilMs: 0 })
+    }
     if ((await this.#staysStopped(container, tracked, signal)) || !context.tracked(container)?.isKept) return
     if (history.upSinceMs !== null) {
       history.upSinceMs = null

@@ -3,13 +3,12 @@ import { ATTACHED, consoleSize, type Invocation } from '../../../docker/engine/p
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { LABELS } from '../../project.ts'
 import { creationOf, type HostBindings } from '../plan/creation.ts'
+import { UNLISTED } from '../plan/isolated-model.ts'
 import type { Model } from '../plan/model.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 
 /** The fields through which requests for the service would reach a one-off container. Docker 25 and later also resolve a `hostname`. */
 const IDENTITY: readonly string[] = ['ports', 'expose', 'hostname', 'mac_address']
-/** These labels keep a container out of the catalog, even if its image has other labels or the agent lists every container. */
-const UNLISTED = { 'constellation.enable': 'false', 'traefik.enable': 'false' } as const
 
 /**
  * Returns the model from which Compose creates the template of a one-off container: the service under another name, without its ports,

@@ -106,7 +106,7 @@ export function serviceIn({ services, version }: VersionPlan, name: string): Ser
  * Finds a running container of a service. It prefers a container that receives all requests to a canary or a container that is still
  * starting.
  */
-function servingOf(
+export function servingOf(
   context: CopyContext,
   all: readonly ProjectContainer[],
   service: string,

@@ -50,6 +50,12 @@ export function creationOf(
     ({ key, subpath, mount, volume }): ModelMount => {
       const place = places[key]
       const { target, read_only = false } = mount
+      const isAsWritten = place === undefined || ('path' in place && key === `path:${place.path}`)
+      if (plan.version.shape.isolation && key.startsWith('path:') && isAsWritten)
+        throw new ProjectError(
+          'PRJ_REFUSED',
+          `a restored copy must not mount "${mount.source}", which its original may use; use a volume instead`,
+        )
       if (place === undefined) {
         if (key.startsWith('folder:'))
           throw new ProjectError('PRJ_NO_DATA', `"${key}" has no place on this host`)

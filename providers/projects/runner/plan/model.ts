@@ -53,9 +53,12 @@ export interface ModelService {
   readonly scale?: number
   readonly deploy?: {
     readonly replicas?: number
+    readonly resources?: object
     readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number }
   }
   readonly depends_on?: Readonly<Record<string, { readonly condition?: string; readonly restart?: boolean }>>
+  readonly cap_add?: readonly string[]
+  readonly security_opt?: readonly string[]
   readonly cgroup_parent?: string
   readonly healthcheck?: {
     readonly test?: readonly string[]

@@ -11,8 +11,9 @@ import { NotYet } from '../errors.ts'
 import { digestOf, type Folders } from '../folders.ts'
 import { KnownSecrets } from '../known-secrets.ts'
 import { isOutOfAddresses, outOfAddresses } from '../networks/subnets.ts'
-import type { SavedState } from '../saved-state.ts'
+import type { CopyState, SavedState } from '../saved-state.ts'
 import type { Compose, ComposeCall } from './compose-program.ts'
+import { isolatedModel } from './isolated-model.ts'
 import { type Model, modelText, parseModel } from './model.ts'
 import { planOf, type VersionPlan } from './plan.ts'
 import {
@@ -26,7 +27,7 @@ import {
 
 interface VersionsCollaborators extends Pick<RunnerCollaborators, 'onSecretsKnown' | 'data'> {
   readonly folders: Folders
-  readonly saved: SavedState
+  readonly saved: Pick<SavedState, 'change'> & { readonly now: Pick<CopyState, 'inputs' | 'containers'> }
   readonly mounts: Pick<Mounts, 'folderOf'>
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   /** Returns null until Compose has been found on this host. */
@@ -70,11 +71,11 @@ export class Versions {
   }
 
   /** Creates the containers that a model lacks, and starts none. @throws NotYet, ProjectError */
-  create(modelOf: () => Promise<Model>, signal: AbortSignal): Promise<void> {
+  create(modelOf: () => Promise<Model>, signal: AbortSignal, project = this.#project): Promise<void> {
     return this.#queue.run(async () => {
       const model = await modelOf()
       const call = {
-        args: ['--file', '-', 'up', '--no-start', '--no-recreate', '--no-build'],
+        args: ['-p', project, '--file', '-', 'up', '--no-start', '--no-recreate', '--no-build'],
         cwd: this.#with.folders.home,
         variables: { COMPOSE_IGNORE_ORPHANS: 'true' },
         input: modelText(model),
@@ -86,6 +87,11 @@ export class Versions {
   /** Turns a text into one line for a report, and masks the secrets of all opened versions. */
   redact(text: string): string {
     return redact(text, maskOf(this.#secrets.all))
+  }
+
+  /** Masks the secrets of all opened versions in a text. */
+  mask(text: string): string {
+    return maskOf(this.#secrets.all)(text)
   }
 
   /** Returns the secrets that a container may have from this project; null unless its version is open. */
@@ -122,7 +128,13 @@ export class Versions {
     const model = await this.#config(version, bundle, signal)
     const variables = await this.#variablesOf(model, version, bundle, signal)
     const folderOf = (source: string): string => this.#with.mounts.folderOf(source)
-    const plan = planOf(model, version, { bundle, folders, folderOf, secrets, variables })
+    const plan = planOf(isolatedModel(model, this.#project, version.shape, folders.source), version, {
+      bundle,
+      folders,
+      folderOf,
+      secrets,
+      variables,
+    })
     this.#secrets.add(id, [...secretsInModel(model), ...secretsInPlan(plan)], plan)
     this.#with.onSecretsKnown(this.#project)
     const first =
@@ -156,7 +168,7 @@ export class Versions {
       ...(override ? ['-'] : []),
     ]
     const call = {
-      args: [...files.flatMap((path) => ['--file', path]), 'config', '--format', 'json'],
+      args: ['-p', this.#project, ...files.flatMap((path) => ['--file', path]), 'config', '--format', 'json'],
       cwd: folders.source,
       variables: bundle.variables,
       input: override ?? '',
@@ -180,7 +192,7 @@ export class Versions {
   ): Promise<string> {
     const compose = this.#with.compose()
     if (compose === null) throw new NotYet('it looks for Docker and Compose 2 or later')
-    const { isOk, out, err } = await compose({ ...call, args: ['-p', this.#project, ...call.args] }, signal)
+    const { isOk, out, err } = await compose(call, signal)
     if (isOk) return out
     if (isOutOfAddresses(err)) throw outOfAddresses(failure)
     const reason = hideMore(reasonIn(err.replaceAll(`${this.#with.folders.source}/`, '')))

@@ -1,0 +1,138 @@
+import { randomBytes } from 'node:crypto'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import { ProjectError } from '../../errors.ts'
+import { type DataPlace, LABELS } from '../../project.ts'
+import type { RunnerCollaborators } from '../../runner/collaborators.ts'
+import { Containers } from '../../runner/containers.ts'
+import { endOf } from '../../runner/decisions.ts'
+import { Folders, type Roots } from '../../runner/folders.ts'
+import { Versions } from '../../runner/plan/versions.ts'
+import type { Version } from '../../version.ts'
+import type { DatabaseDump } from '../policy.ts'
+import { loadModelOf } from './load-model.ts'
+import { endOfText, runScript } from './run-script.ts'
+
+/** A dump to load into data that no project uses yet. */
+export interface DumpLoad {
+  readonly project: string
+  /** Its bundle and secrets must be in the store, and its images on this host. */
+  readonly version: Version
+  /** By the key of the data item. They must exist. */
+  readonly places: Readonly<Record<string, DataPlace>>
+  readonly dump: DatabaseDump
+  readonly input: AsyncIterable<Buffer>
+  readonly signal: AbortSignal
+}
+
+/** Marks a temporary container. Its value is the name of the node. */
+const LOAD_LABEL = 'io.constellation.load'
+/** A database writes much of what it has loaded only when it shuts down. */
+const GRACE_SECONDS = 600
+/** Success, and the ends by SIGINT and SIGTERM. */
+const CLEAN_EXITS: readonly number[] = [0, 130, 143]
+const REMOVAL_MS = 120_000
+/** For the removal, and for the creation, which the engine would complete after the removal if it were cancelled. */
+const UNABORTED: AbortSignal = new AbortController().signal
+
+/** Loads dumps in temporary containers. Each is a Compose project of its own, so that nothing takes it for a part of the real project. */
+export class DumpLoads {
+  readonly #node: string
+  readonly #roots: Roots
+  readonly #with: RunnerCollaborators
+  readonly #active = new Set<string>()
+
+  constructor(node: string, { durable, volatile }: Roots, collaborators: RunnerCollaborators) {
+    this.#node = node
+    this.#roots = { durable: join(durable, '.loads'), volatile: join(volatile, '.loads') }
+    this.#with = collaborators
+  }
+
+  /** Loads a dump, and removes its container. @throws ProjectError, DockerError, NotYet, what the input throws */
+  async load(load: DumpLoad): Promise<void> {
+    const name = `${load.project}-load-${randomBytes(4).toString('hex')}`
+    const saved = { now: { inputs: {}, containers: {} }, change: async (): Promise<void> => {} }
+    const versions = new Versions(load.project, {
+      ...this.#with,
+      folders: new Folders(this.#roots, name),
+      saved,
+    })
+    this.#active.add(name)
+    try {
+      await this.#create(name, versions, load)
+      await this.#fill(name, (text) => versions.mask(text), load)
+    } finally {
+      this.#active.delete(name)
+      await this.sweep(UNABORTED).catch((err) =>
+        this.#with.log.warn({ err }, 'cannot remove the container that has loaded a dump'),
+      )
+    }
+  }
+
+  /** Removes the containers and files of all loads that are not in progress. @throws DockerError, errors of the file system */
+  async sweep(signal: AbortSignal): Promise<void> {
+    const { engine } = this.#with
+    const filters = { label: [`${LOAD_LABEL}=${this.#node}`] }
+    const all = await engine.use(signal, (client, abortSignal) =>
+      client.listContainers({ all: true, filters, abortSignal }),
+    )
+    for (const { Id } of all.filter(({ Labels }) => !this.#active.has(Labels[LABELS.oneOff] ?? '')))
+      await engine
+        .use(
+          signal,
+          (client, abortSignal) =>
+            client.getContainer(Id).remove({ v: true, force: true, abortSignal } as object),
+          REMOVAL_MS,
+        )
+        .catch(unlessStatus(404, 409))
+    for (const name of await readdir(this.#roots.durable).catch(() => []))
+      if (!this.#active.has(name)) await new Folders(this.#roots, name).remove(false)
+  }
+
+  async #create(
+    name: string,
+    versions: Versions,
+    { version, places, dump, signal }: DumpLoad,
+  ): Promise<void> {
+    // Mounted sources are left out, since only a host with an assignment has them.
+    const shape = { ...version.shape, sources: {}, isolation: 'verification' as const }
+    const plan = await versions.open({ ...version, shape }, signal)
+    const labels = { [LOAD_LABEL]: this.#node, [LABELS.oneOff]: name }
+    const model = loadModelOf({ ...plan, version }, dump, { project: name, places, labels })
+    await versions.create(async () => model, UNABORTED, name)
+  }
+
+  async #fill(
+    name: string,
+    mask: (text: string) => string,
+    { dump, input, signal }: DumpLoad,
+  ): Promise<void> {
+    const { engine } = this.#with
+    const containers = new Containers(name, engine)
+    const title = `loading the dump of "${dump.service}"`
+    const requireNoCrash = async (): Promise<void> => {
+      const container = await containers.inspect(name, signal)
+      if (container === null)
+        throw new ProjectError('PRJ_FAILED', `${title} has failed: its container was removed`)
+      if (container.isUp || CLEAN_EXITS.includes(container.exitCode)) return
+      const lines = await containers.lastLines(container, signal)
+      const log = endOfText(mask(lines.map(({ text }) => text).join('\n')))
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `${title} has failed: the service ${endOf(container)}${log && `: ${log}`}`,
+      )
+    }
+    await engine.start(name, signal)
+    await runScript(this.#with, { title, container: name, script: dump.load, input, mask }, signal).catch(
+      async (error) => {
+        signal.throwIfAborted()
+        await requireNoCrash()
+        throw error
+      },
+    )
+    const isServer = dump.files.length === 0
+    await engine.stop(name, isServer ? GRACE_SECONDS : 0, signal, GRACE_SECONDS * 1000 + REMOVAL_MS)
+    if (isServer) await requireNoCrash()
+  }
+}

@@ -1,0 +1,42 @@
+import { posix } from 'node:path'
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
+import { ProjectError } from '../../errors.ts'
+import type { DatabaseDump } from '../policy.ts'
+import { MARIADB, POSTGRES, SQLITE } from './scripts.ts'
+
+/**
+ * Returns the dump that `--dump SERVICE=SPEC` asks for.
+ * @param spec `postgres`, `mariadb`, `mysql`, `sqlite:/PATH`, or a shell command that prints a dump
+ * @param load the shell command that reads the output of such a command
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function dumpOf(service: string, spec: string, load: string | undefined): DatabaseDump {
+  const recipe = recipeOf(service, spec.trim())
+  if (recipe !== null) {
+    if (load === undefined) return { service, ...recipe }
+    throw refused(`the recipe ${recipe.recipe} loads its own dump; remove --load for "${service}"`)
+  }
+  if (spec.trim() === '' || !load?.trim())
+    throw refused(
+      `the dump of "${service}" must be postgres, mariadb, mysql or sqlite:/PATH, or a command together with --load ${service}=COMMAND, which reads the dump from its standard input`,
+    )
+  return { service, recipe: 'command', command: spec, load, files: [] }
+}
+
+function recipeOf(service: string, spec: string): Omit<DatabaseDump, 'service'> | null {
+  if (spec === 'postgres') return { recipe: spec, ...POSTGRES, files: [] }
+  if (spec === 'mariadb' || spec === 'mysql') return { recipe: 'mariadb', ...MARIADB, files: [] }
+  if (!/^sqlite(:|$)/.test(spec)) return null
+  const path = posix.normalize(spec.slice('sqlite:'.length))
+  if (!path.startsWith('/') || /\/$|\p{Cc}/u.test(path))
+    throw refused(
+      `sqlite needs the absolute path of the database file in the container, as in --dump ${service}=sqlite:/data/app.db`,
+    )
+  const head = `db=${shellQuote(path)}\n`
+  const files = ['', '-wal', '-shm', '-journal'].map((suffix) => path + suffix)
+  return { recipe: 'sqlite', command: head + SQLITE.command, load: head + SQLITE.load, files }
+}
+
+function refused(message: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', message)
+}

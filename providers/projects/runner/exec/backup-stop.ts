@@ -1,0 +1,159 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { ProjectError } from '../../errors.ts'
+import type { ProjectContainer } from '../containers.ts'
+import type { CopyContext } from '../copy-context.ts'
+import { troubleOf } from '../decisions.ts'
+import type { Supervisor } from '../supervisor.ts'
+import { openAssigned } from './processes.ts'
+
+interface StoppedCopy {
+  readonly context: CopyContext
+  readonly supervisor: Supervisor
+  /** Receives a line for the report. */
+  readonly tell: (text: string) => void
+}
+
+const LOOK_MS = 200
+/** How long containers wait for their dependencies if the backup was aborted, or if a dependency was sick before. */
+const HURRIED_MS = 3_000
+/** The containers are started again after an abort too. */
+const UNABORTED: AbortSignal = new AbortController().signal
+
+/** Stops the running containers of a copy, runs `work`, and waits for their return. See `Copy.whileStopped`. */
+export async function whileStopped<T>(
+  copy: StoppedCopy,
+  work: (signal: AbortSignal) => Promise<T>,
+  signal: AbortSignal,
+): Promise<T> {
+  const { context, supervisor, tell } = copy
+  let running: readonly ProjectContainer[] = []
+  let sick: readonly string[] = []
+  try {
+    return await supervisor.suspended(async (interrupt) => {
+      await requireNoneRunning(context, (id) => context.tracked({ id })?.isKept === true, signal)
+      const all = await context.containers.list(signal)
+      const up = all.filter(({ isUp }) => isUp)
+      if (up.length > 0) {
+        // No container is stopped that could not start again.
+        await openAssigned(context, signal)
+        running = up
+        sick = all.filter((each) => !isWell(context, each)).map(({ id }) => id)
+        tell('stopped for a backup')
+        if (context.with.isServedElsewhere(context.project)) {
+          context.isDrained = true
+          await context.steer([], null)
+          await context.applied(running, signal)
+        }
+        await interrupt(running)
+      }
+      return undisturbed(context, work, signal)
+    }, signal)
+  } catch (error) {
+    throw signal.reason ?? error
+  } finally {
+    if (running.length > 0) {
+      tell('starting again after a backup')
+      await awaitReturn(copy, running, sick, signal).catch((err) =>
+        context.with.log.debug({ err }, 'cannot wait for a project after its backup'),
+      )
+      context.isDrained = false
+      await context.steer([], null)
+    }
+  }
+}
+
+/** Runs `work`, and fails if a container of the project runs meanwhile. Only events tell of a container that is removed when it ends. */
+async function undisturbed<T>(
+  context: CopyContext,
+  work: (signal: AbortSignal) => Promise<T>,
+  outer: AbortSignal,
+): Promise<T> {
+  const watch = new AbortController()
+  const signal = AbortSignal.any([outer, watch.signal])
+  const fail = (what: string): void =>
+    watch.abort(
+      new ProjectError('PRJ_FAILED', `${what} while "${context.name}" was stopped for the backup; try again`),
+    )
+  const starts = async (): Promise<string[]> =>
+    (await context.containers.list(signal)).map(({ startedAt }) => startedAt)
+  const filters = { ...filtersOf(context), type: ['container' as const], event: ['start'] }
+  try {
+    const events = await context.with.engine.use(
+      signal,
+      (client, abortSignal) => client.getEvents({ filters, abortSignal }),
+      Number.POSITIVE_INFINITY,
+    )
+    events.on('data', () => fail('a container was started'))
+    for (const end of ['error', 'close']) events.on(end, () => fail('the connection to Docker was lost'))
+    const before = await starts()
+    await requireNoneRunning(context, () => false, signal)
+    const result = await work(signal)
+    if ((await starts()).some((at) => !before.includes(at))) fail('a container was started')
+    await requireNoneRunning(context, () => false, signal)
+    signal.throwIfAborted()
+    return result
+  } catch (error) {
+    throw signal.reason ?? error
+  } finally {
+    watch.abort()
+  }
+}
+
+/** Unlike `Containers.list`, this also sees one-off containers. */
+async function requireNoneRunning(
+  context: CopyContext,
+  isExcepted: (id: string) => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const all = await context.with.engine.use(signal, (client, abortSignal) =>
+    client.listContainers({ filters: filtersOf(context), abortSignal }),
+  )
+  for (const { Id } of all.filter(({ Id }) => !isExcepted(Id))) {
+    // The engine's list may lag behind a stop.
+    const container = await context.containers.inspect(Id, signal)
+    if (container?.isUp)
+      throw new ProjectError(
+        'PRJ_BUSY',
+        `the container "${container.name}" is running and may write to the data; try again when it has ended`,
+      )
+  }
+}
+
+/** Waits until the containers run, and until those that were not `sick` are healthy. After an abort it does not wait for health. */
+async function awaitReturn(
+  { context, supervisor }: StoppedCopy,
+  stopped: readonly ProjectContainer[],
+  sick: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { timers } = context.with
+  const beganMs = timers.now()
+  const limitMs = Math.max(...stopped.map((each) => context.limitMsOf(each)))
+  for (; timers.now() - beganMs < limitMs; await sleep(LOOK_MS)) {
+    const all = await context.containers.list(UNABORTED)
+    const awaited = all.filter((now) => {
+      const old = stopped.find(({ id }) => id === now.id)
+      if (old === undefined) return false
+      const isStarted = now.isUp || now.startedAt !== old.startedAt
+      return !isStarted || !(signal.aborted || sick.includes(now.id) || isWell(context, now))
+    })
+    if (awaited.length === 0) return
+    if (timers.now() - beganMs < HURRIED_MS) continue
+    if (signal.aborted)
+      return supervisor.startWithout(
+        all.map(({ id }) => id),
+        UNABORTED,
+      )
+    if (sick.length > 0) await supervisor.startWithout(sick, UNABORTED)
+  }
+}
+
+function isWell(context: CopyContext, container: ProjectContainer): boolean {
+  const isFinished = context.tracked(container)?.isFinished === true
+  return troubleOf(container, isFinished, context.with.traffic.problemOf(container.id)) === null
+}
+
+function filtersOf({ name }: CopyContext): { label: string[] } {
+  return { label: [`${COMPOSE_LABELS.project}=${name}`] }
+}

@@ -1,0 +1,92 @@
+import { messageOf } from '../../../../runtime/errors.ts'
+import { within } from '../../../../runtime/wait.ts'
+import { ProjectError } from '../../errors.ts'
+import type { CopyContext } from '../copy-context.ts'
+import { NotYet } from '../errors.ts'
+import type { CopyCondition, Supervisor } from '../supervisor.ts'
+
+interface InterruptedCopy {
+  readonly context: CopyContext
+  readonly supervisor: Supervisor
+  /** Returns what the task of the copy is doing; null if it has ended. */
+  readonly busyWith: () => string | null
+  readonly onChange: () => void
+}
+
+const SHUTDOWN_MS = 15_000
+
+/** Runs the restarts and the stops for backups of one copy, one at a time and only between its tasks. */
+export class Interruptions {
+  /** What the copy reports in place of the state of its containers; null unless it is stopped for a backup. */
+  condition: CopyCondition | null = null
+  /** Resolves when the present interruption has ended. Never rejects. */
+  done: Promise<unknown> = Promise.resolve()
+  readonly #copy: InterruptedCopy
+  #ending: AbortController | null = null
+
+  constructor(copy: InterruptedCopy) {
+    this.#copy = copy
+  }
+
+  abort(why: string): void {
+    this.#ending?.abort(new ProjectError('PRJ_BUSY', why))
+  }
+
+  /** Aborts the interruption at a shutdown, and gives a copy that is stopped for a backup some time to start again. */
+  async close(): Promise<void> {
+    this.abort('its agent is shutting down')
+    if (this.condition !== null)
+      await within(this.#copy.context.with.timers, SHUTDOWN_MS, this.done, () => {})
+  }
+
+  /** See `Copy.restart`. */
+  restart(service: string | undefined): Promise<string[]> {
+    const { context, supervisor } = this.#copy
+    return this.#run(async (signal) => {
+      const { restart } = await import('./restart.ts')
+      return restart(context, supervisor, service, signal).catch((error) =>
+        explain(context, signal.reason ?? error),
+      )
+    })
+  }
+
+  /** See `Copy.whileStopped`. */
+  whileStopped<T>(work: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
+    const { context, supervisor, onChange } = this.#copy
+    const tell = (text: string | null): void => {
+      this.condition = text === null ? null : { state: 'working', text }
+      onChange()
+    }
+    return this.#run(async (ending) => {
+      const { whileStopped } = await import('./backup-stop.ts')
+      return whileStopped({ context, supervisor, tell }, work, AbortSignal.any([signal, ending])).finally(
+        () => tell(null),
+      )
+    })
+  }
+
+  async #run<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { context, busyWith } = this.#copy
+    const doing = this.#ending === null ? busyWith() : (this.condition?.text ?? 'restarting')
+    if (doing !== null)
+      throw new ProjectError(
+        'PRJ_BUSY',
+        `its copy is busy (${doing}); see \`constellation projects ${context.name}\`, and try again`,
+      )
+    this.#ending = new AbortController()
+    const result = work(this.#ending.signal).finally(() => {
+      this.#ending = null
+    })
+    this.done = result.catch(() => {})
+    return result
+  }
+}
+
+/** Throws an error in a form that a user may see. */
+export function explain({ versions }: CopyContext, error: unknown): never {
+  if (error instanceof ProjectError) throw error
+  throw new ProjectError(
+    error instanceof NotYet ? 'PRJ_BUSY' : 'PRJ_FAILED',
+    versions.redact(messageOf(error)),
+  )
+}

@@ -1,0 +1,121 @@
+import { isSystemPath, pathBelow, tidy } from '../../spec/mounts.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { Model, ModelMount, ModelNetwork, ModelService } from './model.ts'
+
+/** These labels keep a container out of the catalog, even if its image has other labels or the agent lists every container. */
+export const UNLISTED = { 'constellation.enable': 'false', 'traefik.enable': 'false' } as const
+/** The fields that claim something that the original has, or that lead to its containers. */
+const IDENTITY: readonly string[] = [
+  'ports',
+  'container_name',
+  'mac_address',
+  'external_links',
+  'cgroup_parent',
+  'volume_driver',
+]
+/** The fields that give a container access to its host, or through the host to others. */
+const POWERS: readonly string[] = [
+  ...['privileged', 'devices', 'device_cgroup_rules', 'gpus', 'use_api_socket', 'uts', 'cgroup', 'logging'],
+]
+/** The capabilities that Docker grants by default. Files add them again after `cap_drop: [ALL]`. */
+const USUAL_CAPABILITY =
+  /^(CAP_)?(AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|MKNOD|NET_BIND_SERVICE|NET_RAW|SET(FCAP|GID|PCAP|UID)|SYS_CHROOT)$/i
+/** The system paths that hold no sockets or devices, which would work through a read-only mount too. */
+const PLAIN_FILES = /^\/(etc|usr|lib|s?bin|var\/log)(\/|$)(?!.*\.sock(et)?$)/
+/** The system paths that a copy may write to, because they cannot hold data or sockets of the original. */
+const HOST_SERVICES = /^\/(dev(?!\/shm)|sys|proc)(\/|$)|\/(docker|podman)\.sock$/
+/** An internal network alone would still reach the host, at the address of its bridge. */
+const CLOSED: ModelNetwork = {
+  internal: true,
+  driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' },
+}
+
+/**
+ * Rewrites a model so that it obeys `ProjectShape.isolation`. Data mounts stay, because `creationOf` gives them their places.
+ * @param root the folder that holds the files of the version
+ */
+export function isolatedModel(
+  model: Model,
+  project: string,
+  { isolation }: ProjectShape,
+  root: string,
+): Model {
+  if (isolation === undefined) return model
+  const isClosed = isolation === 'verification'
+  const services = Object.entries(model.services).map(([name, given]): [string, ModelService] => {
+    const service = withOwnNetworks(withOwnNeighbours(given, model))
+    const volumes = (service.volumes ?? []).flatMap((mount) => allowedMount(mount, root, isClosed))
+    const apart = { ...without(service, IDENTITY), volumes, labels: UNLISTED }
+    return [name, isClosed ? powerless(apart) : apart]
+  })
+  const networks = services
+    .flatMap(([, service]) => Object.keys(service.networks ?? {}))
+    .map((key) => [
+      key,
+      {
+        name: `${project}_${key}`,
+        ...(isClosed ? CLOSED : { internal: model.networks?.[key]?.internal ?? false }),
+      },
+    ])
+  const volumes = Object.keys(model.volumes ?? {}).map((key) => [key, { name: `${project}_${key}` }])
+  return {
+    ...model,
+    services: Object.fromEntries(services),
+    networks: Object.fromEntries(networks),
+    volumes: Object.fromEntries(volumes),
+  }
+}
+
+/** Turns each `container:NAME` into a reference to the service with that `container_name`, and drops those to other containers. */
+function withOwnNeighbours(service: ModelService, { services }: Model): ModelService {
+  const own = (reference: string | undefined, prefix: string): string[] => {
+    if (!reference?.startsWith('container:')) return reference ? [reference] : []
+    const [, container, ...mode] = reference.split(':')
+    const name = Object.keys(services).find((each) => services[each]?.container_name === container)
+    return name === undefined ? [] : [[prefix + name, ...mode].join(':')]
+  }
+  const spaces = ['network_mode', 'pid', 'ipc'] as const
+  return {
+    ...without(service, spaces),
+    ...Object.fromEntries(
+      spaces.flatMap((field) => own(service[field], 'service:').map((mode) => [field, mode])),
+    ),
+    volumes_from: (service.volumes_from ?? []).flatMap((from) => own(from, '')),
+  }
+}
+
+function withOwnNetworks(service: ModelService): ModelService {
+  const { network_mode = '', networks = { default: null }, ...rest } = service
+  if (network_mode === 'none' || network_mode.startsWith('service:')) return service
+  const entries = Object.entries(networks).map(([key, network]) => [
+    key,
+    { aliases: [...new Set([network?.aliases ?? [], service.container_name ?? []].flat())] },
+  ])
+  return { ...rest, networks: Object.fromEntries(entries) }
+}
+
+function allowedMount(mount: ModelMount, root: string, isClosed: boolean): ModelMount[] {
+  const source = tidy(mount.source ?? '')
+  if (mount.type !== 'bind' || pathBelow(tidy(root), source) !== null || !isSystemPath(source)) return [mount]
+  if (PLAIN_FILES.test(source)) return [{ ...mount, read_only: true }]
+  return !isClosed && HOST_SERVICES.test(source) ? [mount] : []
+}
+
+function powerless(service: ModelService): ModelService {
+  const { cap_add = [], security_opt = [], deploy, networks } = service
+  return {
+    ...without(service, [...POWERS, ...['pid', 'ipc'].filter((field) => service[field] === 'host')]),
+    cap_add: cap_add.filter((name) => USUAL_CAPABILITY.test(name)),
+    security_opt: security_opt.filter((option) => /^(no-new-privileges|label)/.test(option)),
+    // Reservations may ask for devices.
+    ...(deploy?.resources && {
+      deploy: { ...deploy, resources: without(deploy.resources, ['reservations']) },
+    }),
+    // Older engines forward the queries of an internal network to a resolver on the host's loopback address.
+    ...(networks && { dns: ['127.0.0.1'] }),
+  }
+}
+
+function without(fields: object, names: readonly string[]): ModelService {
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)))
+}
