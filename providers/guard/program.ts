@@ -16,8 +16,13 @@ export interface GuardProgram {
 /**
  * @param sources the root of the repository; by default above `agent/main.ts`, with which Node was started
  * @param folder the sources that the container runs, with their `main.ts`
+ * @param imported the other folders that those sources import, besides `runtime`
  */
-export function ownProgram(sources?: string, folder = 'providers/guard'): GuardProgram {
+export function ownProgram(
+  sources?: string,
+  folder = 'providers/guard',
+  ...imported: string[]
+): GuardProgram {
   const { execPath, report } = process
   // Otherwise the report looks up the name of each peer.
   Object.assign(report, { excludeNetwork: true })
@@ -28,6 +33,9 @@ export function ownProgram(sources?: string, folder = 'providers/guard'): GuardP
   if (isSea()) return { command: [execPath], paths: [execPath], libraries, revision }
   const root = sources ?? resolve(dirname(realpathSync(process.argv[1] ?? '.')), '..')
   const command = [execPath, join(root, folder, 'main.ts')]
-  const paths = [execPath, ...['package.json', 'runtime', folder].map((path) => join(root, path))]
+  const paths = [
+    execPath,
+    ...['package.json', 'runtime', folder, ...imported].map((path) => join(root, path)),
+  ]
   return { command, paths, libraries, revision }
 }

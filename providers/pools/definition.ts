@@ -1,15 +1,13 @@
 import { hash } from 'node:crypto'
-import { existsSync, statSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { statSync } from 'node:fs'
 import type Docker from 'dockerode'
 import { EMPTY_IMAGE } from '../guard/definition.ts'
+import { hostPrograms } from '../guard/host-programs.ts'
 import type { GuardProgram } from '../guard/program.ts'
 import { HELPER_PATHS, POOLS_ARGUMENT } from './invocation.ts'
-import { isWithin } from './protocol.ts'
 
 /** The labels that say whose helper a container is. */
 export const HELPER_LABELS = { node: 'io.constellation.pools', root: 'io.constellation.pools.root' } as const
-const PROGRAM_FOLDERS = ['/usr', '/bin', '/sbin', '/lib', '/lib64']
 /** Loop devices, /dev/loop-control and /dev/btrfs-control. */
 const DEVICE_RULES = ['b 7:* rwm', 'c 10:237 rwm', 'c 10:234 rwm']
 
@@ -26,25 +24,18 @@ export function helperDefinition(
   plan: HelperPlan,
 ): Docker.ContainerCreateOptions & { readonly name: string } {
   const { node, root, socketFolder, program } = plan
-  const folders = PROGRAM_FOLDERS.filter((folder) => existsSync(folder))
-  const isElsewhere = (path: string): boolean => !folders.some((folder) => isWithin(path, folder))
-  const programs = [...folders, ...[...program.paths, ...program.libraries].filter(isElsewhere)]
+  const programs = hostPrograms(program)
   const Mounts: Docker.MountSettings[] = [
     { Type: 'bind', Source: '/', Target: HELPER_PATHS.host, BindOptions: { Propagation: 'rslave' } },
     { Type: 'bind', Source: socketFolder, Target: HELPER_PATHS.socket },
-    ...programs.map((path) => ({ Type: 'bind' as const, Source: path, Target: path, ReadOnly: true })),
+    ...programs.mounts,
   ]
   const definition = {
     Image: `${EMPTY_IMAGE.repo}:${EMPTY_IMAGE.tag}`,
     Entrypoint: [...program.command, POOLS_ARGUMENT, root],
     User: '0:0',
     WorkingDir: '/',
-    Env: [
-      'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
-      `LD_LIBRARY_PATH=${[...new Set(program.libraries.map(dirname))].join(':')}`,
-      'LC_ALL=C',
-      'UV_THREADPOOL_SIZE=8',
-    ],
+    Env: [...programs.env, 'UV_THREADPOOL_SIZE=8'],
     Labels: {
       [HELPER_LABELS.node]: node,
       [HELPER_LABELS.root]: root,

@@ -7,9 +7,9 @@ import type { Logger } from 'pino'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { abortable, pause } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
-import { ownContainerId } from '../docker/engine/own-container.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
 import { createFromEmptyImage } from '../guard/containers.ts'
+import { hostProgramsProblem } from '../guard/host-programs.ts'
 import { type GuardProgram, ownProgram } from '../guard/program.ts'
 import { HELPER_LABELS, helperDefinition } from './definition.ts'
 import { PoolError } from './errors.ts'
@@ -108,7 +108,8 @@ export class HelperContainer {
   }
 
   async #start(signal: AbortSignal): Promise<void> {
-    await this.#checkEngine(signal)
+    const problem = await hostProgramsProblem(this.#with.engine, signal)
+    if (problem !== null) throw new PoolError('POOL_UNSUPPORTED', problem)
     const { root } = this
     const { node, sources } = this.#options
     const isFirst = !this.mayExist
@@ -139,19 +140,6 @@ export class HelperContainer {
     }
     this.#servedRoot = root
     this.#retirement ??= setInterval(() => void this.#retire(signal), RETIRE_EVERY_MS).unref()
-  }
-
-  async #checkEngine(signal: AbortSignal): Promise<void> {
-    if ((await this.#with.engine.connect(signal)).product === 'podman')
-      throw new PoolError('POOL_UNSUPPORTED', 'the engine is Podman; use a host with Docker')
-    const id = ownContainerId()
-    if (id === '') return
-    // An engine that does not know the agent's container runs inside it.
-    const own = await this.#use(signal, (client, abortSignal) =>
-      client.getContainer(id).inspect({ abortSignal }).catch(unlessStatus(404)),
-    )
-    if (own !== null)
-      throw new PoolError('POOL_UNSUPPORTED', 'the agent runs in a container; install it on the host itself')
   }
 
   async #awaitAnswer(signal: AbortSignal): Promise<void> {

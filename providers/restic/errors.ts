@@ -1,4 +1,5 @@
-import { CodedError } from '../../runtime/errors.ts'
+import { CodedError, messageOf } from '../../runtime/errors.ts'
+import { fieldsOf, parseJson } from '../../runtime/json.ts'
 
 /**
  * `RESTIC_INVALID`: a target or a credential is malformed. `RESTIC_UNSUPPORTED`: a host lacks a program. `RESTIC_MISSING`: the target
@@ -18,4 +19,16 @@ export type ResticErrorCode =
 /** Its message is one line for the user: it names the target, says what to do next, and holds no secret. */
 export class ResticError extends CodedError<ResticErrorCode> {
   override readonly name = 'ResticError'
+}
+
+/** Encodes whatever was thrown as one line, for another process. */
+export function encodeError(error: unknown): string {
+  const code = error instanceof ResticError ? error.code : 'RESTIC_FAILED'
+  return `${JSON.stringify({ code, message: messageOf(error) })}\n`
+}
+
+/** Reads a line of `encodeError`. Any other text becomes the message. */
+export function decodeError(line: string): ResticError {
+  const { code = 'RESTIC_FAILED', message = line } = fieldsOf(parseJson(line))
+  return new ResticError(code as ResticErrorCode, String(message))
 }

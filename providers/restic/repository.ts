@@ -28,6 +28,7 @@ export interface SnapshotPart {
 }
 
 export interface ResticSnapshot {
+  /** The eight digits that restic shows. */
   readonly id: string
   /** Milliseconds since 1970. */
   readonly atMs: number
@@ -41,7 +42,7 @@ export type TransferListener = (bytes: number, totalBytes: number | null) => voi
 export interface SaveOrder {
   /** They must exist, and are mounted read-only. */
   readonly parts: readonly SnapshotPart[]
-  /** Patterns of restic, relative to `SNAPSHOT_ROOT`. */
+  /** Patterns of restic, relative to `SNAPSHOT_ROOT`. One without a slash matches a name at any depth. */
   readonly excludes: readonly string[]
   readonly host: string
   readonly tags: readonly string[]

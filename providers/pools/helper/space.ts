@@ -20,11 +20,15 @@ const RETRY_MS = 5000
 /** Pools take room from the disk one at a time, so that together they leave the reserve. */
 export const allocations = new SerialQueue()
 
-/** Returns the room that pools may still take. A reserve is left for Raft's log and the rest of the host. */
+/** Returns how much of a disk of this size is left free for Raft's log and the rest of the host. */
+export function reserveBytes(diskBytes: number): number {
+  return Math.min(2048 * MIB, Math.max(256 * MIB, 0.05 * diskBytes))
+}
+
+/** Returns the room that pools may still take. */
 export function spareBytes(): number {
   const { bavail, blocks, bsize } = statfsSync(HELPER_PATHS.pools)
-  const reserve = Math.min(2048 * MIB, Math.max(256 * MIB, 0.05 * blocks * bsize))
-  return Math.max(0, Math.floor((bavail * bsize - reserve) / MIB) * MIB)
+  return Math.max(0, Math.floor((bavail * bsize - reserveBytes(blocks * bsize)) / MIB) * MIB)
 }
 
 /** Gives a file this size, without holes: a full disk below a sparse image would turn its btrfs read-only. */

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { stat, statfs } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { promisify } from 'node:util'
+import { mountRows } from '../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { ProjectError } from '../errors.ts'
 import { pathBelow, tidy } from '../spec/mounts.ts'
@@ -22,10 +23,11 @@ export function mountPoints(
   mountinfo = readOrEmpty('/proc/self/mountinfo'),
   fstab = readOrEmpty('/etc/fstab'),
 ): MountPoints {
-  const rows = (table: string) => table.split('\n').map((line) => line.trim().split(/\s+/))
-  const pathOf = (field = '') =>
-    tidy(field.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8))))
-  const mounts = rows(mountinfo).map(([, , device, root = '', at]) => ({ device, root, at: pathOf(at) }))
+  const mounts = mountRows(mountinfo).map(([, , device, root = '', at = '']) => ({
+    device,
+    root,
+    at: tidy(at),
+  }))
   const rootDevice = mounts.findLast(({ at }) => at === '/')?.device
   // systemd takes away all mounts below the folders that it hides from the agent, such as /home.
   const hidden = mounts.filter(({ root }) => root.includes('/systemd')).map(({ at }) => at)
@@ -34,9 +36,8 @@ export function mountPoints(
     mounted: new Set(mounts.map(({ at }) => at)),
     disks: mounts.flatMap(({ device, at }) => (device !== rootDevice && isVisible(at) ? [at] : [])),
     // Without a list of what is mounted, everything would seem to be missing.
-    expected: (rootDevice === undefined ? [] : rows(fstab))
-      .filter(([device]) => !device?.startsWith('#'))
-      .map(([, at]) => pathOf(at))
+    expected: (rootDevice === undefined ? [] : mountRows(fstab))
+      .map(([, at = '']) => tidy(at))
       .filter(isVisible),
   }
 }

@@ -123,6 +123,7 @@ export async function serveGitOverSsh(
   const settings = [
     `HostKey=${join(keys, 'host')}`,
     `AuthorizedKeysFile=${join(keys, 'client.pub')}`,
+    'Subsystem=sftp internal-sftp',
     ...['StrictModes=no', 'UsePAM=no', 'PasswordAuthentication=no', 'KbdInteractiveAuthentication=no'],
   ]
   const args = ['-i', '-e', '-f', '/dev/null', ...settings.flatMap((setting) => ['-o', setting])]

@@ -28,8 +28,9 @@ type Settings = Omit<GitLogin, 'folder'> & { readonly files: Readonly<Record<str
 const FOLDER = /^constellation-git-(\d+)-/
 /** The shell has its own printf, so the password is no argument of any process. */
 const CREDENTIAL_HELPER = String.raw`!f() { test "$1" != get || printf 'username=%s\npassword=%s\n' "$LOGIN_USER" "$LOGIN_PASSWORD"; }; f`
-const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'no_proxy', 'NO_PROXY']
-const SSH_OPTIONS = [
+export const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'no_proxy', 'NO_PROXY']
+/** With these, ssh trusts only the keys for `origin` in the file `known_hosts` of its working folder, and asks nothing. */
+export const SSH_OPTIONS = [
   'BatchMode=yes',
   'StrictHostKeyChecking=yes',
   'HostKeyAlias=origin',
@@ -115,7 +116,7 @@ function passwordOf(secret: Buffer, name: string | null): string {
 }
 
 /** ssh takes a key only with LF at the end of each line, the last one too. */
-function privateKeyOf(secret: Buffer, name: string | null): string {
+export function privateKeyOf(secret: Buffer, name: string | null): string {
   const text = decoded(decodeAscii, secret).replace(/^[ \t]+|[ \t]+$/gm, '')
   if (text.startsWith('PuTTY-User-Key-File'))
     refuse(name, 'is a key of PuTTY; convert it with: puttygen KEY.ppk -O private-openssh -o KEY')
@@ -142,7 +143,7 @@ function decoded(decode: (bytes: Buffer) => string, secret: Buffer): string {
 }
 
 function refuse(secret: string | null, why: string): never {
-  throw new SourceError('SRC_REFUSED', `the secret "${secret}" ${why}`)
+  throw new SourceError('SRC_REFUSED', `the secret ${secret === null ? '' : `"${secret}" `}${why}`)
 }
 
 /** An agent that was killed outside systemd has left its key. */

@@ -1,0 +1,49 @@
+/* What a container of the empty image needs to run the programs of its host. */
+
+import { existsSync } from 'node:fs'
+import { dirname } from 'node:path'
+import type Docker from 'dockerode'
+import type { DockerEngine } from '../docker/engine/docker-engine.ts'
+import { ownContainerId } from '../docker/engine/own-container.ts'
+import { unlessStatus } from '../docker/engine/refusals.ts'
+import type { GuardProgram } from './program.ts'
+
+export const HOST_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const PROGRAM_FOLDERS = ['/usr', '/bin', '/sbin', '/lib', '/lib64']
+const INSPECT_MS = 30_000
+
+/** Returns the mounts and variables for the host's programs, and for these further files. */
+export function hostPrograms({ paths, libraries }: Pick<GuardProgram, 'paths' | 'libraries'>): {
+  readonly mounts: readonly Docker.MountSettings[]
+  readonly env: readonly string[]
+} {
+  const folders = PROGRAM_FOLDERS.filter((folder) => existsSync(folder))
+  const isElsewhere = (path: string): boolean => !folders.some((folder) => path.startsWith(`${folder}/`))
+  const all = [...folders, ...[...paths, ...libraries].filter(isElsewhere)]
+  return {
+    mounts: all.map((path) => ({ Type: 'bind', Source: path, Target: path, ReadOnly: true })),
+    env: [
+      `PATH=${HOST_PATH}`,
+      `LD_LIBRARY_PATH=${[...new Set(libraries.map(dirname))].join(':')}`,
+      'LC_ALL=C',
+    ],
+  }
+}
+
+/** Says why this agent cannot start such containers, with the remedy; null if it can. @throws DockerError */
+export async function hostProgramsProblem(
+  engine: Pick<DockerEngine, 'use' | 'connect'>,
+  signal: AbortSignal,
+): Promise<string | null> {
+  if ((await engine.connect(signal)).product === 'podman')
+    return 'the engine is Podman; use a host with Docker'
+  const id = ownContainerId()
+  if (id === '') return null
+  // An engine that does not know the agent's container runs inside it.
+  const own = await engine.use(
+    signal,
+    (client, abortSignal) => client.getContainer(id).inspect({ abortSignal }).catch(unlessStatus(404)),
+    INSPECT_MS,
+  )
+  return own === null ? null : 'the agent runs in a container; install it on the host itself'
+}

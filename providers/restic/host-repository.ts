@@ -1,0 +1,202 @@
+import { join, relative } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { Garbage } from '../../runtime/garbage.ts'
+import { parseJson } from '../../runtime/json.ts'
+import { abortable } from '../../runtime/wait.ts'
+import type { RootContainers } from './containers.ts'
+import { ResticError, type ResticErrorCode } from './errors.ts'
+import { byLine } from './lines.ts'
+import { demandProgram, shownHostKey } from './logins.ts'
+import {
+  type Repository,
+  type RepositoryAccess,
+  type RepositoryProbe,
+  type ResticSnapshot,
+  type Retention,
+  type SavedSnapshot,
+  type SaveOrder,
+  SNAPSHOT_ROOT,
+  type SnapshotPart,
+  type TransferListener,
+} from './repository.ts'
+import { findParts, writeParts } from './restore.ts'
+import type { ResticRunner, RunRestic } from './runner.ts'
+import { saveSnapshot } from './save.ts'
+import { parseTarget } from './target.ts'
+
+interface ListedSnapshot {
+  readonly short_id: string
+  readonly time: string
+  readonly hostname?: string
+  readonly tags?: readonly string[]
+}
+
+/** restic only warns about a snapshot that it cannot load or change. */
+const SKIPPED = /^(Ignoring|could not load snapshots|unable to modify the tags)/im
+const LIST_BYTES_MAX = 16 * 1024 * 1024
+
+/** Translates the methods of `Repository` into commands of restic. */
+export class HostRepository implements Repository {
+  readonly #access: RepositoryAccess
+  readonly #runner: ResticRunner
+  readonly #containers: RootContainers
+
+  constructor(access: RepositoryAccess, runner: ResticRunner, containers: RootContainers) {
+    this.#access = access
+    this.#runner = runner
+    this.#containers = containers
+  }
+
+  probe(signal: AbortSignal): Promise<RepositoryProbe> {
+    return this.#work(signal, async () => {
+      const target = parseTarget(this.#access.address)
+      let hostKey: string | null = null
+      if (target.kind === 'sftp') {
+        demandProgram('ssh', this.#runner.node)
+        hostKey = this.#access.hostKey ?? (await abortable(shownHostKey(target), signal))
+      }
+      const code = await this.#runner
+        .run({ ...this.#access, hostKey }, { args: ['cat', 'config', '--no-lock', '--no-cache'] }, signal)
+        .catch(unless('RESTIC_MISSING'))
+      return { state: code === null ? 'missing' : 'opens', hostKey }
+    })
+  }
+
+  async create(signal: AbortSignal): Promise<void> {
+    await this.#work(signal, (run) => run({ args: ['init'] }))
+  }
+
+  snapshots(signal: AbortSignal): Promise<readonly ResticSnapshot[]> {
+    return this.#work(signal, async (run) => {
+      const list = (): Promise<ListedSnapshot[]> =>
+        listOf(run, ['snapshots', '--no-lock'], /^could not load/m)
+      // Without a lock, a snapshot may be deleted between the listing and its reading.
+      return ((await list().catch(unless('RESTIC_FAILED'))) ?? (await list()))
+        .map(({ short_id: id, time, hostname: host = '', tags = [] }) => ({
+          id,
+          atMs: Date.parse(time),
+          host,
+          tags,
+        }))
+        .sort((a, b) => a.atMs - b.atMs)
+    })
+  }
+
+  save(order: SaveOrder, signal: AbortSignal): Promise<SavedSnapshot> {
+    return this.#work(signal, (run) => saveSnapshot(run, order))
+  }
+
+  async setTags(id: string, tags: readonly string[], signal: AbortSignal): Promise<void> {
+    await this.#work(signal, (run) =>
+      run({ args: ['tag', `--set=${tags.join()}`, '--', id], fatal: SKIPPED }),
+    )
+  }
+
+  async forget(ids: readonly string[], signal: AbortSignal): Promise<void> {
+    if (ids.length > 0) await this.#work(signal, (run) => run({ args: ['forget', '--', ...ids] }))
+  }
+
+  async expire(tag: string, keep: Retention, signal: AbortSignal): Promise<number> {
+    const rules = Object.entries(keep).map(([period, count]) => `--keep-${period}=${count}`)
+    const args = ['forget', '--quiet', `--tag=${tag}`, '--group-by=host', '--keep-within=24h', ...rules]
+    const groups = await this.#work(signal, (run) =>
+      listOf<{ remove: unknown[] | null }>(run, args, /^unable to remove/m),
+    )
+    return groups.flatMap(({ remove }) => remove ?? []).length
+  }
+
+  prune(signal: AbortSignal): Promise<void> {
+    return this.#work(signal, async (run) => {
+      const args = ['prune', '--cleanup-cache']
+      if ((await run({ args }).catch(unless('RESTIC_FULL'))) !== null) return
+      // Without room to repack, the files that are wholly unused can still go.
+      await run({ args: [...args, '--max-repack-size=0'] })
+    })
+  }
+
+  async find(id: string, names: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+    if (names.length === 0) return []
+    const args = ['find', '--no-lock', `--snapshot=${id}`, '--', ...names]
+    const found = await this.#work(signal, (run) =>
+      listOf<{ matches: { path: string; type: string }[] }>(run, args, SKIPPED),
+    )
+    return found
+      .flatMap(({ matches }) => matches)
+      .flatMap(({ path, type }) => (type === 'file' ? relative(SNAPSHOT_ROOT, path) : []))
+  }
+
+  async *read(id: string, path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
+    const left = new AbortController()
+    const ended = AbortSignal.any([signal, left.signal])
+    const output = new PassThrough()
+    const garbage = new Garbage()
+    const onOutput = async (bytes: Buffer): Promise<void> => {
+      garbage.add(bytes.length)
+      await abortable(new Promise((resolve) => output.write(bytes, resolve)), ended)
+    }
+    const args = ['dump', '--no-lock', '--', id, join(SNAPSHOT_ROOT, path)]
+    const dumped = this.#work(ended, (run) => run({ args, onOutput })).then(
+      () => output.end(),
+      (error) => output.destroy(error),
+    )
+    try {
+      yield* output
+    } finally {
+      left.abort()
+      await dumped
+    }
+  }
+
+  async restore(
+    id: string,
+    parts: readonly SnapshotPart[],
+    onProgress: TransferListener,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (parts.length === 0) return
+    const found = await this.#work(signal, (run) => findParts(run, id, parts))
+    const paths = found.flatMap(({ place, isFile }) => ('path' in place ? { path: place.path, isFile } : []))
+    if (paths.length > 0) await this.#containers.demand(this.#containers.helper('createPaths', paths), signal)
+    await this.#work(signal, (run) => writeParts(run, id, found, onProgress))
+  }
+
+  /** Gives `work` a way to run restic, and names the target in its errors. */
+  async #work<T>(signal: AbortSignal, work: (run: RunRestic) => Promise<T>): Promise<T> {
+    const { address } = parseTarget(this.#access.address)
+    try {
+      return await work((call) => this.#runner.run(this.#access, call, signal))
+    } catch (error) {
+      signal.throwIfAborted()
+      throw error instanceof ResticError
+        ? new ResticError(error.code, `target "${address}": ${error.message}`)
+        : error
+    }
+  }
+}
+
+/** Returns the JSON list that a command prints. Some commands print nothing instead of an empty list. */
+async function listOf<T>(run: RunRestic, args: readonly string[], fatal: RegExp): Promise<T[]> {
+  let list: T[] = []
+  let bytes = 0
+  const take = byLine((line) => {
+    const value = parseJson(line)
+    if (Array.isArray(value)) list = value
+  })
+  const onOutput = (chunk: Buffer): void => {
+    bytes += chunk.length
+    if (bytes > LIST_BYTES_MAX)
+      throw new ResticError('RESTIC_FAILED', `the answer of \`restic ${args[0]}\` is too long`)
+    take(chunk)
+  }
+  await run({ args: ['--json', ...args], fatal, onOutput })
+  take(Buffer.from('\n'))
+  return list
+}
+
+/** For `catch`: returns null for an error with this code, and throws any other again. */
+function unless(code: ResticErrorCode): (error: unknown) => null {
+  return (error) => {
+    if (error instanceof ResticError && error.code === code) return null
+    throw error
+  }
+}

@@ -1,0 +1,90 @@
+/* How restic logs in to S3 and to SFTP servers. */
+
+import { existsSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
+import { join } from 'node:path'
+import { messageOf } from '../../runtime/errors.ts'
+import { HOST_PATH } from '../guard/host-programs.ts'
+import { parseHostKeys, scanHostKeys } from '../sources/origins/git/host-keys.ts'
+import { PROXY_VARIABLES, privateKeyOf, SSH_OPTIONS } from '../sources/origins/git/login.ts'
+import { ResticError } from './errors.ts'
+import type { RepositoryAccess } from './repository.ts'
+import type { SftpFolder } from './target.ts'
+
+export interface ResticLogin {
+  readonly env: Readonly<Record<string, string>>
+  readonly args?: readonly string[]
+  /** As in `RootCommand`. */
+  readonly before?: string
+}
+
+const INSTALL = {
+  restic: '`sudo apt install restic` or `sudo dnf install restic`',
+  ssh: '`sudo apt install openssh-client` or `sudo dnf install openssh-clients`',
+}
+const S3_VARIABLE =
+  /^\s*(?:export\s+)?(AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|DEFAULT_REGION))\s*=\s*(["']?)(\S+)\2\s*$/gim
+/** The working folder of the container is in memory. */
+const WRITE_SSH_FILES = String.raw`(umask 077; printf '%s\n' "$SSH_KEY" >key; printf '%s\n' "$SSH_HOSTS" >known_hosts; printf '%s\n' "$SSH_CONFIG" >ssh_config)`
+
+/** @throws ResticError `RESTIC_UNSUPPORTED` unless this host has the program */
+export function demandProgram(program: keyof typeof INSTALL, node: string): void {
+  if (!HOST_PATH.split(':').some((folder) => existsSync(join(folder, program))))
+    throw new ResticError(
+      'RESTIC_UNSUPPORTED',
+      `${program} is not installed on ${node}; run ${INSTALL[program]} there`,
+    )
+}
+
+/** Keys are required, because restic would otherwise use those of the cloud machine on which it runs. */
+export function s3Login(address: string, { name, credential }: RepositoryAccess): ResticLogin {
+  const text = credential?.trim() ?? ''
+  // Some providers have a colon in the id.
+  const [, id, key] = /^(\S+):(\S+)$/.exec(text) ?? []
+  const lines = [...text.matchAll(S3_VARIABLE)].map(([, variable = '', , value]) => [
+    variable.toUpperCase(),
+    value,
+  ])
+  const keys = { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: key, ...Object.fromEntries(lines) }
+  if (!keys.AWS_ACCESS_KEY_ID || !keys.AWS_SECRET_ACCESS_KEY || lines.length > Object.keys(keys).length)
+    throw new ResticError(
+      'RESTIC_INVALID',
+      'S3 needs one access key; store the line ACCESS_KEY_ID:SECRET_KEY as a secret, and name that with --secret',
+    )
+  const proxies = Object.entries(process.env).filter(([variable]) => PROXY_VARIABLES.includes(variable))
+  return { env: { ...Object.fromEntries(proxies), ...keys, RESTIC_REPOSITORY: `${address}/${name}` } }
+}
+
+export function sftpLogin(
+  { user, host, port, path }: SftpFolder,
+  { name, credential, hostKey }: RepositoryAccess,
+): ResticLogin {
+  if (credential === null)
+    throw new ResticError(
+      'RESTIC_INVALID',
+      'SFTP needs a private key; store it as a secret, and name that with --secret',
+    )
+  const config = [`HostName=${host}`, `Port=${port}`, `User=${user}`, 'IdentityFile=key', 'LogLevel=ERROR']
+  try {
+    const hosts = parseHostKeys(hostKey ?? '').map((key) => `origin ${key}`)
+    const env = {
+      RESTIC_REPOSITORY: `sftp:origin:${join(path, name)}`,
+      SSH_KEY: privateKeyOf(Buffer.from(credential), null),
+      SSH_HOSTS: hosts.join('\n'),
+      SSH_CONFIG: [...config, ...SSH_OPTIONS].join('\n'),
+    }
+    return { env, args: ['--option=sftp.command=ssh -F ssh_config origin -s sftp'], before: WRITE_SSH_FILES }
+  } catch (cause) {
+    throw new ResticError('RESTIC_INVALID', messageOf(cause), { cause })
+  }
+}
+
+/** Returns the key that a server shows now, preferably the one whose fingerprint ssh would print. */
+export async function shownHostKey({ host, port }: SftpFolder): Promise<string | null> {
+  const keys = await scanHostKeys(`ssh://${isIPv6(host) ? `[${host}]` : host}:${port}/backups`).catch(
+    (cause) => {
+      throw new ResticError('RESTIC_AWAY', messageOf(cause), { cause })
+    },
+  )
+  return keys.find((key) => key.startsWith('ssh-ed25519 ')) ?? keys[0] ?? null
+}

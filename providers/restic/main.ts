@@ -1,0 +1,20 @@
+/* The program of the helper containers, which work on the files of the host as root. It loads no library, so that it starts fast. */
+
+import { encodeError } from './errors.ts'
+import { serveStore } from './helper/rest-server.ts'
+import { completeSwap, createPaths, discardSwap, planSwap } from './helper/swaps.ts'
+
+const TASKS = { serveStore, createPaths, planSwap, completeSwap, discardSwap }
+export type BackupHelperTasks = typeof TASKS
+
+const [task = '', args = '[]'] = process.argv.slice(3)
+Reflect.get(
+  TASKS,
+  task,
+)(...JSON.parse(args)).then(
+  (result: unknown) => process.stdout.write(`${JSON.stringify(result ?? null)}\n`),
+  (error: unknown) => {
+    process.stderr.write(encodeError(error))
+    process.exitCode = 1
+  },
+)

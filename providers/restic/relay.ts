@@ -1,0 +1,130 @@
+/* Carries restic's REST requests to the store of a host. `helper/rest-server.ts` is the other end. */
+
+import { hash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { type IncomingMessage, request } from 'node:http'
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { systemClock } from '../../runtime/clock.ts'
+import { messageOf } from '../../runtime/errors.ts'
+import { Garbage } from '../../runtime/garbage.ts'
+import { abortable, deadline, within } from '../../runtime/wait.ts'
+import { decodeError, ResticError } from './errors.ts'
+import { byLine } from './lines.ts'
+
+type Dial = (signal: AbortSignal) => Promise<Socket>
+
+const OPEN_MS = 25_000
+const HEARTBEAT_MS = 5000
+const CLOSE_MS = 1000
+const CONNECTIONS_MAX = 64
+const garbage = new Garbage()
+
+/** Copies bytes both ways until either socket closes. */
+export function splice(one: Socket, other: Socket): void {
+  const carry = (from: Socket, to: Socket): void => {
+    const close = (): void => void to.end(() => to.destroy())
+    from
+      .on('error', () => {})
+      .once('close', close)
+      .setNoDelay()
+    from.on('data', (bytes) => garbage.add(bytes.length)).pipe(to)
+    if (from.destroyed) close()
+  }
+  carry(one, other)
+  carry(other, one)
+}
+
+/**
+ * Opens a repository in a store, and calls `work` with its address for restic. That is a loopback port with a password for this call,
+ * because restic 0.14 cannot use a Unix socket. The signal of `work` also aborts when the store fails.
+ */
+export async function withRelay<T>(
+  dial: Dial,
+  { name, path }: { readonly name: string; readonly path: string | null },
+  signal: AbortSignal,
+  work: (repository: string, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const auth = `restic:${randomBytes(24).toString('hex')}`
+  const failure = new AbortController()
+  const fail = (error: unknown): void =>
+    failure.abort(error instanceof ResticError ? error : away(messageOf(error)))
+  const late = deadline(OPEN_MS, () => away(`no answer within ${OPEN_MS / 1000} s`))
+  const ended = AbortSignal.any([signal, failure.signal, late.signal])
+  // The connections outlast an abort, so that restic can end in order.
+  const closed = new AbortController()
+  const sockets = new Set<Socket>()
+  const keep = (socket: Socket): Socket => {
+    sockets.add(socket.on('error', () => {}).once('close', () => sockets.delete(socket)))
+    return closed.signal.aborted ? socket.destroy() : socket
+  }
+  const connect = (): Promise<Socket> => dial(closed.signal).then(keep)
+  const server = relayServer(auth, connect, fail).on('connection', keep)
+  try {
+    const query = new URLSearchParams({ name, ...(path !== null && { path }) })
+    const opening = connect().then((socket) => openSession(socket, auth, query, fail))
+    opening.catch(fail)
+    const closeSession = await abortable(opening, ended).finally(() => ended.throwIfAborted())
+    late.cancel()
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const { port } = server.address() as AddressInfo
+    return await work(`rest:http://${auth}@127.0.0.1:${port}/`, ended).finally(closeSession)
+  } finally {
+    late.cancel()
+    closed.abort()
+    server.close()
+    for (const socket of sockets) socket.destroy()
+  }
+}
+
+/** Returns a function that closes the session, and gives the store a moment to drop its locks. */
+async function openSession(
+  socket: Socket,
+  auth: string,
+  query: URLSearchParams,
+  fail: (error: unknown) => void,
+): Promise<() => Promise<unknown>> {
+  const session = request({ method: 'POST', path: `/session?${query}`, auth, createConnection: () => socket })
+  session
+    .on('error', fail)
+    .once('socket', () => socket.resume())
+    .flushHeaders()
+  const [response] = (await once(session, 'response')) as [IncomingMessage]
+  if (response.statusCode !== 200) throw decodeError(await text(response))
+  const heartbeat = setInterval(() => session.write('\n'), HEARTBEAT_MS)
+  response.on(
+    'data',
+    byLine((line) => fail(decodeError(line))),
+  )
+  const over = new Promise((resolve) => response.once('close', resolve)).then(() => {
+    clearInterval(heartbeat)
+    fail(away('the connection was lost'))
+  })
+  return () => {
+    clearInterval(heartbeat)
+    session.end()
+    return within(systemClock, CLOSE_MS, over, () => {})
+  }
+}
+
+/** Any local user can connect, so a connection is passed on only if its first request has the password. */
+function relayServer(auth: string, connect: () => Promise<Socket>, fail: (error: unknown) => void): Server {
+  const expected = hash('sha256', btoa(auth))
+  const server = createServer((socket) => {
+    // restic writes the head of a request in one piece.
+    socket.once('data', (head: Buffer) => {
+      const [, given = ''] = /\r\nAuthorization: Basic (\S+)\r\n/.exec(head.toString('latin1')) ?? []
+      if (hash('sha256', given) !== expected) return void socket.destroy()
+      socket.pause().unshift(head)
+      connect()
+        .then((store) => splice(socket, store))
+        .catch(fail)
+    })
+  })
+  server.maxConnections = CONNECTIONS_MAX
+  return server.on('error', fail)
+}
+
+function away(why: string): ResticError {
+  return new ResticError('RESTIC_AWAY', `it cannot be reached (${why}); check its host and its disk`)
+}

@@ -1,0 +1,144 @@
+import { hash, randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { systemClock } from '../../runtime/clock.ts'
+import { readOrEmpty } from '../../runtime/read.ts'
+import { pause } from '../../runtime/wait.ts'
+import { complaintIn, failureOf, ResticLockedError } from './complaints.ts'
+import type { RootContainers } from './containers.ts'
+import { mountOf, type RootCommand, USAGE_LINE } from './definition.ts'
+import { demandProgram, type ResticLogin, s3Login, sftpLogin } from './logins.ts'
+import { withRelay } from './relay.ts'
+import type { RepositoryAccess } from './repository.ts'
+import { parseTarget } from './target.ts'
+import { TargetWatchdog } from './watchdog.ts'
+
+/** One command of restic. */
+export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNetwork' | 'program'> {
+  readonly args: readonly string[]
+  /** An exit code besides 0 that is not a failure. */
+  readonly tolerated?: number
+  /** A warning that means a failure, although restic ends with 0. */
+  readonly fatal?: RegExp
+  /** restic waits while a promise that this returns is pending. */
+  readonly onOutput?: (bytes: Buffer) => void | Promise<void>
+  readonly onComplaint?: (line: string) => void
+  /** Hears once a second how many bytes restic has written. */
+  readonly onWritten?: (bytes: number) => void
+}
+
+/** Runs a command on one repository, and returns its exit code. */
+export type RunRestic = (call: ResticCall) => Promise<number>
+type DialStore = (node: string, signal: AbortSignal) => Promise<Socket>
+
+const CACHE = '/tmp/cache'
+const LOCK_WAIT_MS = 10_000
+const COMPLAINTS_MAX = 50
+
+/** Runs restic against any kind of target, and deals with the locks that it meets. */
+export class ResticRunner {
+  readonly node: string
+  readonly #containers: RootContainers
+  readonly #dial: DialStore
+  /** restic writes its host name into its locks. Each run has a name of its own, which begins with this. */
+  readonly #prefix: string
+  readonly #liveHostnames = new Set<string>()
+
+  constructor(node: string, containers: RootContainers, dial: DialStore) {
+    this.node = node
+    this.#containers = containers
+    this.#dial = dial
+    // Another cluster may have a node of the same name.
+    const identity = hash('sha256', [readOrEmpty('/etc/machine-id'), node, containers.cacheFolder].join())
+    this.#prefix = `${node.slice(0, 40)}-${identity.slice(0, 8)}-`
+  }
+
+  /** Returns the exit code. @throws ResticError or DockerError */
+  async run(access: RepositoryAccess, call: ResticCall, signal: AbortSignal): Promise<number> {
+    const tried = new Set<string>()
+    const giveUpAt = systemClock.now() + LOCK_WAIT_MS
+    for (;;) {
+      try {
+        return await this.#reach(access, call, signal)
+      } catch (error) {
+        if (!(error instanceof ResticLockedError)) throw error
+        const { hostname, pid } = error
+        const isDead = hostname.startsWith(this.#prefix) && !this.#liveHostnames.has(hostname)
+        const holder = isDead ? hostname : 'others'
+        // `unlock` removes locks older than 30 minutes, and those with its own host name whose process id is unused.
+        const asHolder = { hostname, before: `while : & wait; [ $! -le ${Math.min(pid, 1000)} ]; do :; done` }
+        if (!tried.has(holder))
+          await this.#reach(access, { args: ['unlock'], ...(isDead && asHolder) }, signal)
+        else if (systemClock.now() > giveUpAt || call.isUrgent) throw error
+        // Two hosts that have run into each other must not try again in step.
+        else await pause(1000 + 2000 * Math.random(), signal)
+        tried.add(holder)
+      }
+    }
+  }
+
+  #reach(access: RepositoryAccess, call: ResticCall, signal: AbortSignal): Promise<number> {
+    const target = parseTarget(access.address)
+    const { name, password } = access
+    demandProgram('restic', this.node)
+    if (target.kind === 's3') return this.#execute(s3Login(target.address, access), password, call, signal)
+    if (target.kind === 'sftp') {
+      demandProgram('ssh', this.node)
+      return this.#execute(sftpLogin(target, access), password, call, signal)
+    }
+    const dial = (closed: AbortSignal): Promise<Socket> => this.#dial(target.node ?? this.node, closed)
+    return withRelay(dial, { name, path: target.path }, signal, (RESTIC_REPOSITORY, ended) =>
+      this.#execute({ env: { RESTIC_REPOSITORY } }, password, call, ended),
+    )
+  }
+
+  async #execute(
+    login: ResticLogin,
+    password: string,
+    call: ResticCall,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const hostname = this.#prefix + randomBytes(4).toString('hex')
+    const order: RootCommand = {
+      hostname,
+      ...call,
+      command: ['restic', `--cache-dir=${CACHE}`, ...(login.args ?? []), ...call.args],
+      before: [login.before, call.before].join('\n'),
+      env: { ...login.env, RESTIC_PASSWORD: password, RESTIC_PROGRESS_FPS: '1', TZ: 'UTC' },
+      mounts: [mountOf({ path: this.#containers.cacheFolder }, CACHE), ...(call.mounts ?? [])],
+      hasNetwork: true,
+    }
+    const watchdog = new TargetWatchdog(call.isUrgent ?? false)
+    const complaints: string[] = []
+    const onOutput = async (bytes: Buffer): Promise<void> => {
+      const taken = call.onOutput?.(bytes)
+      if (taken === undefined) return
+      // A slow reader is not the target's fault.
+      watchdog.suspend()
+      await taken
+      watchdog.noteProgress()
+    }
+    const onComplaint = (line: string): void => {
+      const [usage, read, written, ticks] = USAGE_LINE.exec(line) ?? []
+      if (usage === undefined) {
+        if (complaints.push(complaintIn(line)) > COMPLAINTS_MAX) complaints.shift()
+        watchdog.noteComplaint(line)
+        call.onComplaint?.(line)
+      } else if (written === '') watchdog.noteProgress()
+      else {
+        watchdog.noteUsage(Number(read) + Number(written), Number(ticks))
+        call.onWritten?.(Number(written))
+      }
+    }
+    this.#liveHostnames.add(hostname)
+    watchdog.noteProgress()
+    try {
+      const ended = AbortSignal.any([signal, watchdog.signal])
+      const code = await this.#containers.run(order, { onOutput, onComplaint }, ended)
+      if ([0, call.tolerated].includes(code) && !call.fatal?.test(complaints.join('\n'))) return code
+      throw failureOf(code > 128 || complaints.length === 0 ? [`it has ended with code ${code}`] : complaints)
+    } finally {
+      watchdog.suspend()
+      this.#liveHostnames.delete(hostname)
+    }
+  }
+}

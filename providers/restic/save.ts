@@ -1,0 +1,91 @@
+import { constants } from 'node:os'
+import { join } from 'node:path'
+import { fieldsOf, parseJson } from '../../runtime/json.ts'
+import { CAPABILITIES, mountOf } from './definition.ts'
+import { ResticError } from './errors.ts'
+import { byLine } from './lines.ts'
+import { type SavedSnapshot, type SaveOrder, SNAPSHOT_ROOT } from './repository.ts'
+import type { RunRestic } from './runner.ts'
+
+interface Pass {
+  readonly saved: SavedSnapshot
+  /** The files that the snapshot lacks, each with the reason if restic has given one. */
+  readonly unread: ReadonlyMap<string, string | null>
+}
+
+/** restic has stored a snapshot that lacks some files. */
+const EXIT_INCOMPLETE = 3
+const UNREAD_MAX = 1000
+
+/** As `Repository.save`. */
+export async function saveSnapshot(run: RunRestic, order: SaveOrder): Promise<SavedSnapshot> {
+  const first = await pass(run, order)
+  if (first.unread.size === 0) return first.saved
+  const flawed = [first.saved.id]
+  let unread = [...first.unread]
+  try {
+    // Before 0.17, restic omits some reasons. A file that has merely vanished does not fail twice.
+    if (order.isLive && unread.every(([, reason]) => reason === null)) {
+      const second = await pass(run, { ...order, parent: first.saved.id })
+      unread = [...second.unread].filter(([path, reason]) => reason !== null || first.unread.has(path))
+      if (unread.length === 0)
+        return { ...second.saved, addedBytes: first.saved.addedBytes + second.saved.addedBytes }
+      flawed.push(second.saved.id)
+    }
+    const [path, reason] = unread[0] ?? []
+    throw new ResticError(
+      'RESTIC_FAILED',
+      `restic cannot read ${JSON.stringify(path)}${reason ? ` (${reason})` : ''}; check the disk, or leave the file out with --exclude`,
+    )
+  } finally {
+    await run({ args: ['forget', ...flawed], isUrgent: order.isUrgent }).catch(() => {})
+  }
+}
+
+async function pass(run: RunRestic, order: SaveOrder): Promise<Pass> {
+  const unread = new Map<string, string | null>()
+  let summary = fieldsOf(null)
+  let hasVanished = false
+  const onLine = (line: string): void => {
+    const fields = fieldsOf(parseJson(line.slice(line.indexOf('{'))))
+    const { message_type: type, bytes_done = 0, total_bytes, during, item, error } = fields
+    if (type === 'summary') summary = fields
+    if (type === 'status') order.onProgress(Number(bytes_done), Number(total_bytes) || null)
+    if (type !== 'error' || during === 'scan') return
+    const reason = reasonOf(error)
+    if (order.isLive && /(ENOENT|no such file or directory)$/.test(reason ?? '')) hasVanished = true
+    else if (unread.size < UNREAD_MAX) unread.set(String(item), reason)
+  }
+  const code = await run({
+    args: argumentsOf(order),
+    mounts: order.parts.map(({ place, path }) => mountOf(place, join(SNAPSHOT_ROOT, path), true)),
+    capabilities: CAPABILITIES.read,
+    isUrgent: order.isUrgent,
+    tolerated: EXIT_INCOMPLETE,
+    onOutput: byLine(onLine),
+    onComplaint: onLine,
+  })
+  const { snapshot_id: id, total_bytes_processed: bytes, data_added: added } = summary
+  if (typeof id !== 'string') throw new ResticError('RESTIC_FAILED', 'restic has not named its snapshot')
+  if (code === EXIT_INCOMPLETE && !hasVanished && unread.size === 0) unread.set(SNAPSHOT_ROOT, null)
+  order.onProgress(Number(bytes), Number(bytes))
+  return { saved: { id: id.slice(0, 8), bytes: Number(bytes), addedBytes: Number(added) }, unread }
+}
+
+function reasonOf(error: unknown): string | null {
+  const { message, Err } = fieldsOf(error)
+  if (typeof message === 'string') return message
+  return Object.entries(constants.errno).find(([, number]) => number === Err)?.[0] ?? null
+}
+
+function argumentsOf({ host, tags, atMs, parent, excludes }: SaveOrder): string[] {
+  return [
+    ...['backup', '--json', `--host=${host}`, parent === null ? '--force' : `--parent=${parent}`],
+    `--time=${new Date(atMs).toISOString().replace('T', ' ').replace('Z', '')}`,
+    ...tags.map((tag) => `--tag=${tag}`),
+    ...excludes.map(
+      (pattern) => `--exclude=${join(SNAPSHOT_ROOT, /\/./.test(pattern) ? '' : '**', pattern)}`,
+    ),
+    SNAPSHOT_ROOT,
+  ]
+}
