@@ -3,6 +3,7 @@ import type { HostSelector, Placement, Strategy } from '../../../../providers/pr
 import type { Bundle } from '../../../../providers/projects/version.ts'
 import { SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { nullable } from '../../../http/base/schemas.ts'
+import { BackupEntry, BackupStatus } from './backups/answers.ts'
 import { DryRun, SnapshotId, StandbyDetail, StandbyRequest, SurvivalPlan } from './standby-answers.ts'
 
 /* The bodies of requests and answers below /api/v1/projects and /api/v1/secrets. No answer holds a file, a variable or a secret. */
@@ -269,6 +270,7 @@ export const ProjectDetail = Type.Object({
         }),
       ),
       snapshot: Type.Optional(SnapshotId),
+      backup: Type.Optional(text('The id of the backup that it restores')),
       text: text('What the target says'),
       bytes: Type.Number(),
       since: Time,
@@ -292,6 +294,7 @@ export const ProjectDetail = Type.Object({
     }),
   ),
   standby: Type.Optional(StandbyDetail),
+  backups: Type.Optional(BackupStatus),
   follows: Type.Optional(
     Type.Object({
       source: Type.String(),
@@ -342,6 +345,13 @@ export type RouteAnswers = Static<typeof RouteAnswers>
 /** `project` is null after a dry run. */
 export const DeployAnswer = Type.Object({ plan: DeployPlan, project: nullable(ProjectDetail) })
 export type DeployAnswer = Static<typeof DeployAnswer>
+
+export const BackupRestoreAnswer = Type.Object({
+  project: ProjectDetail,
+  backup: BackupEntry,
+  notes: Type.Array(text('What to know before agreeing')),
+})
+export type BackupRestoreAnswer = Static<typeof BackupRestoreAnswer>
 
 export const DeployRefusal = Type.Object({
   error: Type.Object({ code: Type.String(), message: Type.String() }),

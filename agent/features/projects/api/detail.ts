@@ -83,6 +83,7 @@ export function projectDetail(
       ...{ id: move.id, from: move.from, to: move.to, step: move.step },
       ...(move.kind && { kind: move.kind }),
       ...(move.snapshot && { snapshot: move.snapshot }),
+      ...(move.backup && { backup: move.backup.id }),
       text: progress?.text ?? '',
       bytes: progress?.bytes ?? 0,
       since: time(move.sinceMs),

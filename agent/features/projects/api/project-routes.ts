@@ -131,8 +131,11 @@ export async function detailOf(
   const standby =
     project.standby &&
     (await (await import('./standby-detail.ts')).standbyDetail(context, project, mayBeStale))
+  const policy = context.store.backups.values.get(project.name)
+  const backups = policy && (await import('./backups/status.ts')).backupStatusOf(context, policy)
   return {
     ...detail,
+    ...(backups && { backups }),
     ...(standby && { standby }),
     ...detailModule().sourcesDetail(project, context.sources),
     urls: await context.urlsOf(project.name),

@@ -1,4 +1,5 @@
 import type { Routes } from '../../../http/route-table.ts'
+import { addBackupRoutes } from './backups/routes.ts'
 import { addChangeRoutes } from './change-routes.ts'
 import type { ProjectsContext } from './context.ts'
 import { addFollowRoutes } from './follow-routes.ts'
@@ -6,11 +7,12 @@ import { addProjectRoutes } from './project-routes.ts'
 import { addSecretRoutes } from './secret-routes.ts'
 import { addStandbyRoutes } from './standby-routes.ts'
 
-/** /api/v1/projects, without the logs, and /api/v1/secrets. */
+/** /api/v1/projects, without the logs, /api/v1/backups and /api/v1/secrets. */
 export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addProjectRoutes(routes, context)
   addChangeRoutes(routes, context)
   addStandbyRoutes(routes, context)
+  addBackupRoutes(routes, context)
   addFollowRoutes(routes, context)
   addSecretRoutes(routes, context, () => context.clusterOf().nowMs)
 }

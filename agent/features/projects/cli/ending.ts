@@ -22,7 +22,8 @@ const LAST_LINES_MS = 8_000
 export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: number): readonly string[] {
   const { result, text, project, lastLines } = watched
   const { name } = first.summary
-  const urls = first.rollout !== null && project?.summary.wanted === 'running' ? project.urls : []
+  const urls =
+    (first.rollout ?? first.move?.backup) && project?.summary.wanted === 'running' ? project.urls : []
   if (result === 'done') return [`Done${tookMs < 1000 ? '' : ` in ${lasting(tookMs)}`}: ${text}`, ...urls]
   if (result === 'open') return [`Not done: ${text}`]
   if (result === 'waiting')

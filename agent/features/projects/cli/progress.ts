@@ -25,15 +25,16 @@ export class ProgressPrinter {
 
   news(project: ProjectDetail, nowMs: number): readonly string[] {
     const { copies, move, standby } = project
+    const isPlainMove = (move?.kind ?? move?.backup) === undefined
     const isCopying =
-      move?.step === 'copying' || (move?.kind !== undefined && move.step === 'preparing' && move.text !== '')
+      move?.step === 'copying' || (!isPlainMove && move?.step === 'preparing' && move.text !== '')
     this.#width = Math.max(this.#width, ...copies.map(({ node }) => node.length))
     const step = stepText(project)
     const hosts = copies
       .filter(({ role, state }) => role !== 'spare' || state === 'failed')
       .map(({ node, text }) => ({ node, text }))
       .filter(({ node }) => !isCopying || node !== move.to)
-    if (isCopying && (move.text || !move.kind))
+    if (isCopying && (move.text || isPlainMove))
       hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
     if (
       move === null &&
@@ -71,7 +72,11 @@ function stepText({ rollout, move, standby }: ProjectDetail): string {
       copying: copyingText(move),
       starting: `Starting on ${move.to}`,
     }
-    return steps[move.step]
+    const ofBackup = {
+      preparing: `Fetching the backup ${move.backup} on ${move.to}`,
+      copying: `Switching to the restored data on ${move.to}`,
+    }
+    return { ...steps, ...(move.backup && ofBackup) }[move.step]
   }
   if (rollout === null) return standby?.state === 'filling' ? `Standby: ${standby.text}` : ''
   const { from, to, step, reason } = rollout

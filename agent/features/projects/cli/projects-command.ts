@@ -5,11 +5,12 @@ import { type ClientOptions, clientCommand, newCommand } from '../../../cli/clie
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { about, changing, YES_OPTION } from './about.ts'
+import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
 import { CPU_OPTION, JSON_OPTION } from './deploy-command.ts'
 import { execCommand, restartCommand, runCommand } from './exec-commands.ts'
 import type { LogsOptions } from './logs.ts'
-import { restoreCommand, snapshotsCommand, takeoverCommand } from './standby-commands.ts'
+import { snapshotsCommand, takeoverCommand } from './standby-commands.ts'
 import { copies, projectName, whole } from './values.ts'
 import type { ProjectWatchOptions } from './watch.ts'
 
@@ -31,6 +32,8 @@ export function projectsCommand(io: CliIo): Command {
     ...verbs,
     takeoverCommand,
     snapshotsCommand,
+    backupCommand,
+    backupsCommand,
     restoreCommand,
     execCommand,
     runCommand,

@@ -7,6 +7,7 @@ import type { CliIo } from '../../../cli/io.ts'
 import { printPossiblyStale } from '../../../cli/no-leader.ts'
 import { cell, localTime, renderTable, section } from '../../../cli/table.ts'
 import type { ProjectDetail, ProjectList, ProjectSummary } from '../api/answers.ts'
+import { backupStatusLines } from './backups/status.ts'
 import { call, PROJECTS_PATH, pathOf } from './calls.ts'
 import { placementText, shortDigests } from './words.ts'
 
@@ -70,6 +71,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ...section('State', [`${summary.state}: ${summary.text}`]),
     ...section('Wanted', [placementText(summary.placement)]),
     ...section('Standby', standbyLines(project)),
+    ...section('Backups', backupLines(project)),
     ...section('Follows', followsLines(project)),
     ...section('URL', urls),
     ...section(
@@ -117,6 +119,12 @@ function standbyLines({ standby }: ProjectDetail): readonly string[] {
     return `the pool on ${node} uses ${sizeText(usedBytes)}${size}${pressure === 'none' ? '' : ', and cannot grow'}`
   })
   return [`${state}: ${text}`, figures.join('; '), ...pools].filter(Boolean)
+}
+
+function backupLines({ backups, data, summary }: ProjectDetail): readonly string[] {
+  if (backups?.targets.length) return backupStatusLines(backups)
+  const hasData = data.some(({ scope }) => scope === 'local')
+  return hasData ? [`none; see \`constellation projects backup ${summary.name} --help\``] : []
 }
 
 function followsLines({ follows }: ProjectDetail): readonly string[] {

@@ -10,22 +10,10 @@ import type { DataSnapshotList } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { type AskingOptions, runChange, warnAndConfirm } from './changes.ts'
 import { show } from './show.ts'
+import { SNAPSHOT_KINDS } from './words.ts'
 
 export interface DataSnapshotsOptions extends ClientOptions {
   readonly delete?: string
-}
-
-export interface DataRestoreOptions extends AskingOptions {
-  /** Milliseconds since 1970. */
-  readonly at?: number
-  readonly snapshot?: string
-}
-
-const KINDS: Readonly<Record<DataSnapshot['kind'], string>> = {
-  copy: 'periodic',
-  deploy: 'before deploy',
-  replaced: 'before restore',
-  unsent: 'unsent writes',
 }
 
 /** `projects snapshots`. */
@@ -49,13 +37,17 @@ export async function runSnapshots(io: CliIo, name: string, options: DataSnapsho
     ])
 }
 
-/** `projects restore`. */
-export async function runRestore(io: CliIo, name: string, options: DataRestoreOptions): Promise<void> {
-  const { at: atMs, snapshot: id } = options
+/** `projects restore`, for a snapshot. */
+export async function restoreSnapshot(
+  io: CliIo,
+  name: string,
+  options: AskingOptions,
+  { atMs, snapshot: id }: { readonly atMs: number | undefined; readonly snapshot: string | undefined },
+): Promise<void> {
   if (atMs === undefined && id === undefined)
     throw new CliError(
       'CLI_USAGE',
-      `choose a snapshot with --at TIME or --snapshot ID; \`constellation projects snapshots ${name}\` lists them`,
+      `"${name}" has no backup target, so choose a snapshot with --at TIME or --snapshot ID; \`constellation projects snapshots ${name}\` lists them`,
     )
   const [{ summary }, snapshot] = await preview(io, name, 'restore', options, { atMs, snapshot: id })
   const isOfOtherVersion =
@@ -125,7 +117,7 @@ function listLines({ snapshots, silent }: DataSnapshotList): readonly string[] {
   )
   const rows = snapshots.map(({ id, at, kind, version, places }) => [
     localTime(at),
-    KINDS[kind],
+    SNAPSHOT_KINDS[kind],
     String(version),
     places.map(({ node }) => node).join(','),
     id,

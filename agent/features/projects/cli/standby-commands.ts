@@ -1,11 +1,10 @@
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { about, changing, YES_OPTION } from './about.ts'
 import type { AskingOptions } from './changes.ts'
 import { JSON_OPTION } from './deploy-command.ts'
-import { pastMoment } from './moment.ts'
-import type { DataRestoreOptions, DataSnapshotsOptions } from './snapshots.ts'
+import type { DataSnapshotsOptions } from './snapshots.ts'
 
 export function takeoverCommand(io: CliIo): Command {
   return changing(
@@ -30,25 +29,5 @@ export function snapshotsCommand(io: CliIo): Command {
     .option(...JSON_OPTION)
     .action(async (name: string, options: DataSnapshotsOptions) =>
       (await import('./snapshots.ts')).runSnapshots(io, name, options),
-    )
-}
-
-export function restoreCommand(io: CliIo): Command {
-  return changing(
-    'restore',
-    'Set the data of a project back to a snapshot. The project stops briefly, and the present data are kept as one more snapshot.',
-    'gitea --at 10m',
-    "gitea --at '2026-01-31 14:30'",
-    'gitea --snapshot 1-20260131T120000000Z-v3-copy',
-  )
-    .addOption(
-      new Option('--at <time>', 'the last snapshot up to this time: 10m (ago), 14:30, or a date and time')
-        .argParser((value) => pastMoment(value, Date.now()))
-        .conflicts('snapshot'),
-    )
-    .option('--snapshot <id>', 'one that `snapshots` lists', nonEmpty)
-    .option(...YES_OPTION)
-    .action(async (name: string, options: DataRestoreOptions) =>
-      (await import('./snapshots.ts')).runRestore(io, name, options),
     )
 }

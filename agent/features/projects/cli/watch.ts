@@ -28,8 +28,8 @@ export interface WatchTimeouts {
   readonly routesMs: number
 }
 
-const PATIENCE: WatchTimeouts = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000, routesMs: 30_000 }
-const EXIT_CODES: Readonly<Record<ChangeVerdict['result'], number>> = {
+export const PATIENCE: WatchTimeouts = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000, routesMs: 30_000 }
+export const EXIT_CODES: Readonly<Record<ChangeVerdict['result'], number>> = {
   done: 0,
   waiting: 0,
   failed: 1,
@@ -155,8 +155,13 @@ async function look(
     const project = api.parse(response.body) as ProjectDetail
     return project.mayBeStale ? noLeader : project
   } catch (error) {
-    if (!(error instanceof CliError)) throw error
-    if (error.code !== 'CLI_DENIED') return 'the agent does not answer'
-    throw new CliError('CLI_DENIED', `the cluster goes on, but watching has ended: ${error.message}`)
+    return absenceOf(error)
   }
+}
+
+/** Says why a poll has failed, if the next one may succeed. @throws the error otherwise */
+export function absenceOf(error: unknown): string {
+  if (!(error instanceof CliError)) throw error
+  if (error.code !== 'CLI_DENIED') return 'the agent does not answer'
+  throw new CliError('CLI_DENIED', `the cluster goes on, but watching has ended: ${error.message}`)
 }

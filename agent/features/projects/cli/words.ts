@@ -1,8 +1,16 @@
 import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
+import type { DataSnapshot } from '../../../../providers/projects/snapshots.ts'
 import { counted } from '../../../../runtime/words.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it finds the colours of a terminal
 const COLOURS = /\u001b\[[\d;]*m/g
+
+export const SNAPSHOT_KINDS: Readonly<Record<DataSnapshot['kind'], string>> = {
+  copy: 'periodic',
+  deploy: 'before deploy',
+  replaced: 'before restore',
+  unsent: 'unsent writes',
+}
 
 /** "2 copies on any host", "2 to 5 copies at 70% CPU on hosts with zone=attic, with failback". */
 export function placementText({ on, copies: { min, max }, cpu, isOnce, failsBack }: Placement): string {

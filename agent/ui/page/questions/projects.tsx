@@ -1,4 +1,5 @@
 import type { ProjectDetail, ProjectSummary } from '../../../features/projects/api/answers.ts'
+import type { BackupTaskStatus } from '../../../features/projects/api/backups/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
 import { type ListedSecret, placementOf } from '../data/projects.ts'
@@ -11,6 +12,8 @@ const ORDERS = {
   Stop: ['Its containers are removed on all hosts. Its versions and its data stay.', 'is stopping'],
   Start: ['It runs its current version again.', 'is starting'],
 } as const
+
+export const BACKUP_VERBS = { backup: 'Back up', verify: 'Verify' } as const
 
 function post(api: Api, name: string, verb: string, json: object = {}): Promise<Response> {
   return api.send(url`api/v1/projects/${name}/${verb}`, { method: 'POST', body: JSON.stringify(json) })
@@ -88,6 +91,21 @@ export function move(
     ),
     run: (field) =>
       post(api, summary.name, 'move', { from, to: field('to') }).then(() => `${summary.name} is moving.`),
+  }
+}
+
+export function runBackupTask(api: Api, name: string, { kind, address }: BackupTaskStatus): Question {
+  return {
+    title: `${BACKUP_VERBS[kind]} ${name} now?`,
+    says:
+      kind === 'backup'
+        ? `Its data and its version are saved to ${address}. Unless it has a standby or dumps, it stops for a last short pass over its data.`
+        : `The newest backup on ${address} is restored as an isolated project, which is removed once it is healthy. ${name} keeps running.`,
+    verb: BACKUP_VERBS[kind],
+    run: () =>
+      post(api, name, 'backups/runs', { kind, address }).then(
+        () => `The ${kind === 'backup' ? kind : 'verification'} of ${name} is requested.`,
+      ),
   }
 }
 

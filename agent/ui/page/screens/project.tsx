@@ -8,6 +8,7 @@ import { useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
 import { placementText, readLogs, standingOf } from '../data/projects.ts'
 import { joined } from '../data/words.ts'
+import { Backups } from '../parts/backups.tsx'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Facts, Head, Section, Table } from '../parts/layout.tsx'
 import { Named, Prose, State, Time } from '../parts/text.tsx'
@@ -35,6 +36,7 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
             <Standby project={project} />
             <Sources project={project} />
             {project.data.length > 0 && <Data project={project} />}
+            <Backups project={project} />
             <History project={project} />
             <Logs name={name} />
           </>

@@ -63,7 +63,7 @@ export async function projectServer(t: Test, more: Parameters<typeof openServer>
   }
   const record = (name = 'shop') => store.projects.values.get(name) as Project
   return {
-    ...{ ...server, consensus, context, world, root, put, record },
+    ...{ ...server, consensus, context, world, root, put, record, write },
     plan: async (...args: Parameters<typeof requestOf>): Promise<DeployPlan> =>
       (await put({ ...requestOf(...args), dryRun: true })).json().plan,
     /** Deploys, and ends the rollout as if all had gone well. */

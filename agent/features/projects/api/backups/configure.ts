@@ -1,0 +1,30 @@
+import type { CallOptions } from '../../../../../consensus/client.ts'
+import { dumpOf } from '../../../../../providers/projects/backups/dumps/recipes.ts'
+import { parseTarget } from '../../../../../providers/restic/target.ts'
+import type { ProjectsContext } from '../context.ts'
+import type { BackupPlan, BackupPolicyRequest } from './answers.ts'
+import { backupStatusOf } from './status.ts'
+
+/** Changes a policy unless the request is a dry run, and returns what its backups do. @throws ProjectError */
+export async function configure(
+  context: ProjectsContext,
+  name: string,
+  body: BackupPolicyRequest,
+  call: CallOptions,
+): Promise<BackupPlan> {
+  const dumps = body.dumps?.map(({ service, spec, load }) => dumpOf(service, spec, load))
+  const { policy, needsPassword, method, saved, omitted } = await context.backups.configure(
+    name,
+    { ...body, dumps },
+    call,
+  )
+  return {
+    ...backupStatusOf(context, policy),
+    target: body.to === undefined ? null : parseTarget(body.to.address).address,
+    anchorMs: policy.anchorMs,
+    needsPassword,
+    method,
+    saved: [...saved],
+    omitted: [...omitted],
+  }
+}

@@ -1,0 +1,111 @@
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { bodyOf } from '../../../../http/base/api-requests.ts'
+import { leaderCall, operationCall } from '../../../../http/base/leader-call.ts'
+import { clientSignal } from '../../../../http/base/replies.ts'
+import type { RouteDescription, Routes } from '../../../../http/route-table.ts'
+import type { NamedTarget } from '../../backups/operations.ts'
+import { isCurrent } from '../../deploy/records.ts'
+import type { ProjectsContext } from '../context.ts'
+import { answering } from '../requests.ts'
+import {
+  BackupList,
+  BackupPlan,
+  BackupPolicyRequest,
+  BackupRunAnswer,
+  BackupRunRequest,
+  BackupSearchRequest,
+  BackupStatusAnswer,
+} from './answers.ts'
+
+/** Where the routes of a backup policy are, and who may call them. */
+export interface BackupRouteScope {
+  readonly url: string
+  /** For the summaries, such as `a project`. */
+  readonly subject: string
+  readonly read: RouteDescription['permission']
+  readonly write: RouteDescription['permission']
+  /** Returns the name of the policy that a request is about. It may throw to refuse the request. */
+  nameOf(request: FastifyRequest): string
+}
+
+export const BACKUP_REFUSALS = {
+  400: 'The name or the body is wrong',
+  404: 'There is no such project, target or backup',
+  409: 'It cannot be done now',
+  422: 'It cannot be done; the text says why',
+}
+
+/** Adds the routes that list backups, show and change a policy, and request a run. */
+export function addPolicyRoutes(
+  routes: Routes,
+  context: ProjectsContext,
+  { url, subject, read, write, nameOf }: BackupRouteScope,
+): void {
+  const list = async (reply: FastifyReply, from?: NamedTarget): Promise<BackupList> => {
+    const { backupEntryOf } = await import('./status.ts')
+    const { backups, problems } = await context.backups.list(nameOf(reply.request), from, clientSignal(reply))
+    return { backups: backups.map(backupEntryOf), problems: [...problems] }
+  }
+  routes.add({
+    method: 'GET',
+    url,
+    permission: read,
+    summary: `The backups of ${subject}, read from its targets.`,
+    responses: { 200: { description: 'OK', json: BackupList }, ...BACKUP_REFUSALS },
+    answer: answering((_request, reply) => list(reply)),
+  })
+  routes.add({
+    method: ['POST'],
+    url: `${url}/search`,
+    permission: write,
+    summary: `The backups of ${subject} on any target. It changes nothing.`,
+    body: BackupSearchRequest,
+    responses: { 200: { description: 'OK', json: BackupList }, ...BACKUP_REFUSALS },
+    answer: answering(async (request, reply) =>
+      list(reply, (await bodyOf(request, BackupSearchRequest)).from),
+    ),
+  })
+  routes.add({
+    method: 'GET',
+    url: `${url}/policy`,
+    permission: read,
+    summary: `The backup targets of ${subject}, with their last, current and next runs.`,
+    responses: { 200: { description: 'OK', json: BackupStatusAnswer }, 400: 'The name is wrong' },
+    async answer(request, reply): Promise<BackupStatusAnswer> {
+      const { backupStatusOf } = await import('./status.ts')
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      return { ...backupStatusOf(context, context.store.backups.values.get(nameOf(request))), mayBeStale }
+    },
+  })
+  routes.add({
+    method: 'PUT',
+    url: `${url}/policy`,
+    permission: write,
+    summary: `Change where, when and how ${subject} is backed up, or only plan that.`,
+    body: BackupPolicyRequest,
+    responses: { 200: { description: 'OK', json: BackupPlan }, ...BACKUP_REFUSALS },
+    answer: answering(async (request, reply) => {
+      const { configure } = await import('./configure.ts')
+      return configure(
+        context,
+        nameOf(request),
+        await bodyOf(request, BackupPolicyRequest),
+        operationCall(reply),
+      )
+    }),
+  })
+  routes.add({
+    method: ['POST'],
+    url: `${url}/runs`,
+    permission: write,
+    summary: `Request a run of the backup policy of ${subject} now.`,
+    body: BackupRunRequest,
+    responses: { 200: { description: 'It is requested', json: BackupRunAnswer }, ...BACKUP_REFUSALS },
+    answer: answering(async (request, reply): Promise<BackupRunAnswer> => {
+      const { kind, address } = await bodyOf(request, BackupRunRequest)
+      return {
+        tasks: [...(await context.backups.request(nameOf(request), kind, address, operationCall(reply)))],
+      }
+    }),
+  })
+}

@@ -1,0 +1,58 @@
+import { authorOf, bodyOf } from '../../../../http/base/api-requests.ts'
+import { badRequest } from '../../../../http/base/errors.ts'
+import { leaderCall, operationCall } from '../../../../http/base/leader-call.ts'
+import type { Routes } from '../../../../http/route-table.ts'
+import { isCurrent } from '../../deploy/records.ts'
+import { BackupRestoreAnswer } from '../answers.ts'
+import type { ProjectsContext } from '../context.ts'
+import { detailOf, projectName } from '../project-routes.ts'
+import { answering } from '../requests.ts'
+import { BackedUpProjects, BackupRestoreRequest } from './answers.ts'
+import { addPolicyRoutes, BACKUP_REFUSALS } from './policy-routes.ts'
+
+/** Adds the routes about the backups of projects. `projectName` keeps them away from the cluster's own policy. */
+export function addBackupRoutes(routes: Routes, context: ProjectsContext): void {
+  const url = '/api/v1/projects/:name/backups'
+  addPolicyRoutes(routes, context, {
+    url,
+    subject: 'a project',
+    read: 'project:read',
+    write: 'project:write',
+    nameOf: projectName,
+  })
+  routes.add({
+    method: ['POST'],
+    url: `${url}/restore`,
+    permission: 'project:write',
+    summary: 'Restore the data and the version of a backup. The project need not exist.',
+    body: BackupRestoreRequest,
+    responses: {
+      200: { description: 'The restore has begun', json: BackupRestoreAnswer },
+      ...BACKUP_REFUSALS,
+    },
+    answer: answering(async (request, reply): Promise<BackupRestoreAnswer> => {
+      const { backupEntryOf } = await import('./status.ts')
+      const order = { ...(await bodyOf(request, BackupRestoreRequest)), by: authorOf(request) }
+      if (order.backup !== undefined && order.atMs !== undefined)
+        throw badRequest('backup and atMs exclude each other')
+      const { project, backup, notes } = await context.backups.restore(
+        projectName(request),
+        order,
+        operationCall(reply),
+      )
+      return { project: await detailOf(context, project), backup: backupEntryOf(backup), notes: [...notes] }
+    }),
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/backups',
+    permission: 'project:read',
+    summary: 'The projects that have backup targets, and which of them need a restore.',
+    responses: { 200: { description: 'OK', json: BackedUpProjects } },
+    async answer(_request, reply): Promise<BackedUpProjects> {
+      const { backedUpProjects } = await import('./status.ts')
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      return { projects: backedUpProjects(context), mayBeStale }
+    },
+  })
+}

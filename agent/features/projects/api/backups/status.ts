@@ -1,0 +1,89 @@
+import {
+  type BackupPolicy,
+  backupJobOf,
+  CLUSTER_POLICY,
+} from '../../../../../providers/projects/backups/policy.ts'
+import { backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { copiesOf, isRemoved } from '../../../../../providers/projects/record.ts'
+import {
+  type Cluster,
+  currentReport,
+  isLost,
+  serves,
+} from '../../../../../providers/projects/schedule/cluster.ts'
+import { NEW_JOB, nextRunMs, type TaskResult, taskStateOf } from '../../../../../providers/schedules/job.ts'
+import { byName } from '../../../../../runtime/text.ts'
+import type { ListedBackup } from '../../backups/operations.ts'
+import type { ProjectsContext } from '../context.ts'
+import type { BackedUpProjects, BackupEntry, BackupStatus, BackupTaskStatus } from './answers.ts'
+
+const time = (ms: number): string => new Date(ms).toISOString()
+
+/** Returns what a reader may know about a policy and its runs. It asks no target. */
+export function backupStatusOf(
+  { store, clusterOf }: ProjectsContext,
+  policy: BackupPolicy | undefined,
+): BackupStatus {
+  if (policy === undefined) return { targets: [], tasks: [], running: null, dumps: [], excludes: [] }
+  const [job, cluster] = [store.jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB, clusterOf()]
+  const { running } = job
+  const tasks = backupTasksOf(policy, job, cluster).map((task): BackupTaskStatus => {
+    const { key, kind, copy, obstacle, target } = task
+    const state = taskStateOf(job, key)
+    const nextMs = nextRunMs(task, state, cluster.nowMs)
+    // A new schedule asks for its first run at once.
+    const isRequested = state.isRequested || (state.last === null && nextMs !== null)
+    return {
+      ...{ key, kind, copy, obstacle, address: target.address },
+      state: running?.tasks.includes(key) ? 'running' : isRequested ? 'requested' : 'idle',
+      next: nextMs === null ? null : time(nextMs),
+      last: resultOf(state.last),
+      lastOk: resultOf(state.lastOk),
+    }
+  })
+  return {
+    targets: policy.targets.map(({ address, secret, hostKey, everyMs, verifyEveryMs, keep }) => ({
+      address,
+      secret,
+      hostKey,
+      everyMs,
+      verifyEveryMs,
+      keep,
+    })),
+    tasks,
+    running: running && { node: running.node, text: running.text, since: time(running.startedMs) },
+    dumps: policy.dumps.map(({ service, recipe }) => ({ service, recipe })),
+    excludes: [...policy.excludes],
+  }
+}
+
+export function backupEntryOf({ id, atMs, version, method, copy, bytes, places }: ListedBackup): BackupEntry {
+  return { id, at: time(atMs), version, method, copy, bytes, places: [...places] }
+}
+
+/** Returns the projects that have a target, including removed projects. */
+export function backedUpProjects({ store, clusterOf }: ProjectsContext): BackedUpProjects['projects'] {
+  const cluster = clusterOf()
+  return [...store.backups.values.values()]
+    .filter(({ name, targets }) => name !== CLUSTER_POLICY && targets.length > 0)
+    .map(({ name }) => ({ name, damage: damageOf(store.projects.values.get(name), cluster) }))
+    .sort(byName)
+}
+
+/** A project that still serves, or whose data are being moved or taken over, would lose writes by a restore. */
+function damageOf(project: Project | undefined, cluster: Cluster): string | null {
+  if (project === undefined || isRemoved(project) || project.move !== null) return null
+  const copies = copiesOf(project)
+  if (copies.some((copy) => serves(project, copy, cluster))) return null
+  const lost = [...project.homes, ...copies].find(({ node }) => isLost(cluster, node))
+  if (lost !== undefined) return `${lost.node} is lost`
+  const report = copies
+    .map((copy) => currentReport(project, copy, cluster))
+    .find((each) => each?.state === 'no-data' || each?.state === 'failed')
+  return report ? `${report.node}: ${report.text}` : null
+}
+
+function resultOf(result: TaskResult | null): BackupTaskStatus['last'] {
+  return result && { isOk: result.isOk, text: result.text, node: result.node, at: time(result.endedMs) }
+}

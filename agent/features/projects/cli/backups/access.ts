@@ -1,0 +1,57 @@
+import { randomBytes } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { readUpTo } from '../../../../../runtime/read.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { connect } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import { inputText } from '../../../../cli/input.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { connectPrivately } from '../../../../cli/private-line.ts'
+import type { NamedTarget } from '../../backups/operations.ts'
+import type { BackupPolicyOptions, BackupSourceOptions } from './options.ts'
+
+const PASSWORD_BYTES_MAX = 4096
+
+/**
+ * Connects to the agent, and returns the target that `--to` or `--from` names, with its password if one is given.
+ * @throws CliError if a password might cross a network in clear text, or its file cannot be used
+ */
+export async function connectWithTarget(
+  io: CliIo,
+  options: Omit<BackupPolicyOptions & BackupSourceOptions, 'at'>,
+  flag: 'to' | 'from',
+): Promise<readonly [ApiClient, NamedTarget | undefined]> {
+  const { [flag]: address, secret, hostKey, passwordFile } = options
+  if (address === undefined) {
+    if ((secret ?? hostKey ?? passwordFile) === undefined) return [await connect(options, io), undefined]
+    throw new CliError('CLI_USAGE', `--secret, --host-key and --password-file need --${flag} TARGET`)
+  }
+  const api = await connectPrivately(options, io, 'the passwords of backups')
+  return [api, { address, secret, hostKey, password: passwordFile && (await readPassword(io, passwordFile)) }]
+}
+
+/** Generates a password of 160 bits, in groups that can be copied from paper. */
+export function newPassword(): string {
+  return randomBytes(20)
+    .toString('hex')
+    .replace(/.{8}(?!$)/g, '$&-')
+}
+
+/** Like restic, it ignores a byte order mark and the white space around the password. */
+async function readPassword(io: CliIo, file: string): Promise<string> {
+  const malformed = (): CliError =>
+    new CliError('CLI_FAILED', '--password-file must contain the password on one line, and nothing else')
+  const bytes = await readUpTo(
+    file === '-' ? io.stdin : createReadStream(file),
+    PASSWORD_BYTES_MAX,
+    malformed,
+  ).catch((error: NodeJS.ErrnoException) => {
+    // The name of the file may be the password, given in its place.
+    throw error instanceof CliError
+      ? error
+      : new CliError('CLI_FAILED', `--password-file cannot be read: ${error.code}`)
+  })
+  const password = inputText(bytes, '--password-file').trim()
+  if (password === '' || /[\r\n\0]/.test(password)) throw malformed()
+  return password
+}

@@ -1,0 +1,70 @@
+import { snapshotAt, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import type { BackupList, BackupStatusAnswer } from '../../api/backups/answers.ts'
+import { call, pathOf } from '../calls.ts'
+import { problemLines, snapshotsOf } from './list.ts'
+import type { BackupSourceOptions } from './options.ts'
+
+export interface ProjectRestoreOptions extends BackupSourceOptions {
+  /** Milliseconds since 1970. */
+  readonly at?: number
+  readonly backup?: string
+  readonly snapshot?: string
+  readonly on?: string
+  readonly as?: string
+  readonly all?: boolean
+}
+
+/** Without an id, the agent takes the latest of that kind up to `--at`. */
+export interface RestoreChoice {
+  readonly kind: 'backup' | 'snapshot'
+  readonly id?: string | undefined
+}
+
+/** How long the targets may take when a snapshot could be restored instead. */
+const TARGETS_MS = 10_000
+
+/** Decides whether `restore` takes a backup or a snapshot of the standby. @throws CliError */
+export async function chooseRestore(
+  io: CliIo,
+  api: ApiClient,
+  name: string,
+  options: ProjectRestoreOptions,
+): Promise<RestoreChoice> {
+  const { at: atMs, from, on, as } = options
+  const id = options.backup ?? options.snapshot
+  const needsBackup = (from ?? on ?? as) !== undefined
+  if (id !== undefined && snapshotsIn([id]).length > 0) {
+    if (!needsBackup) return { kind: 'snapshot', id }
+    throw new CliError(
+      'CLI_USAGE',
+      `a snapshot is restored in place, so --on, --as and --from need a backup; \`constellation projects backups ${name}\` lists them`,
+    )
+  }
+  const pools = id !== undefined || needsBackup ? null : await snapshotsOf(api, name)
+  if (pools === null) return { kind: 'backup', id }
+  const { targets } = await call<BackupStatusAnswer>(api, pathOf(name, 'backups/policy'))
+  if (targets.length === 0) return { kind: 'snapshot' }
+  if (atMs === undefined) return { kind: 'backup' }
+  const held = pools.snapshots.filter(({ places }) => places.some(({ node }) => node === pools.holder))
+  const snapshot = snapshotAt(snapshotsIn(held.map((each) => each.id)), atMs)
+  if (snapshot === undefined) return { kind: 'backup' }
+  const backup = (await backupsAtHand(io, api, name)).findLast(({ at }) => Date.parse(at) <= atMs)
+  return backup !== undefined && Date.parse(backup.at) > snapshot.atMs
+    ? { kind: 'backup', id: backup.id }
+    : { kind: 'snapshot', id: snapshot.name }
+}
+
+async function backupsAtHand(io: CliIo, api: ApiClient, name: string): Promise<BackupList['backups']> {
+  try {
+    const list = await call<BackupList>(api, pathOf(name, 'backups'), { timeoutMs: TARGETS_MS })
+    io.note(problemLines(list))
+    return list.backups
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error
+    io.note('warning: the backup targets were not read in time, so only snapshots were considered')
+    return []
+  }
+}

@@ -1,0 +1,116 @@
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { nonEmpty, repeated } from '../../../../cli/argument-values.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { about, changing, YES_OPTION } from '../about.ts'
+import { JSON_OPTION } from '../deploy-command.ts'
+import { pastMoment } from '../moment.ts'
+import { projectName } from '../values.ts'
+import type { ProjectRestoreOptions } from './choice.ts'
+import { type BackupSourceOptions, interval, withPolicyOptions, withSourceOptions } from './options.ts'
+import type { ProjectBackupOptions, ServicePairs } from './project-backup.ts'
+
+export function backupCommand(io: CliIo): Command {
+  const command = changing(
+    'backup',
+    'Back up a project now, or set where and when it is backed up. Omitted options keep their values.',
+    'gitea --to n3',
+    'gitea --to s3:https://s3.example.com/backups --secret s3-keys --dump db=postgres',
+    'gitea',
+    'gitea --verify --every 7d',
+  )
+  return withPolicyOptions(command)
+    .option(
+      '--verify',
+      'restore the newest backup as an isolated project, wait until it is healthy, and remove it; --every then schedules that',
+    )
+    .option('--verify-every <interval>', 'verify on this schedule, such as 7d or never', interval)
+    .addOption(
+      new Option(
+        '--stop',
+        'stop the project for a last short pass (the default without a standby)',
+      ).conflicts('dump'),
+    )
+    .option(
+      '--dump <service=how>',
+      'instead, dump this database: postgres, mariadb, sqlite:/PATH, or a command; repeatable',
+      servicePairs,
+    )
+    .option('--load <service=command>', 'the command that reads such a dump back; repeatable', servicePairs)
+    .option(
+      '--exclude <pattern>',
+      'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log; repeatable',
+      (value, earlier?: readonly string[] | false) => repeated(value, earlier || []),
+    )
+    .option('--no-exclude', 'remove all exclusions')
+    .action(async (name: string, options: ProjectBackupOptions) =>
+      (await import('./project-backup.ts')).runProjectBackup(io, name, options),
+    )
+}
+
+export function backupsCommand(io: CliIo): Command {
+  const command = about(
+    'backups',
+    "List the backups of a project, its standby's snapshots, and its targets. Exit code 1 if a target cannot be read.",
+    'gitea',
+    'gitea --from n3:/mnt/usb --password-file password.txt',
+  )
+  return withSourceOptions(command)
+    .option(...JSON_OPTION)
+    .action(async (name: string, options: BackupSourceOptions) =>
+      (await import('./list.ts')).runProjectBackups(io, name, options),
+    )
+}
+
+export function restoreCommand(io: CliIo): Command {
+  const command = changing(
+    'restore',
+    'Set a project back to a backup or a snapshot. The default is the newest backup. The project stops briefly, and the data that are replaced are kept.',
+    'gitea',
+    "gitea --at '2026-01-31 14:30'",
+    'gitea --backup 3fa9c210 --as gitea-old',
+    'gitea --from s3:https://s3.example.com/backups --secret s3-keys --password-file password.txt',
+    '--all',
+  )
+    .addOption(
+      new Option(
+        '--at <time>',
+        'the last backup or snapshot up to this time: 10m (ago), 14:30, or a date and time',
+      )
+        .argParser((value) => pastMoment(value, Date.now()))
+        .conflicts(['backup', 'snapshot']),
+    )
+    .addOption(
+      new Option('--backup <id>', 'a backup or snapshot that `backups` lists')
+        .argParser(nonEmpty)
+        .conflicts('snapshot'),
+    )
+    .option('--snapshot <id>', 'the same as --backup', nonEmpty)
+    .option('--on <node>', 'restore the backup on this host', nonEmpty)
+    .option(
+      '--as <name>',
+      'restore the backup as a new project, without routes or published ports',
+      projectName,
+    )
+    .addOption(
+      new Option(
+        '--all',
+        'restore every project with backups whose host is lost, or that lacks its data or has failed',
+      ).conflicts(['backup', 'snapshot', 'as', 'from', 'secret', 'hostKey', 'passwordFile']),
+    )
+  command.registeredArguments[0]?.argOptional()
+  return withSourceOptions(command)
+    .option(...YES_OPTION)
+    .action(async (name: string | undefined, options: ProjectRestoreOptions) => {
+      if ((name === undefined) !== (options.all === true))
+        throw new CliError('CLI_USAGE', 'give either the name of a project or --all')
+      if (name === undefined) await (await import('./restore-all.ts')).runRestoreAll(io, options)
+      else await (await import('./restore.ts')).runRestore(io, name, options)
+    })
+}
+
+function servicePairs(value: string, earlier: ServicePairs = []): ServicePairs {
+  const [, service, rest] = /^([\w.-]+)=(.+)$/s.exec(value) ?? []
+  if (service !== undefined && rest !== undefined) return [...earlier, [service, rest]]
+  throw new InvalidArgumentError('It must begin with a service of the Compose file and =, as in db=postgres.')
+}

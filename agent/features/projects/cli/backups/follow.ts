@@ -1,0 +1,123 @@
+import { pause } from '../../../../../runtime/wait.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { untilSignal } from '../../../../process/signals.ts'
+import type { BackupStatusAnswer, BackupTaskStatus } from '../../api/backups/answers.ts'
+import { call } from '../calls.ts'
+import { absenceOf, EXIT_CODES, PATIENCE, type ProjectWatchOptions, type WatchTimeouts } from '../watch.ts'
+import type { BackupSubject } from './subject.ts'
+import { taskName } from './words.ts'
+
+/** The end of following. */
+export interface FollowedTasks {
+  readonly result: 'done' | 'failed' | 'open'
+  /** Why some tasks have no result; otherwise null. */
+  readonly text: string | null
+  /** The tasks that have ended. */
+  readonly tasks: readonly BackupTaskStatus[]
+}
+
+/**
+ * Follows tasks unless `--detach`, prints the result of each, and sets the exit code.
+ * @param more fields for `--json`
+ */
+export async function watchTasks(
+  io: CliIo,
+  api: ApiClient,
+  subject: BackupSubject,
+  keys: readonly string[],
+  options: ProjectWatchOptions,
+  more: object,
+): Promise<void> {
+  const howFar = `\`${subject.command('backups')}\` shows how far it is`
+  const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
+  if (options.detach === true)
+    return options.json === true
+      ? io.writeJson({ ...more, requested: keys })
+      : tell([`The cluster goes on by itself; ${howFar}.`])
+  await untilSignal(async ({ signal }) => {
+    const followed = await followTasks(api, subject, keys, tell, signal)
+    for (const task of followed.tasks) {
+      if (task.last?.isOk) tell([`Done: ${taskName(task)}: ${task.last.text}`])
+      else io.note(`Failed: ${taskName(task)}: ${task.last?.text ?? 'it has not run'}`)
+    }
+    if (followed.text !== null) io.note(`Not done: ${followed.text}; ${howFar}`)
+    if (options.json === true) io.writeJson({ ...more, ...followed })
+    io.exitCode = EXIT_CODES[followed.result]
+  })
+}
+
+/**
+ * Asks the agent until the tasks are neither requested nor running, and tells what changes. It sits out a restart of the agent, an
+ * election and an obstacle for `awayMs`.
+ * @throws CliError `CLI_DENIED` if the caller may no longer ask
+ */
+export async function followTasks(
+  api: ApiClient,
+  subject: BackupSubject,
+  keys: readonly string[],
+  tell: (lines: readonly string[]) => void,
+  signal: AbortSignal,
+  { pollMs, awayMs }: Pick<WatchTimeouts, 'pollMs' | 'awayMs'> = PATIENCE,
+): Promise<FollowedTasks> {
+  // A failed task may be tried again while others still run, so its first result counts.
+  const ended = new Map<string, BackupTaskStatus>()
+  const end = (result: FollowedTasks['result'], text: string | null): FollowedTasks => {
+    const tasks = [...ended.values()]
+    return { result: tasks.every(({ last }) => last?.isOk) ? result : 'failed', text, tasks }
+  }
+  let told: readonly string[] = []
+  const tellNews = (lines: readonly string[]): void => {
+    tell(lines.filter((line) => !told.includes(line)))
+    told = lines
+  }
+  for (let activeMs = performance.now(); !signal.aborted; await pause(pollMs, signal)) {
+    if (performance.now() - activeMs > awayMs)
+      return end('open', `nothing has happened for ${lasting(awayMs)}, and the request stays`)
+    const status = await look(api, subject, signal)
+    if (typeof status === 'string') {
+      if (!signal.aborted) tellNews([`${status}; still watching`])
+      continue
+    }
+    const tasks = status.tasks.filter(({ key }) => keys.includes(key) && !ended.has(key))
+    for (const task of tasks) if (task.state === 'idle') ended.set(task.key, task)
+    const pending = tasks.filter(({ state }) => state !== 'idle')
+    if (ended.size === keys.length) return end('done', null)
+    if (pending.length === 0) return end('failed', 'somebody has removed the target or the project')
+    if (status.running !== null) activeMs = performance.now()
+    tellNews(progressLines(pending, status))
+  }
+  return end('open', 'only the watching has stopped, and the cluster goes on')
+}
+
+function progressLines(
+  pending: readonly BackupTaskStatus[],
+  { running }: BackupStatusAnswer,
+): readonly string[] {
+  return [
+    ...pending.flatMap((task) => {
+      const obstacle =
+        task.obstacle ?? (task.state === 'requested' && running ? 'another run is under way' : null)
+      return [
+        ...(task.state === 'running' ? [`Running the ${taskName(task)}`] : []),
+        ...(obstacle === null ? [] : [`The ${taskName(task)} is held up: ${obstacle}`]),
+      ]
+    }),
+    ...(running?.text ? [`  ${running.node}  ${running.text}`] : []),
+  ]
+}
+
+/** Returns the status, or why the agent cannot tell it. */
+async function look(
+  api: ApiClient,
+  { path }: BackupSubject,
+  signal: AbortSignal,
+): Promise<BackupStatusAnswer | string> {
+  try {
+    const status = await call<BackupStatusAnswer>(api, `${path}/policy`, { signal })
+    return status.mayBeStale ? 'the agent has no leader' : status
+  } catch (error) {
+    return absenceOf(error)
+  }
+}

@@ -1,0 +1,92 @@
+import { compareText, sizeText } from '../../../../../runtime/text.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { printPossiblyStale } from '../../../../cli/no-leader.ts'
+import { cell, localTime, paragraphs, renderTable, section } from '../../../../cli/table.ts'
+import type { BackupList, BackupStatusAnswer } from '../../api/backups/answers.ts'
+import type { DataSnapshotList } from '../../api/standby-answers.ts'
+import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf } from '../calls.ts'
+import { SNAPSHOT_KINDS } from '../words.ts'
+import { connectWithTarget } from './access.ts'
+import type { BackupSourceOptions } from './options.ts'
+import { backupStatusLines } from './status.ts'
+import { type BackupSubject, projectSubject } from './subject.ts'
+
+/** `projects backups`. */
+export function runProjectBackups(io: CliIo, name: string, options: BackupSourceOptions): Promise<void> {
+  return runBackups(io, projectSubject(name), options, (api) => snapshotsOf(api, name))
+}
+
+/** Lists backups and snapshots by time, and the targets. The exit code is 1 if a target cannot be read. */
+export async function runBackups(
+  io: CliIo,
+  subject: BackupSubject,
+  options: BackupSourceOptions,
+  readSnapshots?: (api: ApiClient) => Promise<DataSnapshotList | null>,
+): Promise<void> {
+  const [api, from] = await connectWithTarget(io, options, 'from')
+  const [status, list, pools] = await Promise.all([
+    call<BackupStatusAnswer>(api, `${subject.path}/policy`),
+    from === undefined
+      ? call<BackupList>(api, subject.path, { timeoutMs: CHANGE_TIMEOUT_MS })
+      : call<BackupList>(api, `${subject.path}/search`, { method: 'POST', json: { from } }),
+    from === undefined ? readSnapshots?.(api) : null,
+  ])
+  const { snapshots = [], silent = [] } = pools ?? {}
+  const targets =
+    status.targets.length > 0
+      ? backupStatusLines(status)
+      : [`none; add one with \`${subject.command('backup')} --to TARGET\`, or read one with --from`]
+  printPossiblyStale(io, options, { ...list, snapshots, silent, ...status }, () =>
+    paragraphs([tableOf(list, snapshots), from === undefined ? section('Targets', targets) : []]),
+  )
+  io.note([
+    ...problemLines(list),
+    ...silent.map((node) => `warning: ${node} did not answer, so its snapshots are not listed`),
+  ])
+  if (list.problems.length > 0) io.exitCode = 1
+}
+
+/** Returns the snapshots of a project; null if it does not exist or has no standby. */
+export async function snapshotsOf(api: ApiClient, name: string): Promise<DataSnapshotList | null> {
+  const response = await api.send(pathOf(name, 'snapshots'))
+  if (response.status === 404 || response.status === 422) return null
+  if (response.status !== 200) throw refusalOf(api, response)
+  return api.parse(response.body) as DataSnapshotList
+}
+
+export function problemLines({ problems }: BackupList): readonly string[] {
+  return problems.map(({ address, text }) => `warning: cannot read ${address}: ${text}`)
+}
+
+function tableOf(
+  { backups, problems }: BackupList,
+  snapshots: DataSnapshotList['snapshots'],
+): readonly string[] {
+  const rows = [
+    ...backups.map((each) => ({
+      ...each,
+      kind: `backup${each.copy && ` of ${each.copy}`}${each.method === 'dump' ? ', with dumps' : ''}`,
+      size: sizeText(each.bytes),
+      where: each.places.map(({ address }) => address),
+    })),
+    ...snapshots.map((each) => ({
+      ...each,
+      kind: `snapshot, ${SNAPSHOT_KINDS[each.kind]}`,
+      size: '-',
+      where: each.places.map(({ node }) => node),
+    })),
+  ].sort((a, b) => compareText(a.at, b.at))
+  return renderTable(
+    ['TIME', 'KIND', 'VERSION', 'SIZE', 'ID', 'WHERE'],
+    rows.map(({ at, kind, version, size, id, where }) => [
+      localTime(at),
+      kind,
+      cell(version || null),
+      size,
+      id,
+      where.join(', '),
+    ]),
+    problems.length === 0 ? 'no backups' : 'no backups could be read',
+  )
+}

@@ -1,0 +1,89 @@
+import { dataName } from '../../../../../providers/projects/version.ts'
+import { fingerprintOf, parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
+import { localTime, section } from '../../../../cli/table.ts'
+import type { BackupPlan } from '../../api/backups/answers.ts'
+import type { NamedTarget } from '../../backups/operations.ts'
+import type { BackupSubject } from './subject.ts'
+import { intervalText, retentionText } from './words.ts'
+
+const DAY_MS = 86_400_000
+const OMISSIONS: Readonly<Record<BackupPlan['omitted'][number]['reason'], string>> = {
+  excluded: 'excluded',
+  dumped: 'the dump stands for its files',
+  shared: 'shared storage; back it up where it is served',
+  disposable: 'disposable',
+}
+const OR_STANDBY = "or `deploy --standby`: no pause, all data are read from the standby's snapshot"
+const METHODS: Readonly<Record<NonNullable<BackupPlan['method']>, readonly string[]>> = {
+  stop: [
+    'the files are read while the project runs, then it STOPS for a last short pass',
+    'or --dump SERVICE=postgres|mariadb|sqlite:/PATH: no stop, other files are read live',
+    OR_STANDBY,
+  ],
+  dump: [
+    'the project keeps running: the dumps are saved, and other files are read live',
+    'or --stop: it stops for a last short pass, so that all files are of one moment',
+    OR_STANDBY,
+  ],
+  snapshot: ["all data are read from the standby's snapshot, without a pause"],
+  version: ['the project has no local data, and keeps running'],
+}
+
+/** Describes what the backups of a policy will do, for people. */
+export function backupPlanLines(subject: BackupSubject, plan: BackupPlan): readonly string[] {
+  const { targets, target, method, saved, omitted, dumps, excludes } = plan
+  return [
+    ...section('Backup', [subject.name]),
+    ...targets.flatMap((each) => (target === null || each.address === target ? targetLines(each, plan) : [])),
+    ...section('Saves', [
+      ...saved.map((key) => dataName(key)),
+      ...(method === 'dump' ? dumps : []).map(({ service, recipe }) => `a dump of "${service}" (${recipe})`),
+      subject.contents,
+    ]),
+    ...section('Omits', [
+      ...omitted.map(({ key, reason }) => [dataName(key), OMISSIONS[reason]]),
+      ...excludes.map((pattern) => [pattern, '--exclude']),
+    ]),
+    ...section('Method', method === null ? [] : METHODS[method]),
+  ]
+}
+
+/** Shows a generated password, with the command that needs it. */
+export function passwordLines(subject: BackupSubject, to: NamedTarget): readonly string[] {
+  return [
+    `Password: ${to.password}`,
+    'It is shown only this once. Store it outside the cluster: nobody can read the backups without it.',
+    `To restore in a new cluster, ${to.secret === undefined ? '' : `set the secret "${to.secret}" there, `}put the password into FILE, and run:`,
+    `  sudo ${subject.command('restore')} ${fromFlags(to.address, to.secret)} --password-file FILE`,
+    '',
+  ]
+}
+
+function fromFlags(address: string, secret: string | undefined): string {
+  const quoted = /^[\w@:/.-]+$/.test(address) ? address : `'${address.replaceAll("'", `'\\''`)}'`
+  return `--from ${quoted}${secret === undefined ? '' : ` --secret ${secret}`}`
+}
+
+function targetLines(
+  target: BackupPlan['targets'][number],
+  { anchorMs, method }: BackupPlan,
+): readonly string[] {
+  const { address, secret, hostKey, everyMs, verifyEveryMs, keep } = target
+  const at =
+    everyMs !== null && everyMs % DAY_MS === 0
+      ? ` at ${localTime(new Date(anchorMs).toISOString()).slice(11, 16)}`
+      : ''
+  return [
+    ...section('Target', [secret === null ? address : `${address}, with the secret "${secret}"`]),
+    ...section(
+      'Host key',
+      (hostKey === null ? [] : parseHostKeys(hostKey)).map(
+        (key) => `${fingerprintOf(key)} (${key.split(' ')[0]})`,
+      ),
+    ),
+    ...section('Schedule', [
+      `${intervalText(everyMs)}${at}${method === null ? '' : `; verified ${intervalText(verifyEveryMs)}`}`,
+    ]),
+    ...section('Keeps', [`${retentionText(keep)} backups, and all of the last 24 hours`]),
+  ]
+}

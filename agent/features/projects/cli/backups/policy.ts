@@ -1,0 +1,105 @@
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { Dialogue } from '../../../../cli/setup/dialogue.ts'
+import type { BackupPlan, BackupPolicyRequest, BackupRunAnswer } from '../../api/backups/answers.ts'
+import type { PolicyChange } from '../../backups/operations.ts'
+import { call } from '../calls.ts'
+import { connectWithTarget, newPassword } from './access.ts'
+import { watchTasks } from './follow.ts'
+import type { BackupPolicyOptions } from './options.ts'
+import { backupPlanLines, passwordLines } from './plan.ts'
+import type { BackupSubject } from './subject.ts'
+
+/** The options that only a project has, as the fields of a request. */
+export interface ProjectBackupWishes {
+  readonly verifies?: boolean | undefined
+  readonly verifyEvery?: BackupPolicyOptions['every']
+  readonly dumps?: BackupPolicyRequest['dumps']
+  readonly excludes?: PolicyChange['excludes']
+}
+
+type Change = Omit<PolicyChange, 'dumps'> & Pick<ProjectBackupWishes, 'dumps'>
+
+/** Carries out `backup`: changes the policy if the options say so, and follows the run that this asks for. */
+export async function runBackup(
+  io: CliIo,
+  subject: BackupSubject,
+  options: BackupPolicyOptions,
+  { verifies = false, verifyEvery, dumps, excludes }: ProjectBackupWishes = {},
+): Promise<void> {
+  const [api, to] = await connectWithTarget(io, options, 'to')
+  if (options.remove !== undefined) return removeTarget(io, api, subject, options)
+  const [everyMs, verifyEveryMs] = [options.every, verifyEvery].map((ms) => (ms === 'never' ? null : ms))
+  const settings = { everyMs, verifyEveryMs, keep: options.keep, anchorMs: options.at, dumps, excludes }
+  // With --verify, a bare --to only chooses among the targets.
+  const naming = verifies ? (to?.secret ?? to?.hostKey ?? to?.password) : to
+  const isPlanned = [...Object.values(settings), naming, options.dryRun].some((value) => value !== undefined)
+  const plan = isPlanned ? await changePolicy(io, api, subject, options, { ...settings, to }) : null
+  if (plan !== null && (options.dryRun === true || (to === undefined && !verifies))) {
+    if (options.json === true) io.writeJson({ plan })
+    else io.print(options.dryRun === true ? 'This was a dry run, so nothing has changed.' : 'Saved.')
+    return
+  }
+  const json = { kind: verifies ? 'verify' : 'backup', address: to?.address }
+  const tasks = (plan?.tasks ?? []).filter(
+    ({ kind, address }) => kind === json.kind && address === (plan?.target ?? address),
+  )
+  // The change itself may have asked for these runs.
+  const keys =
+    tasks.length > 0 && tasks.every(({ state }) => state !== 'idle')
+      ? tasks.map(({ key }) => key)
+      : (await call<BackupRunAnswer>(api, `${subject.path}/runs`, { method: 'POST', json })).tasks
+  await watchTasks(io, api, subject, keys, options, plan === null ? {} : { plan })
+}
+
+/** Shows the plan, and commits the change unless it is a dry run. Only a person at a terminal is asked first. */
+async function changePolicy(
+  io: CliIo,
+  api: ApiClient,
+  subject: BackupSubject,
+  options: BackupPolicyOptions,
+  change: Change,
+): Promise<BackupPlan> {
+  const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
+  const plan = await put(api, subject, { ...change, dryRun: true })
+  tell([...backupPlanLines(subject, plan), ''])
+  if (options.dryRun === true) return plan
+  if (options.yes !== true) await confirm(io)
+  if (change.to === undefined) return put(api, subject, change)
+  // The server must still have the key whose fingerprint the plan has shown.
+  const to = {
+    ...change.to,
+    hostKey: plan.targets.find(({ address }) => address === plan.target)?.hostKey ?? undefined,
+  }
+  if (to.password === undefined && plan.needsPassword) {
+    // It is shown before the commit, whose answer may get lost.
+    to.password = newPassword()
+    tell(passwordLines(subject, to))
+  } else if (to.password === undefined) tell(['These backups use the same password as your earlier ones.'])
+  return put(api, subject, { ...change, to })
+}
+
+async function removeTarget(
+  io: CliIo,
+  api: ApiClient,
+  subject: BackupSubject,
+  { remove, dryRun, json }: BackupPolicyOptions,
+): Promise<void> {
+  const plan = await put(api, subject, { remove, dryRun })
+  if (json === true) return io.writeJson({ plan })
+  io.print([
+    `The target ${remove} ${dryRun === true ? 'would be' : 'is'} removed. Its backups stay, and \`${subject.command('backups')} --from TARGET\` lists them.`,
+    ...(plan.targets.length === 0 ? [`No target is left, so ${subject.name} gets no more backups.`] : []),
+  ])
+}
+
+function put(api: ApiClient, { path }: BackupSubject, json: Change): Promise<BackupPlan> {
+  return call(api, `${path}/policy`, { method: 'PUT', json })
+}
+
+async function confirm(io: CliIo): Promise<void> {
+  using dialogue = Dialogue.on(io)
+  if (dialogue !== null && !/^(y|yes|)$/i.test((await dialogue.ask(['Go ahead? [Y/n]'])) ?? 'no'))
+    throw new CliError('CLI_ABORTED', 'nothing has changed')
+}

@@ -1,0 +1,72 @@
+import { connect } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { paragraphs } from '../../../../cli/table.ts'
+import { untilSignal } from '../../../../process/signals.ts'
+import type { BackupRestoreAnswer } from '../../api/answers.ts'
+import type { BackedUpProjects } from '../../api/backups/answers.ts'
+import { call } from '../calls.ts'
+import { warnAndConfirm } from '../changes.ts'
+import { goalAfter } from '../goals.ts'
+import { watchAndTell } from '../watch.ts'
+import type { ProjectRestoreOptions } from './choice.ts'
+import { postRestore, previewLines } from './restore.ts'
+
+/** `projects restore --all`. A project that cannot be restored does not hold up the others. */
+export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): Promise<void> {
+  const api = await connect(options, io)
+  const tell = (line: string): void => (options.json === true ? io.note(line) : io.print(line))
+  const { projects, mayBeStale } = await call<BackedUpProjects>(api, '/api/v1/backups')
+  if (mayBeStale)
+    throw new CliError(
+      'CLI_BUSY',
+      'the cluster has no leader; `constellation status` says which hosts it lacks',
+    )
+  const results = new Map<string, object>()
+  const attempt = (
+    name: string,
+    order: Parameters<typeof postRestore>[2],
+  ): Promise<BackupRestoreAnswer | null> =>
+    postRestore(api, name, { ...order, on: options.on }).catch((error) => {
+      if (!(error instanceof CliError)) throw error
+      io.note(`Failed: ${name}: ${error.message}`)
+      io.exitCode = 1
+      results.set(name, { name, result: 'failed', text: error.message })
+      return null
+    })
+
+  const previews: { name: string; backup: string; lines: readonly string[] }[] = []
+  for (const { name, damage } of projects) {
+    const preview = damage === null ? null : await attempt(name, { atMs: options.at, dryRun: true })
+    if (preview !== null)
+      previews.push({
+        name,
+        backup: preview.backup.id,
+        lines: [`${name}: ${damage}`, ...previewLines(name, preview)],
+      })
+  }
+  const spared = projects.flatMap(({ name, damage }) => (damage === null ? name : []))
+  if (spared.length > 0) tell(`Left as they are: ${spared.join(', ')}`)
+  if (projects.length === 0) tell('No project has a backup target; restore one by name with --from TARGET.')
+  if (previews.length > 0)
+    await warnAndConfirm(io, 'all', options, paragraphs(previews.map(({ lines }) => lines)))
+
+  // All begin before any is watched, so that Ctrl-C leaves none out.
+  const begun: BackupRestoreAnswer[] = []
+  for (const { name, backup } of previews) {
+    const answer = await attempt(name, { backup })
+    if (answer !== null) begun.push(answer)
+  }
+  await untilSignal(async ({ signal }) => {
+    for (const { project, backup } of begun) {
+      const { name } = project.summary
+      tell(`Restoring ${name}`)
+      const end =
+        options.detach === true
+          ? { project }
+          : await watchAndTell(io, api, project, goalAfter(project), options, signal)
+      results.set(name, { name, backup, ...end })
+    }
+  })
+  if (options.json === true) io.writeJson({ projects: [...results.values()] })
+}
