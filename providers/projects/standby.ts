@@ -48,6 +48,8 @@ export interface DataEpoch {
   readonly last: string | null
   /** The holder has created the subvolume, so a missing subvolume means lost data. */
   readonly isCreated: boolean
+  /** The epoch begins with a backup that has brought its own version. */
+  readonly versions?: { readonly replaced: number; readonly restored: number }
 }
 
 /** The part of a project's record that is about its standby. */

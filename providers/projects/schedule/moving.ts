@@ -1,5 +1,6 @@
 import type { Assignment, ChangeOutcome, Move, Project } from '../project.ts'
 import { copiesOf, kindOfMove, withOutcome } from '../record.ts'
+import { awaitedBy } from './assigning.ts'
 import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
 import { isOverdue } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
@@ -100,7 +101,7 @@ function start(project: Project, move: Move, cluster: SchedulerView): Project {
         troubleOf(project, copy, cluster)?.text ??
         (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
         (currentReport(project, copy, cluster)?.state === 'ready'
-          ? whoIsAbsent(move, [move.from], cluster)
+          ? whoIsAbsent(move, [move.from, awaitedBy(project, move.to, cluster) ?? move.from], cluster)
           : null))
   if (failure === null) return project
   return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)

@@ -65,8 +65,9 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
   const source = sourceOf(base, command.on, copy, cluster)
   const to = targetOf({ ...base, versions: [made] }, source, command, cluster)
   const from = source ?? to
-  const isSame = current !== undefined && isSameContent(current, content)
-  const next = isSame ? base : withVersion(base, withImagesFrom(to, made))
+  // All copies have one version, and the data of the others must not meet an older one. The restored copy catches up instead.
+  const isKept = current !== undefined && (modeOf(base).hasDataPerCopy || isSameContent(current, content))
+  const next = isKept ? base : withVersion(base, withImagesFrom(to, made))
   const getsPool =
     saved.standby !== null &&
     base.current === null &&
@@ -78,13 +79,14 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
     ...((getsPool || isPooled(base)) && { kind: 'restore' }),
     backup: {
       ...backup,
-      version: isSame ? current.number : number,
+      version: isKept ? current.number : number,
       hasData,
       isSourceWrittenOff: isLost(cluster, from),
     },
   }
+  // Volumes are named after the pool, and those of the move exist beside them.
   const standby = getsPool && {
-    standby: { ...NEW_STANDBY, ...saved.standby, pool: poolName(base.name, id), epochs: [] },
+    standby: { ...NEW_STANDBY, ...saved.standby, pool: poolName(base.name, `${id}p`), epochs: [] },
   }
   return assign({ ...next, ...standby, move }, cluster)
 }

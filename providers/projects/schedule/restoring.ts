@@ -74,7 +74,7 @@ function switchedToBackup(
   cluster: Cluster,
 ): Project {
   const { id, from, to } = move
-  const { standby } = project
+  const { standby, current } = project
   const restored: Project = {
     ...without(project, 'setbacks'),
     current: backup.version,
@@ -87,16 +87,11 @@ function switchedToBackup(
       key.startsWith('path:') ? splitKey(key).rest : [],
     )
     const includes = [...new Set([...standby.includes, ...paths])]
-    return withCopy(
-      switched(
-        { ...restored, standby: { ...standby, includes } },
-        { ...move, kind: move.kind },
-        report,
-        cluster,
-      ),
-      to,
-      cluster.nowMs,
-    )
+    const versions = current !== null &&
+      current !== backup.version && { versions: { replaced: current, restored: backup.version } }
+    const offer = report.epoch ? { ...report, epoch: { ...report.epoch, ...versions } } : report
+    const pooled = { ...restored, standby: { ...standby, includes } }
+    return withCopy(switched(pooled, { ...move, kind: move.kind }, offer, cluster), to, cluster.nowMs)
   }
   const home: Home = {
     node: to,
@@ -107,8 +102,10 @@ function switchedToBackup(
   const homes = backup.hasData ? [...project.homes.filter(({ node }) => node !== from), home] : []
   const isWrittenOff = backup.isSourceWrittenOff && isLost(cluster, from)
   const assignments = restored.assignments.flatMap((each): readonly Assignment[] => {
-    if (each.node !== from || from === to) return [each]
-    return isWrittenOff ? [] : [{ ...each, role: 'leaving' }]
+    if (each.node === from && isWrittenOff) return []
+    // A project that had no data may have floated to another host meanwhile.
+    const isHomeless = backup.hasData && !homes.some(({ node }) => node === each.node)
+    return [each.node === from || isHomeless ? { ...each, role: 'leaving' } : each]
   })
   return withCopy(withHostReplaced({ ...restored, homes, assignments }, from, to), to, cluster.nowMs, {
     isChosen: true,

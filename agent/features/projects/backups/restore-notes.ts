@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { type BackupManifest, outermost } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
 import { itemText } from '../../../../providers/projects/data/changes.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
@@ -45,6 +46,9 @@ export function restoreNotes(
     old?.current != null &&
       old.current !== backup.version &&
       `The files, images and secrets of the backup replace version ${old.current}, as version ${backup.version}.`,
+    modeOf(project).hasDataPerCopy &&
+      manifest.version.number !== backup.version &&
+      `The backup is of version ${manifest.version.number}. Its data will run with version ${backup.version}, which the other copies have.`,
     old?.wanted === 'stopped' && `The project stays stopped until \`constellation projects start ${name}\`.`,
     ...Object.keys(restoredSecrets).map(
       (secret) =>

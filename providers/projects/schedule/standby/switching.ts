@@ -1,8 +1,9 @@
 import { modeOf } from '../../mode.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { ChangeOutcome, Move, Project } from '../../project.ts'
-import { newAssignment, withAssignment, without } from '../../record.ts'
+import { newAssignment, versionOf, withAssignment, without } from '../../record.ts'
 import type { MoveReport } from '../../report.ts'
+import { snapshotsIn } from '../../snapshots.ts'
 import { type DataEpoch, POOL_MOVE_NAMES, type PoolMoveKind } from '../../standby.ts'
 import { type Cluster, hasDone, isLost, nodeOf, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
 import { endMove, whoIsAbsent, withHostReplaced } from '../moving.ts'
@@ -156,6 +157,16 @@ function withEpoch(project: PooledProject, epoch: DataEpoch): PooledProject {
   return withStandby(project, { epochs: [...project.standby.epochs, epoch].slice(-EPOCHS_KEPT) })
 }
 
+/** A copy from before the restore of a backup continues with the version that it had, since that of the backup may be too old for it. */
+function versionOfCopy(project: PooledProject, snapshot: string): Pick<Project, 'current' | 'failed'> | null {
+  const { standby, current, rollout, failed = [] } = project
+  const epoch = snapshotsIn([snapshot])[0]?.epoch || epochOf(project)
+  const missed = standby.epochs.flatMap(({ number, versions }) => (number > epoch && versions) || [])
+  const version = versionOf(project, missed[0]?.replaced ?? null)
+  if (version === undefined || rollout !== null || missed.at(-1)?.restored !== current) return null
+  return { current: version.number, failed: [...failed, ...missed.map(({ restored }) => restored)] }
+}
+
 /** Returns the record in which the target is the holder of a new epoch, and the old holder is the standby. */
 export function switched(
   project: PooledProject,
@@ -167,6 +178,7 @@ export function switched(
   const { rollout, standby } = project
   const starting: PooledProject = {
     ...project,
+    ...(isTakeover(move) && versionOfCopy(project, report.epoch?.base ?? '')),
     homes: [{ node: to, places: report.places }],
     move: { ...move, step: 'starting', sinceMs: cluster.nowMs },
     rollout: rollout && {

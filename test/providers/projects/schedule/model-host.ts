@@ -26,6 +26,8 @@ export class ModelHost {
   fault: 'failed' | 'sick' | 'hangs' | null = null
   /** How many writes its data hold; null without data. */
   data: number | null = null
+  /** The data that restores have written beside those in use, by the id of the move. */
+  readonly staged = new Map<string, number>()
   running: number | null = null
   starts = 0
   report: CopyReport | null = null
@@ -50,6 +52,18 @@ export class ModelHost {
   /** Whether what runs writes local data. */
   get writes(): boolean {
     return this.running !== null && this.#itemsOf(this.running).some(({ scope }) => scope === 'local')
+  }
+
+  /** Tells whether it has acted on a record that has reached this generation. */
+  hasFollowed(generation: number): boolean {
+    return this.#isDone && (this.#project?.generation ?? 0) >= generation
+  }
+
+  /** Puts restored data in place once the record names them. */
+  settle({ homes }: Project): void {
+    const id = homes.find(({ node }) => node === this.name)?.restoredBy ?? ''
+    this.data = this.staged.get(id) ?? this.data
+    this.staged.delete(id)
   }
 
   /** Hears of the record. It acts on a new assignment at `dueMs`. */
@@ -122,6 +136,7 @@ export class ModelHost {
   #open(project: Project, version: number): boolean {
     if (!this.#itemsOf(version).some(({ scope }) => scope === 'local')) return true
     const home = project.homes.find(({ node }) => node === this.name)
+    this.settle(project)
     const isListed = Object.keys(home?.places ?? {}).length > 0
     if (home?.acceptedAt !== this.#accepted && !isListed) this.data = null
     this.#accepted = home?.acceptedAt

@@ -1,15 +1,17 @@
 import type { Member } from '../../../../discovery/membership/types.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Move, Project } from '../../../../providers/projects/project.ts'
 import type { CopyReport, MoveReport } from '../../../../providers/projects/report.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../providers/projects/schedule/presence.ts'
 import { reconcile } from '../../../../providers/projects/schedule/reconcile.ts'
+import { restoredFromBackup } from '../../../../providers/projects/schedule/restore-command.ts'
 import { Stopwatch } from '../../../../providers/projects/schedule/stopwatch.ts'
 import { type ProjectStatus, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'
 import type { SecretRecord } from '../../../../providers/projects/store.ts'
 import type { DataItem, ServiceShape } from '../../../../providers/projects/version.ts'
+import type { ModelBackup } from './model-backup.ts'
 import { type Condition, ModelHost } from './model-host.ts'
 
 const TICK_MS = 500
@@ -70,6 +72,7 @@ export class Model {
   /** Called after each tick. */
   observe = (): void => {}
   readonly #random: () => number
+  #restore = { count: 0, data: 0, keys: [] as readonly string[] }
   #presence = new Presence()
   #stopwatch = new Stopwatch()
 
@@ -133,6 +136,21 @@ export class Model {
 
   command(change: (project: Project, cluster: Cluster) => Project): this {
     return this.#store(change(this.record, this.cluster))
+  }
+
+  /** Begins to restore a backup that holds so many writes. */
+  restore(backup: ModelBackup, data: number, on?: string): this {
+    const count = this.#restore.count + 1
+    this.#store(restoredFromBackup(this.project, { ...backup, id: `r${count}`, on }, this.cluster))
+    this.#restore = { count, data, keys: backup.saved.items.map(({ key }) => key) }
+    return this
+  }
+
+  /** A host loses its data, and boots again. */
+  wipe(name: string): this {
+    this.host(name).data = null
+    this.host(name).staged.clear()
+    return this.set(name, 'off').set(name, 'up')
   }
 
   set(name: string, condition: Condition): this {
@@ -217,12 +235,24 @@ export class Model {
     }
   }
 
+  #restoreData({ id, to, step }: Move): void {
+    const [target, { data, keys }] = [this.host(to), this.#restore]
+    if (target.condition !== 'up') return
+    target.settle(this.record)
+    target.staged.set(id, data)
+    const state = step === 'preparing' ? 'checked' : this.moveFails ? 'failed' : 'equal'
+    const places = Object.fromEntries(keys.map((key) => [key, { volume: `${key} of ${id}` }]))
+    this.move = { id, state, text: state === 'failed' ? 'the disk is full' : 'restored', bytes: 1, places }
+  }
+
   #copyData(): void {
     const { id, from = '', to = '', step: at } = this.project?.move ?? {}
     if (id === undefined || at === 'starting' || at === 'stopping' || this.#random() > 0.5) return
+    if (this.record.move?.backup) return void this.#restoreData(this.record.move)
     const [source, target] = [this.host(from), this.host(to)]
     if (source.condition !== 'up' || target.condition !== 'up') return
     const state = at === 'preparing' ? 'checked' : this.moveFails ? 'failed' : 'equal'
+    source.settle(this.record)
     if (state === 'equal') target.data = source.data
     const keys = Object.keys(this.record.homes.find(({ node }) => node === from)?.places ?? {})
     const places = Object.fromEntries(keys.map((key) => [key, { volume: `${key} of ${id}` }]))

@@ -1,5 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import type { Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { Move, Placement, Strategy } from '../../../../providers/projects/project.ts'
 import { copiesWanted, versionOf } from '../../../../providers/projects/record.ts'
 import {
   promoted,
@@ -12,6 +12,7 @@ import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { content, Model, SHARED, VOLUME } from './model.ts'
+import { backupOf, type ModelBackup } from './model-backup.ts'
 
 interface Kind {
   readonly placement: Partial<Placement>
@@ -47,6 +48,13 @@ export class Simulation {
   /** How many writes the newest data hold. */
   #written = 0
   #count = 0
+  readonly #backups: ModelBackup[] = []
+  /** The restore that has not switched yet, with its data and the version that it replaces. */
+  #restoring: { readonly move: Move; readonly data: number; readonly current: number | null } | null = null
+  /** No earlier version may run on the present data. */
+  #restoredVersion = 0
+  /** The hosts that a user has written off, with the generation of the record that tells them so. */
+  readonly #writtenOff = new Map<string, number>()
 
   constructor(seed: number, random: () => number) {
     this.#random = random
@@ -89,8 +97,16 @@ export class Simulation {
     this.#model.secrets.set('password', { revision: `r${this.#count++}`, at: '', by: 'bob' })
   }
 
+  #restore(on?: string): void {
+    if (this.#backups.length === 0) return
+    const data = ++this.#count * 1e6
+    const { move, current } = this.#model.restore(this.#pick(this.#backups), data, on).record
+    this.#restoring = move && { move, data, current }
+  }
+
   #act(): void {
     const model = this.#model
+    if (model.summary.state === 'running') this.#backups.push(backupOf(model.record))
     const { name } = this.#pick(model.hosts)
     const host = model.host(name)
     const copies = this.#kind.isSingle ? 1 : this.#pick([1, 2, 3])
@@ -125,6 +141,14 @@ export class Simulation {
             cluster,
           ),
         ),
+      'restore anywhere or on': () => this.#restore(this.#pick([undefined, name])),
+      'restore after a fault of its host, not of': () => {
+        if (!from || this.#backups.length === 0 || model.record.move !== null) return
+        const fault = this.#pick(['cut', 'off', 'wiped'] as const)
+        if (fault === 'wiped') model.wipe(from)
+        else model.set(from, fault).pass(20)
+        this.#restore()
+      },
       'move to': () =>
         model.command((project, cluster) =>
           moved(project, { id: `m${this.#count++}`, to: name, from: from ?? undefined }, cluster),
@@ -141,9 +165,30 @@ export class Simulation {
     }
   }
 
+  #checkRestore(): void {
+    if (this.#restoring === null) return
+    const { record, hosts } = this.#model
+    const { move, data, current } = this.#restoring
+    const { version = 0, isSourceWrittenOff } = move.backup ?? {}
+    if (record.move?.id === move.id && record.move.step === 'starting') {
+      if (record.current !== version) throw new Error('a restore switches without its version')
+      if (isSourceWrittenOff) this.#writtenOff.set(move.from, record.generation ?? 0)
+      this.#written = data
+      this.#restoredVersion = version
+    } else if (record.current !== current) throw new Error('a restore changes the version without a switch')
+    else if (version !== current && hosts.some(({ running }) => running === version))
+      throw new Error('the restored version runs on the old data')
+    if (record.move?.id !== move.id || record.move.step === 'starting') this.#restoring = null
+  }
+
   #check(): void {
-    const { project, hosts, running } = this.#model
+    const { project } = this.#model
     if (project === null) return
+    this.#checkRestore()
+    for (const [name, generation] of this.#writtenOff)
+      if (this.#model.host(name).hasFollowed(generation)) this.#writtenOff.delete(name)
+    const hosts = this.#model.hosts.filter(({ name, claims }) => claims || !this.#writtenOff.has(name))
+    const running = hosts.filter((host) => host.running !== null).map(({ name }) => name)
     const assigned = project.assignments.filter(({ version }) => version !== null)
     if (this.#kind.isSingle && assigned.length > 1)
       throw new Error('two hosts are told to run a single project')
@@ -162,6 +207,8 @@ export class Simulation {
         throw new Error(`${host.name} runs it and is no home`)
       if (host.data !== this.#written)
         throw new Error(`${host.name} runs on ${host.data} of ${this.#written} writes`)
+      if ((host.running ?? 0) < this.#restoredVersion)
+        throw new Error('a replaced version runs on restored data')
       host.data = ++this.#written
     }
   }
@@ -175,6 +222,12 @@ export class Simulation {
       model.record.move === null && (model.record.rollout?.step ?? 'waiting') === 'waiting'
     model.until(isIdle)
     if (model.record.rollout !== null) model.command(promoted).until(isIdle)
+    model.moveFails = false
+    if (model.pass(5).record.homes.some(({ node }) => model.host(node).data === null)) {
+      model.until(isIdle)
+      this.#restore()
+      model.until(isIdle)
+    }
     if (model.record.current === null) this.#deploy('good')
     else model.command(started)
     model.pass(30).until(() => model.summary.state === 'running', 4000)

@@ -47,6 +47,8 @@ export class Invariants {
       if (mounted === null || running === null) continue
       const before = mounted.data
       mounted.data = { before, count: before.count + 1, atMs: nowMs, version: running }
+      if (running === project?.move?.backup?.version && project.move.step !== 'starting')
+        demand(running === project.current, 'the restored version runs on the old data')
       if (this.#vouched.has(mounted)) continue
       demand(++writers === 1, 'two hosts write')
       // The old holder may write until its guard kills it, provided that the new holder has not begun.
@@ -86,7 +88,10 @@ export class Invariants {
     if (standby?.state === 'armed' && before.standby?.state === 'unarmed')
       demand(standby.takeover === 'auto' && hosts.length > 2, 'a manual standby is armed')
     if (by === 'scheduler' && move !== null && move.id !== before.move?.id) this.#begun(project, move)
-    if (before.move !== null && epochOf(project) > epochOf(before))
+    if (before.move?.backup && before.move.step !== 'starting') {
+      if (move?.step === 'starting') this.#switchedToBackup(before, project, move)
+      else demand(project.current === before.current, 'a restore changes the version without a switch')
+    } else if (before.move !== null && epochOf(project) > epochOf(before))
       this.#switched(before, project, before.move)
     else if (before.move === null && before.homes.length > 0)
       demand(dataHolderOf(project) === dataHolderOf(before), 'the holder changes without a move')
@@ -142,6 +147,26 @@ export class Invariants {
       if (forVersion !== undefined) this.#rolledBack(project, forVersion, base)
     } else demand(base === this.#expected, 'a planned move loses writes')
     this.#expected = base
+  }
+
+  #switchedToBackup(before: Project, project: Project, { id, from, to, backup }: Move): void {
+    const source = this.#model.host(from)
+    const pool = source.keeper.poolOf(before)
+    const volume = pool.live.get(epochOf(before))
+    demand(project.current === backup?.version, 'a restore switches without its version')
+    this.#expected = this.#model.restored.get(id) ?? NO_WRITES
+    this.reached.add(
+      `backup ${backup.isSourceWrittenOff ? 'of a lost host' : from === to ? 'in place' : 'elsewhere'}`,
+    )
+    if (backup.isSourceWrittenOff)
+      for (const each of [...pool.live.values(), ...source.keeper.volumes.values()]) this.#vouched.add(each)
+    if (volume === undefined || epochOf(before) === 0) return
+    if (from !== to) this.#left.set(volume, { host: source, base: { ...NO_WRITES } })
+    else
+      demand(
+        pool.snapshots.some(({ data }) => data === volume.data),
+        'a restore drops the present data',
+      )
   }
 
   #demandSmallLoss(base: Writes, source: StandbyHost): void {

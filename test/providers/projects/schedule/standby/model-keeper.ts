@@ -161,6 +161,26 @@ export class ModelKeeper {
     return pool.add(source.present(theirs))
   }
 
+  /** It follows `backups/restore`. */
+  #restoreBackup(project: PooledProject, { id, kind, step, from, to }: Move): Progress {
+    const [pool, epoch] = [this.poolOf(project), epochOf(project)]
+    if (step === 'preparing') {
+      const data = this.#model.restored.get(id) ?? NO_WRITES
+      this.volumes.set(id, { data })
+      if (kind !== undefined) pool.live.set(0, { data })
+      return { state: 'checked' }
+    }
+    if (kind === undefined) return { state: 'equal', places: placesAt(id) }
+    const isHolder = epoch > 0 && from === to && pool.live.has(epoch)
+    const last = isHolder ? pool.snapshot(epoch, 'replaced', project.current ?? 0).name : null
+    const base = pool.snapshot(0, 'copy', project.current ?? 0).name
+    return {
+      state: 'equal',
+      places: placesAt(project.standby.pool),
+      epoch: { number: pool.newestEpoch + 1, base, last },
+    }
+  }
+
   #step(project: PooledProject, move: Move): Progress | null {
     const [pool, source] = [this.poolOf(project), this.#model.host(move.from)]
     const offer = (base: ModelSnapshot, last = base): Progress => ({
@@ -174,6 +194,7 @@ export class ModelKeeper {
       return copy === undefined || isTooOld ? failed('the copy is too old') : offer(copy)
     }
     if (this.#host.fault === 'full') return failed('the disk is full')
+    if (move.backup) return this.#restoreBackup(project, move)
     if (!source.isReachable) return null
     // A real host refuses the last pass while a container can write. The model does not, so that this hides no bug of the scheduler.
     const finish = (last: () => Progress): Progress =>

@@ -88,8 +88,9 @@ export class ModelPool {
   retire(project: PooledProject): boolean {
     const lastEnded = epochOf(project) - Number(dataHolderOf(project) === this.#host.name)
     for (const [epoch, { data }] of this.live) {
-      if (epoch > lastEnded) continue
-      if (this.#host.mounted !== null) return false
+      if (epoch > lastEnded || (epoch === 0 && project.move?.backup && project.move.step !== 'starting'))
+        continue
+      if (epoch > 0 && this.#host.mounted !== null) return false
       const last = this.find(project.standby.epochs.find(({ number }) => number > epoch)?.last)
       if (epoch > 0 && last?.data !== data) this.snapshot(epoch, 'unsent', project.current ?? 0)
       this.live.delete(epoch)

@@ -8,6 +8,7 @@ import type { Cluster } from '../../../../../providers/projects/schedule/cluster
 import { deployed } from '../../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../../providers/projects/schedule/presence.ts'
 import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
+import { restoredFromBackup } from '../../../../../providers/projects/schedule/restore-command.ts'
 import {
   type StandbyStatus,
   standbyStatusOf,
@@ -16,8 +17,10 @@ import type { StandbyOrder } from '../../../../../providers/projects/schedule/st
 import { Stopwatch } from '../../../../../providers/projects/schedule/stopwatch.ts'
 import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { content, statusSeen, VOLUME } from '../model.ts'
+import type { ModelBackup } from '../model-backup.ts'
 import { Invariants } from './invariants.ts'
 import { type HostCondition, StandbyHost } from './model-host.ts'
+import { NO_WRITES, type Writes } from './model-pool.ts'
 
 const TICK_MS = 500
 /** The scheduler's rounds are most of the cost of a simulation, so those that only watch a timer are rarer than in an agent. */
@@ -42,6 +45,8 @@ export class StandbyModel {
   readonly random: () => number
   readonly invariants: Invariants = new Invariants(this)
   readonly pools = new Map<string, PoolReport>()
+  /** The data that each restore of a backup brings, by the id of its move. */
+  readonly restored = new Map<string, Writes>()
   project: Project | null = null
   hasQuorum = true
   nowMs = 0
@@ -129,6 +134,18 @@ export class StandbyModel {
 
   command(change: (project: Project, cluster: Cluster) => Project): this {
     return this.#store(change(this.record, this.cluster), 'user')
+  }
+
+  restore(backup: ModelBackup, on?: string): this {
+    const id = this.newId()
+    const next = restoredFromBackup(this.project, { ...backup, id, on }, this.cluster)
+    this.restored.set(id, {
+      before: NO_WRITES,
+      count: 1,
+      atMs: this.nowMs,
+      version: next.move?.backup?.version ?? 0,
+    })
+    return this.#store(next, 'user')
   }
 
   set(name: string, condition: HostCondition): this {

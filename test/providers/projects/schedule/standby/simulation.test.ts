@@ -23,6 +23,7 @@ const TO_REACH = [
     (state) => `shows ${state}`,
   ),
   ...Object.keys(POOL_MOVE_NAMES).map((kind) => `${kind} starting`),
+  ...['in place', 'elsewhere', 'of a lost host'].map((where) => `backup ${where}`),
   ...['rest', 'rollout', 'switchover', 'restore'].map((what) => `death during ${what}`),
 ]
 
@@ -32,7 +33,7 @@ t.test('a project with a standby under random faults and commands', { timeout: 6
   const reached = new Set<string>()
   let failure: string | null = null
   for (let seed = 0; seed < SEEDS && failure === null; seed++) {
-    const simulation = new StandbySimulation(seed)
+    const simulation = new StandbySimulation(seed, seed % 3 === 1)
     const violation = simulation.run()
     failure = violation && `seed ${seed}: ${violation}`
     for (const each of simulation.model.invariants.reached) reached.add(each)

@@ -13,6 +13,7 @@ import {
 } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import type { StandbyWish } from '../../../../../providers/projects/schedule/standby/wish.ts'
 import { seededRandom } from '../../../../seeded-random.ts'
+import { backupOf, type ModelBackup } from '../model-backup.ts'
 import { StandbyViolation } from './invariants.ts'
 import { StandbyModel } from './model.ts'
 import { blackOut, heal, killHolder, loseDisk, repair } from './trials.ts'
@@ -26,8 +27,11 @@ type Actions = Readonly<Record<string, () => unknown>>
 /** One project with a standby under random commands and faults, and then at peace. */
 export class StandbySimulation {
   readonly model: StandbyModel
+  /** Null if no backups are restored. */
+  readonly #backups: ModelBackup[] | null
 
-  constructor(seed: number) {
+  constructor(seed: number, hasBackups = false) {
+    this.#backups = hasBackups ? [] : null
     this.model = new StandbyModel(SIZES[seed % SIZES.length], seededRandom(seed))
   }
 
@@ -100,6 +104,15 @@ export class StandbySimulation {
     if (project === null)
       return { 'deploy anew': () => hosts.every((host) => host.isReachable) && model.deploy(id, wanted) }
     if (isRemoved(project)) return { 'deploy again': () => model.deploy(id, wanted) }
+    if (this.#backups !== null && project.current !== null) {
+      this.#backups.push(backupOf(project))
+      const backup = this.#pick(this.#backups)
+      if (project.move === null && model.random() < (holder.isReachable ? 0.25 : 0.6))
+        return {
+          'restore a backup': () => model.restore(backup),
+          [`restore a backup on ${name}`]: () => model.restore(backup, name),
+        }
+    }
     const run = (change: (project: Project, cluster: Cluster) => Project) => () => model.command(change)
     const redeploy = (wish: StandbyWish) => () =>
       model.deploy(versionOf(project, project.rollout?.to ?? project.current)?.bundle ?? id, wish)
