@@ -45,6 +45,11 @@ export function isRemoved({ wanted }: Project): boolean {
   return wanted === 'removed' || wanted === 'removed-with-data'
 }
 
+/** Tells whether a project is the temporary copy that verifies a backup. */
+export function isVerification({ versions }: Project): boolean {
+  return versions.length > 0 && versions.every(({ shape }) => shape.isolation === 'verification')
+}
+
 /** Returns how many copies should run: the number that autoscaling has chosen, within the bounds of the placement. */
 export function copiesWanted({ placement: { copies }, scaledTo = 0 }: Project): number {
   return Math.min(copies.max, Math.max(copies.min, scaledTo))

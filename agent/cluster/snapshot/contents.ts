@@ -6,7 +6,12 @@ import {
   recordBytes,
   SOURCES_PREFIX,
 } from '../../../consensus/client.ts'
-import { PROJECTS_PREFIX, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
+import {
+  BACKUP_POLICIES_PREFIX,
+  PROJECTS_PREFIX,
+  SECRET_NAMES_PREFIX,
+  SECRETS_PREFIX,
+} from '../../security/secrets/names.ts'
 import { LEVEL, levelOfKey } from '../levels/table.ts'
 
 /** The part of a snapshot that each of the agents' own keys belongs to; null for what belongs to the running cluster. */
@@ -31,6 +36,7 @@ export type RestorePart =
   | 'ttl-keys'
   | 'revoked'
   | 'projects'
+  | 'backups'
   | 'secrets'
   | 'sources'
   | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
@@ -44,6 +50,7 @@ export function partOf({ key, ttlMs }: KeyRecord): RestorePart | null {
   if (ttlMs !== undefined) return null
   if (key.startsWith(SECRETS_PREFIX) || key.startsWith(SECRET_NAMES_PREFIX)) return 'secrets'
   if (key.startsWith(PROJECTS_PREFIX)) return 'projects'
+  if (key.startsWith(BACKUP_POLICIES_PREFIX)) return 'backups'
   if (key.startsWith(SOURCES_PREFIX)) return 'sources'
   return key.startsWith(REVOKED_PREFIX) ? 'revoked' : PART_OF[place]
 }

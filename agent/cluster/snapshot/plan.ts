@@ -13,7 +13,12 @@ import {
 } from '../../../consensus/client.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { counted } from '../../../runtime/words.ts'
-import { PROJECTS_PREFIX, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
+import {
+  BACKUP_POLICIES_PREFIX,
+  PROJECTS_PREFIX,
+  SECRET_NAMES_PREFIX,
+  SECRETS_PREFIX,
+} from '../../security/secrets/names.ts'
 import { decideAuthority } from '../../security/tls/restore.ts'
 import type { ClusterLevel } from '../levels/cluster-level.ts'
 import { LEVEL } from '../levels/table.ts'
@@ -24,6 +29,7 @@ import type { Archive } from './archive.ts'
 import type { Contents, RestorePart } from './contents.ts'
 import { areSame, type PartDecision, type PartOutcome, type RestoreTarget } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
+import { decidePolicies, needsOfPolicies } from './policies.ts'
 import { decideProjects, sealedNamesIn } from './projects.ts'
 import { decideSecrets, readableIn } from './secrets.ts'
 import { decideSources, secretsOfSources } from './sources.ts'
@@ -34,9 +40,9 @@ const OVERFULL_SHARE = 1.25
 const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
 const NOT_IN_OLD_ARCHIVES: readonly RestorePart[] = ['ttl-keys', 'revoked', 'autopilot']
-const LISTED_IF_ANY: readonly RestorePart[] = ['features', 'projects', 'sources', 'secrets']
+const LISTED_IF_ANY: readonly RestorePart[] = ['features', 'projects', 'backups', 'sources', 'secrets']
 /** What features keep, but a restore weighs as parts of their own. */
-const APART = [SECRETS_PREFIX, SECRET_NAMES_PREFIX, PROJECTS_PREFIX, SOURCES_PREFIX]
+const APART = [SECRETS_PREFIX, SECRET_NAMES_PREFIX, PROJECTS_PREFIX, BACKUP_POLICIES_PREFIX, SOURCES_PREFIX]
 const NEVER_SAVED = [
   'sessions and locks',
   'leases',
@@ -180,18 +186,23 @@ function decide(
   }
 }
 
-/** Projects and sources name sealed values, so what becomes of each depends on the others. */
+/** Projects, backup policies and sources name sealed values, so what becomes of each depends on the others. */
 function decideSealed(
   contents: Contents,
   target: RestoreTarget,
   { ring }: RestoreContext,
-): Record<'projects' | 'sources' | 'secrets', PartDecision> {
+): Record<'projects' | 'backups' | 'sources' | 'secrets', PartDecision> {
   const [savedProjects, savedSources] = [contents.records('projects'), contents.records('sources')]
-  const needs = { sealedNames: sealedNamesIn(savedProjects), secrets: secretsOfSources(savedSources) }
+  const ofPolicies = needsOfPolicies(contents.records('backups'), target)
+  const needs = {
+    sealedNames: [...sealedNamesIn(savedProjects), ...ofPolicies.sealedNames],
+    secrets: [...secretsOfSources(savedSources), ...ofPolicies.secrets],
+  }
   const secrets = decideSecrets(contents.records('secrets'), target, ring, needs)
   const readable = readableIn('refusal' in secrets ? [] : secrets.records, ring)
   const { keptSources, ...projects } = decideProjects(savedProjects, target, readable)
-  return { projects, sources: decideSources(savedSources, target, keptSources, readable), secrets }
+  const backups = decidePolicies(contents.records('backups'), target, readable)
+  return { projects, backups, sources: decideSources(savedSources, target, keptSources, readable), secrets }
 }
 
 /** A revocation cannot be undone and may cost the quorum, so only `constellation revoke` puts a member out. */

@@ -1,7 +1,8 @@
 import { type KeyRecord, keyToText } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
 import type { Project } from '../../../providers/projects/project.ts'
-import { isRemoved, liveVersions, sourcesOf } from '../../../providers/projects/record.ts'
+import { isRemoved, isVerification, liveVersions, sourcesOf } from '../../../providers/projects/record.ts'
+import { withRestoreEnded } from '../../../providers/projects/schedule/restoring.ts'
 import { PROJECT_EXAMPLE, sealedNamesOf } from '../../../providers/projects/store.ts'
 import type { Version } from '../../../providers/projects/version.ts'
 import { counted } from '../../../runtime/words.ts'
@@ -16,19 +17,20 @@ interface ProjectsVerdict extends PartOutcome {
 
 /** The names of the sealed values that these records of projects refer to. */
 export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] {
-  return projectsIn(records).flatMap((project) => sealedNamesOf(project))
+  return projectsIn(records.flatMap(withoutBackupWork)).flatMap((project) => sealedNamesOf(project))
 }
 
 /**
  * The records of projects replace those of the cluster. But files that no record names are deleted within seconds, so the cluster
  * keeps its own record of a project where that of the snapshot could not run. It also keeps that of a project with a standby, because
- * an old record may name a former holder, or volumes from before a conversion.
+ * an old record may name a former holder, or volumes from before a conversion, and that of a project whose data a backup has replaced.
  */
 export function decideProjects(
-  saved: readonly KeyRecord[],
+  part: readonly KeyRecord[],
   { view }: RestoreTarget,
   readable: Readable,
 ): ProjectsVerdict {
+  const saved = part.flatMap(withoutBackupWork)
   const present = view.kvList(PROJECTS_PREFIX)
   const [theirs, ours] = [projectsIn(saved), projectsIn(present).filter((project) => !isRemoved(project))]
   const canRun = (project: Project): boolean =>
@@ -37,9 +39,16 @@ export function decideProjects(
   const pooled = projectsIn(present).filter(
     ({ name, standby }) => standby ?? theirs.find((each) => each.name === name)?.standby,
   )
-  const others = ours.filter(({ name }) => !pooled.some((each) => each.name === name))
+  const earlier = new Map(projectsIn(part).map((project) => [project.name, project]))
+  const isPooled = ({ name }: Project): boolean => pooled.some((each) => each.name === name)
+  const refilled = projectsIn(present).filter(
+    (project) => !isPooled(project) && isRestoredSince(earlier.get(project.name), project),
+  )
+  const others = ours.filter(
+    (project) => !isPooled(project) && !refilled.some(({ name }) => name === project.name),
+  )
   const spared = others.filter(({ name }) => broken.has(name))
-  const kept = [...spared, ...pooled]
+  const kept = [...spared, ...pooled, ...refilled]
   const isKept = (record: KeyRecord): boolean => kept.some(({ name }) => name === nameOf(record))
   const records = [...saved.filter((record) => !isKept(record)), ...present.filter(isKept)]
 
@@ -62,6 +71,10 @@ export function decideProjects(
       ...named(
         'kept as they are, because with a standby only the present record says where the data are',
         pooled.map(({ name }) => name),
+      ),
+      ...named(
+        'kept as they are, because of a restore from a backup',
+        refilled.map(({ name }) => name),
       ),
       ...named(
         'dropped from this cluster',
@@ -88,6 +101,29 @@ export function decideProjects(
       ),
     ],
   }
+}
+
+/** Tells whether only the present record knows how far the restore of a backup has got, or where it has put the data. */
+function isRestoredSince(saved: Project | undefined, present: Project): boolean {
+  if (present.move?.backup || saved?.move?.backup || isVerification(present)) return true
+  const restoresOf = ({ homes, formerHomes = [] }: Project): ReadonlySet<string> =>
+    new Set([...homes, ...formerHomes].flatMap(({ restoredBy }) => restoredBy ?? []))
+  return saved !== undefined && !restoresOf(present).isSubsetOf(restoresOf(saved))
+}
+
+/** Leaves out a verification, and ends the restore of a backup, which would otherwise replace the data again. */
+function withoutBackupWork(record: KeyRecord): readonly KeyRecord[] {
+  const [project] = projectsIn([record])
+  if (project !== undefined && isVerification(project)) return []
+  if (project?.move?.backup === undefined) return [record]
+  if (project.current === null) return []
+  const ended =
+    project.move.step === 'starting'
+      ? { ...project, move: null }
+      : withRestoreEnded(project, 'given-up', 'a snapshot of the cluster was restored', {
+          nowMs: project.move.sinceMs,
+        })
+  return [{ ...record, value: Buffer.from(JSON.stringify(ended)) }]
 }
 
 /** A record that this release cannot read is left out here, and restored as it is. */

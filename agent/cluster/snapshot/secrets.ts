@@ -15,7 +15,7 @@ import {
 
 const OR_KEEP = 'or go on without them with --secrets keep (?secrets=keep over HTTP)'
 
-/** What the restored records of projects and sources refer to. */
+/** What the restored records of projects, backup policies and sources refer to. */
 export interface Needs {
   readonly sealedNames: readonly string[]
   /** Names of `constellation secrets`. */

@@ -52,7 +52,7 @@ export function withRestoreEnded(
   project: Project,
   result: ChangeOutcome['result'],
   reason: string,
-  { nowMs }: Cluster,
+  { nowMs }: Pick<Cluster, 'nowMs'>,
 ): Project {
   const { move, current } = project
   if (move?.backup === undefined) return project

@@ -183,6 +183,7 @@ export const DeployPlan = Type.Object({
     }),
   ),
   survival: Type.Optional(SurvivalPlan),
+  backup: Type.Optional(Type.String({ description: 'What the backups of its local data lack' })),
   adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
   secrets: Names,
   sources: Type.Optional(
@@ -397,6 +398,11 @@ export const SecretList = Type.Object({
       by: Type.String(),
       usedBy: Names,
       sources: Names,
+      backups: Type.Optional(
+        Type.Array(Type.String(), {
+          description: 'The projects with a backup target that uses it; `_cluster` for the cluster',
+        }),
+      ),
       isLocked: flag('No cluster key of this node opens its value'),
     }),
   ),

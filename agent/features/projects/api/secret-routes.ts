@@ -1,5 +1,6 @@
 import { randomUUID, timingSafeEqual } from 'node:crypto'
 import type { CallOptions } from '../../../../consensus/client.ts'
+import { CLUSTER_POLICY } from '../../../../providers/projects/backups/policy.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { liveVersions } from '../../../../providers/projects/record.ts'
@@ -32,7 +33,7 @@ export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: ()
     method: 'GET',
     url: '/api/v1/secrets',
     permission: 'project:read',
-    summary: 'The names of the secrets, and which projects and sources use them.',
+    summary: 'The names of the secrets, and which projects, sources and backup targets use them.',
     query: query({ name: 'Only the secret with this name' }),
     responses: { 200: { description: 'OK', json: SecretList } },
     async answer(request, reply): Promise<SecretList> {
@@ -52,7 +53,15 @@ export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: ()
         if (record === undefined) return []
         const usedBy = usersOf(records, name).map((project) => project.name)
         const sources = records.sourcesUsing(name).toSorted()
-        return { name, at: record.at, by: record.by, usedBy, sources, isLocked: isLocked(records, name) }
+        return {
+          name,
+          at: record.at,
+          by: record.by,
+          usedBy,
+          sources,
+          backups: policiesUsing(records, name),
+          isLocked: isLocked(records, name),
+        }
       })
       return { secrets: secrets.sort(byName), mayBeStale }
     },
@@ -86,12 +95,12 @@ export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: ()
     method: 'DELETE',
     url,
     permission: 'project:write',
-    summary: 'Remove a secret that no project or source uses.',
+    summary: 'Remove a secret that no project, source or backup target uses.',
     responses: {
       200: { description: 'It is removed' },
       404: 'There is no such secret',
       409: 'Others keep writing',
-      422: 'A project or a source uses it',
+      422: 'A project, a source or a backup target uses it',
     },
     answer: answering((request, reply) => remove(records, nameIn(request), operationCall(reply))),
   })
@@ -158,6 +167,12 @@ function remove(records: SecretRecords, name: string, call: CallOptions): Promis
         `the secret "${name}" is used by the source "${source}"; ${remedy}`,
       )
     }
+    const [policy] = policiesUsing(records, name)
+    if (policy !== undefined) {
+      const command = policy === CLUSTER_POLICY ? 'snapshot backup' : `projects backup ${policy}`
+      const remedy = `give the target another one, or remove it with \`constellation ${command} --remove TARGET\``
+      throw new ProjectError('PRJ_REFUSED', `the secret "${name}" is used by a backup target; ${remedy}`)
+    }
     return { answer: undefined, operations: [{ verb: 'delete', key: store.prefixes.secrets + name }] }
   }
   return commit(records, null, decide, call)
@@ -173,4 +188,11 @@ function usersOf({ store }: ProjectRecords, secret: string): readonly Project[] 
     return isUsed && !wanted.startsWith('removed')
   }
   return [...store.projects.values.values()].filter(uses).sort(byName)
+}
+
+/** Returns the names of the backup policies with a target that logs in with this secret. */
+function policiesUsing({ store }: ProjectRecords, secret: string): string[] {
+  return [...store.backups.values.values()]
+    .flatMap(({ name, targets }) => (targets.some((target) => target.secret === secret) ? name : []))
+    .sort()
 }

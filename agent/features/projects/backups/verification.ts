@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
+import { isVerification } from '../../../../providers/projects/record.ts'
 import { removed } from '../../../../providers/projects/schedule/commands.ts'
 import type { TaskOutcome } from '../../../../providers/schedules/job.ts'
 import { failureOf, type RunContext } from '../../../../providers/schedules/job-runner.ts'
@@ -82,12 +83,8 @@ function removeCopy(context: BackupsContext, name: string, signal: AbortSignal):
   return commit(context, name, decide, { signal })
 }
 
-function isRemovable({ versions, wanted }: Project): boolean {
-  return (
-    wanted !== 'removed-with-data' &&
-    versions.length > 0 &&
-    versions.every(({ shape }) => shape.isolation === 'verification')
-  )
+function isRemovable(project: Project): boolean {
+  return project.wanted !== 'removed-with-data' && isVerification(project)
 }
 
 function copyNameOf(policy: string, runId: string): string {

@@ -27,11 +27,17 @@ export function runList(io: CliIo, options: ClientOptions): Promise<void> {
   return show(io, options, SECRETS_PATH, ({ secrets }: SecretList) => [
     ...renderTable(
       ['NAME', 'SET', 'BY', 'USED BY'],
-      secrets.map(({ name, at, by, usedBy, sources, isLocked }) => [
+      secrets.map(({ name, at, by, usedBy, sources, backups = [], isLocked }) => [
         name,
         isLocked ? `${localTime(at)}, locked` : localTime(at),
         by,
-        cell([...usedBy, ...sources.map((source) => `files/${source}`)].join(',')),
+        cell(
+          [
+            ...usedBy,
+            ...sources.map((source) => `files/${source}`),
+            ...backups.map((policy) => `backup/${policy}`),
+          ].join(','),
+        ),
       ]),
       'no secrets',
     ),

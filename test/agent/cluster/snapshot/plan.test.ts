@@ -4,7 +4,13 @@ import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
 import { planRestore, type ReplicaNode } from '../../../../agent/cluster/snapshot/plan.ts'
-import { kindOf, nameOf, PROJECTS_PREFIX, TOKEN_SECRETS } from '../../../../agent/security/secrets/names.ts'
+import {
+  BACKUP_POLICIES_PREFIX,
+  kindOf,
+  nameOf,
+  PROJECTS_PREFIX,
+  TOKEN_SECRETS,
+} from '../../../../agent/security/secrets/names.ts'
 import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
 import {
@@ -404,4 +410,52 @@ t.test('the cluster keeps its record of a project that has or had a standby', as
     [parts.find(({ part }) => part === 'projects'), warnings],
     [{ outcome: 'kept', detail: /standby.*"shop"$/ }, []],
   )
+})
+
+t.test('no record comes back that would undo or repeat the restore of a backup', async (t) => {
+  const shop = (bundle: string, more: object = {}) =>
+    project('shop', bundle, KEY, {}, { outcomes: [], ...more })
+  const restored = (restoredBy: string) => ({ homes: [{ node: 'n1', places: {}, restoredBy }] })
+  const move = {
+    id: 'm',
+    from: 'n1',
+    to: 'n1',
+    step: 'copying',
+    sinceMs: 1,
+    backup: { version: 1, target: { password: 'p' } },
+  }
+  const password = sealedAs('project-secret/p', KEY)
+  const present = shop('now', restored('b'))
+  t.same(projectsAfter(shop('old'), { present }), ['now'])
+  t.same(projectsAfter(shop('old', restored('a')), { present }), ['now'])
+  t.same(projectsAfter(shop('old', restored('b')), { present }), ['old'], 'both name the same data')
+  t.same(projectsAfter(shop('old'), { present: [...shop('now', { move }), password] }), ['now'])
+  t.same(projectsAfter(shop('old', { move }), { present: shop('now') }), ['now'])
+  t.same(projectsAfter(shop('old', { move, current: null }), {}), [''])
+  const ended = plan(shop('old', { move })).records.find(({ key }) => key.startsWith(PROJECTS))
+  t.match(JSON.parse(String(ended?.value)), { move: null, outcomes: [{ result: 'given-up' }] })
+  const verification = project('shop-verify-1', 'v', KEY, { shape: { isolation: 'verification' } })
+  t.same(projectsAfter(verification, {}), [''])
+  t.same(projectsAfter([], { present: verification }), ['v'], 'its run still has to remove it')
+})
+
+t.test('the cluster keeps its backup policies with their passwords, and gains the others', async (t) => {
+  const policy = (name: string, password: string, key: Uint8Array) => [
+    record(
+      BACKUP_POLICIES_PREFIX + name,
+      JSON.stringify({ name, password, targets: [{ id: 't', address: 'n3', password, everyMs: 1 }] }),
+    ),
+    sealedAs(`project-secret/${password}`, key),
+  ]
+  const present = [...policy('shop', 'now', KEY), ...policy('wiki', 'own', KEY)]
+  const saved = [...policy('shop', 'old', OLD_KEY), ...policy('blog', 'gained', OLD_KEY)]
+  const { records, report } = plan(saved, { present, oldKey: OLD_KEY, secrets: 'restore' })
+  const passwords = records
+    .filter(({ key }) => key.startsWith(BACKUP_POLICIES_PREFIX))
+    .map(({ value }) => JSON.parse(String(Buffer.from(value))).password)
+  t.same(passwords, ['now', 'own', 'gained'])
+  for (const each of passwords) t.ok(records.some(({ key }) => key === kindOf(`project-secret/${each}`).key))
+  t.match(report.warnings, [/continues the scheduled backups of "blog"/])
+  t.throws(() => plan(saved, { present, isOwn: true }), /--old-key-file/)
+  t.match(plan(saved, { present, isOwn: true, secrets: 'keep' }).report.warnings, [/"blog" lack a password/])
 })
