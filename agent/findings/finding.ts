@@ -74,7 +74,7 @@ export function isFinding(value: unknown): value is Finding {
 /** What `doctor` says about a check without findings. `skip`: the feature is off, or could not be looked at. */
 export interface Summary {
   readonly check: string
-  readonly status: 'ok' | 'skip'
+  readonly status: 'ok' | 'skip' | 'hint'
   readonly message: string
 }
 
@@ -86,4 +86,9 @@ export function ok(check: string, message: string): Summary {
 /** The line of a check that was not made. */
 export function skipped(check: string, message: string): Summary {
   return { check, status: 'skip', message }
+}
+
+/** A line of advice about something that may be intended. It is no finding, so it changes no verdict and notifies nobody. */
+export function hint(check: string, message: string): Summary {
+  return { check, status: 'hint', message }
 }

@@ -71,6 +71,9 @@ export const NEW_JOB: JobState = { running: null, tasks: {} }
 const NEW_TASK: TaskState = { isRequested: false, last: null, lastOk: null, failures: 0 }
 /** A result that lies further in the future was recorded by a wrong clock, and must not put off the next run. */
 const SKEW_MS_MAX = 600_000
+/** How late a task may be before that is a fault: one interval, within these bounds. Tasks take turns, and wait for deploys. */
+const LATE_MS = { min: 120_000, max: 7_200_000 }
+const RUN_MS_MAX = 12 * 3_600_000
 
 export function taskStateOf({ tasks }: JobState, key: string): TaskState {
   return tasks[key] ?? NEW_TASK
@@ -79,6 +82,15 @@ export function taskStateOf({ tasks }: JobState, key: string): TaskState {
 /** Returns the first scheduled time that no successful run has covered; null without a schedule. */
 export function owedSinceMs({ schedule, sinceMs }: JobTask, { lastOk }: TaskState): number | null {
   return schedule && (lastOk === null ? sinceMs : timeAfter(schedule, lastOk.startedMs))
+}
+
+/** Returns for how long a task has lacked a successful run, if that is too long; otherwise null. A first attempt gets time to end. */
+export function overdueMs(task: JobTask, job: JobState, nowMs: number): number | null {
+  const [state, { running }] = [taskStateOf(job, task.key), job]
+  if (running?.tasks.includes(task.key) && state.failures === 0 && nowMs - running.startedMs < RUN_MS_MAX)
+    return null
+  const lateMs = nowMs - (owedSinceMs(task, state) ?? nowMs)
+  return lateMs > Math.min(Math.max(task.schedule?.everyMs ?? 0, LATE_MS.min), LATE_MS.max) ? lateMs : null
 }
 
 /** Returns when a task should run next, which may be in the past; null if it waits for a request. */

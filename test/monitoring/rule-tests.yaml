@@ -196,6 +196,14 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ConstellationStrangerRefused",alertstate="firing"})
         eval_time: 40m
         exp_samples: [{ labels: '{job="constellation-ill"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'constellation_project_backup_overdue_seconds{job="constellation-well"}', values: 0x60 }
+      - { series: 'constellation_project_backup_overdue_seconds{job="constellation-ill"}', values: 7300+60x60 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ConstellationProjectBackupOverdue",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{job="constellation-ill"}', value: 1 }]
   - interval: 4m
     input_series:
       - { series: 'constellation_backup_last_success_timestamp_seconds{job="constellation-well"}', values: 9000x410 }

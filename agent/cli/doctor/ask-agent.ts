@@ -40,7 +40,7 @@ export async function askAgent(client: ApiClient): Promise<Examination> {
   if (![findings, hidden].every((list) => Array.isArray(list) && list.every(isFinding))) throw stranger
   const summaries = records(checks).map(({ check, status, message }) => ({
     check: String(check),
-    status: status === 'ok' ? 'ok' : 'skip',
+    status: status === 'ok' || status === 'hint' ? status : 'skip',
     message: String(message),
   }))
   return { node: String(node), findings, hidden, checks: summaries } as Examination

@@ -12,7 +12,7 @@ export function rowsOf(
 ): readonly Row[] {
   const troubled = new Set([...findings, ...hidden].map(({ check }) => check))
   const rank = ({ check }: Summary) => (order.includes(check) ? order.indexOf(check) : order.length)
-  const well = checks.filter(({ check, status }) => status === 'skip' || !troubled.has(check))
+  const well = checks.filter(({ check, status }) => status !== 'ok' || !troubled.has(check))
   // The findings come last, where a terminal shows them without scrolling.
   return [...well.sort((a, b) => rank(a) - rank(b)), ...findings.map(rowOf)]
 }

@@ -1,8 +1,12 @@
+import { backupJobOf } from '../../../providers/projects/backups/policy.ts'
+import type { BackupTask } from '../../../providers/projects/backups/tasks.ts'
 import type { PoolStatus } from '../../../providers/projects/data/standby/status.ts'
 import type { ChangeOutcome } from '../../../providers/projects/project.ts'
+import { isVerification } from '../../../providers/projects/record.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStatus } from '../../../providers/projects/schedule/summary.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
+import { type JobState, NEW_JOB, overdueMs, taskStateOf } from '../../../providers/schedules/job.ts'
 import { MetricGroup, type Series } from '../../../runtime/metrics.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
@@ -10,6 +14,10 @@ import type { Host } from '../../contract/host.ts'
 const summaryModule = onFirstUse<typeof import('../../../providers/projects/schedule/summary.ts')>(
   import.meta,
   '../../../providers/projects/schedule/summary.ts',
+)
+const tasksModule = onFirstUse<typeof import('../../../providers/projects/backups/tasks.ts')>(
+  import.meta,
+  '../../../providers/projects/backups/tasks.ts',
 )
 
 const RESULTS: readonly ChangeOutcome['result'][] = ['done', 'failed', 'given-up']
@@ -25,9 +33,9 @@ export function setUpMetrics(
   const summed = (seriesOf: (summary: ProjectStatus, name: string) => Series) => (): readonly Series[] => {
     if (store.projects.values.size === 0) return []
     const cluster = clusterOf()
-    return cluster.projects.map((each) =>
-      seriesOf(summaryModule().summaryOf(each, cluster), host.isAccessOff() ? each.name : ''),
-    )
+    return cluster.projects
+      .filter((each) => !isVerification(each))
+      .map((each) => seriesOf(summaryModule().summaryOf(each, cluster), host.isAccessOff() ? each.name : ''))
   }
   const unnamed = 'With access control the label is empty, and the value is the sum.'
   group.readGauges(
@@ -119,5 +127,50 @@ export function setUpPoolMetrics(
     "Size of the pool's loop file on this host.",
     'sum',
     ({ space }) => space?.sizeBytes ?? null,
+  )
+}
+
+/** Publishes how the backups are doing. Every node shows the same gauges. */
+export function setUpBackupMetrics(
+  host: Pick<Host, 'metrics' | 'isAccessOff'>,
+  { backups, jobs }: { readonly [Name in 'backups' | 'jobs']: Pick<ProjectStore[Name], 'values'> },
+  clusterOf: () => Cluster,
+): void {
+  const group = new MetricGroup(host.metrics, 'constellation_project_')
+  type Reading = (task: BackupTask, job: JobState, nowMs: number) => number | null
+  const add = (name: string, help: string, worstOf: typeof Math.min, readMs: Reading): void =>
+    group.readGauges(
+      name,
+      `${help} With access control the label is empty, and the value is the worst.`,
+      ['project'],
+      () => {
+        if (backups.values.size === 0) return []
+        const [cluster, series] = [clusterOf(), new Map<string, number>()]
+        for (const policy of backups.values.values()) {
+          const job = jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB
+          for (const task of tasksModule().backupTasksOf(policy, job, cluster)) {
+            const [label, ms] = [host.isAccessOff() ? policy.name : '', readMs(task, job, cluster.nowMs)]
+            if (ms !== null) series.set(label, worstOf(ms / 1000, series.get(label) ?? ms / 1000))
+          }
+        }
+        return [...series]
+      },
+    )
+  for (const [kind, noun] of [
+    ['backup', 'backup'],
+    ['verify', 'verification'],
+  ])
+    add(
+      `${noun}_last_success_timestamp_seconds`,
+      `Start of the last good ${noun} on the target where that is oldest, Unix time; 0 if a scheduled one has never succeeded.`,
+      Math.min,
+      (task, job) =>
+        task.kind === kind ? (taskStateOf(job, task.key).lastOk?.startedMs ?? (task.schedule && 0)) : null,
+    )
+  add(
+    'backup_overdue_seconds',
+    'How long a scheduled backup or verification is overdue; 0 if none is. The project `_cluster` is the cluster itself.',
+    Math.max,
+    (task, job, nowMs) => overdueMs(task, job, nowMs) ?? 0,
   )
 }

@@ -8,7 +8,7 @@ import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFindings } from './findings/findings.ts'
 import { setUpLogs } from './logs/part.ts'
-import { setUpMetrics, setUpPoolMetrics } from './metrics.ts'
+import { setUpBackupMetrics, setUpMetrics, setUpPoolMetrics } from './metrics.ts'
 import type { ProjectsOptions } from './settings.ts'
 import { backupOperations, setUpOwnBackups } from './wiring/backups.ts'
 import { setUpData } from './wiring/data.ts'
@@ -54,5 +54,6 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpLogs(host, store)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)
+  setUpBackupMetrics(host, store, scheduling.clusterOf)
   setUpPoolMetrics(host, data.ownPools)
 }

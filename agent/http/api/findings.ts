@@ -36,7 +36,7 @@ const FindingsSchema = Type.Object({
     description: 'Effects of other findings',
   }),
   checks: Type.Array(
-    Type.Object({ check: Type.String(), status: Type.Enum(['ok', 'skip']), message: Type.String() }),
+    Type.Object({ check: Type.String(), status: Type.Enum(['ok', 'skip', 'hint']), message: Type.String() }),
   ),
 })
 

@@ -99,6 +99,14 @@ groups:
           summary: A node has no recent backup.
           description: 'The scheduled snapshots of {{ $labels.node }} have not succeeded for 26 hours, or not since its start.'
           runbook: docs/operations/monitoring/alerts.md#constellationbackupold
+      - alert: ConstellationProjectBackupOverdue
+        expr: min by (job, project) (constellation_project_backup_overdue_seconds) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A scheduled backup or verification has not succeeded.
+          description: 'A backup or verification{{ with $labels.project }} of {{ . }}{{ end }} is {{ $value | humanizeDuration }} overdue.'
+          runbook: docs/operations/monitoring/alerts.md#constellationprojectbackupoverdue
       - alert: ConstellationCatalogDiffers
         expr: |-
           count by (job) (count_values by (job) ("digest", constellation_catalog_digest)) > 1

@@ -57,7 +57,7 @@ export async function demandPresent(
   const isRecorded = project.homes.some((home) => home.node === node && key in home.places)
   const anew = `To go on with the rest of the data: sudo constellation projects move ${project.name} ${node} --existing; with none: --empty`
   const remedy = isRecorded
-    ? `Restore it, and the project starts. ${anew}`
+    ? `Put it back, and the project starts. To restore the newest backup: sudo constellation projects restore ${project.name}. ${anew}`
     : 'Create it there, or choose another host'
   const missing = noData(`${placeText(place)} is missing on ${node}. ${remedy}`)
   if ('volume' in place) {

@@ -141,7 +141,7 @@ function withData(project: Project, move: Move, source: Assignment | undefined, 
   if (reason !== null)
     throw new ProjectError(
       'PRJ_NO_DATA',
-      `the data of "${project.name}" cannot be copied: ${reason}. Bring them back, restore a backup on ${move.to} and add --existing, or add --empty to begin without them`,
+      `the data of "${project.name}" cannot be copied: ${reason}. Bring them back, restore a backup with \`constellation projects restore ${project.name} --on ${move.to}\`, put your own copy on ${move.to} and add --existing, or add --empty to begin without them`,
     )
   const had =
     project.assignments.find(({ node }) => node === move.to) ?? newAssignment(move.to, cluster.nowMs)

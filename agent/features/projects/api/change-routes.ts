@@ -224,6 +224,6 @@ async function dataFor(
   if (found !== undefined) return { places: found.places }
   const why = silent.includes(to)
     ? 'does not answer; try again'
-    : `has no data of "${project.name}"; put them there, or begin without them with --empty`
+    : `has no data of "${project.name}"; restore a backup with \`constellation projects restore ${project.name}\`, put them there, or begin without them with --empty`
   throw new ProjectError('PRJ_NO_DATA', `${JSON.stringify(to)} ${why}`)
 }

@@ -32,6 +32,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
       plan.data.map(({ key, text }) => [dataName(key), text]),
     ),
     ...section('Survives', plan.survival?.lines ?? []),
+    ...section('Backup', plan.backup === undefined ? [] : [plan.backup]),
     ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
     ...section(
       'Sources',

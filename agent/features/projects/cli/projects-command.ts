@@ -141,7 +141,7 @@ function moveCommand(io: CliIo): Command {
         'start there with the data that it has, such as a restored backup, as when their host is lost',
       ).conflicts('empty'),
     )
-    .option('--empty', 'start there without the data, as when their host is lost for good')
+    .option('--empty', 'if `constellation projects restore` has no backup: start there without the data')
     .option(...YES_OPTION)
     .action(async (name: string, to: string, options: MoveOptions) =>
       (await changes()).runMove(io, name, to, options),

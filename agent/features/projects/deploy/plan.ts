@@ -12,6 +12,7 @@ import { notesOnChecks } from '../../../../providers/projects/spec/health.ts'
 import { sealedNamesOf } from '../../../../providers/projects/store.ts'
 import type { DeployPlan, Refusal } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import { backupGapOf } from '../findings/rules/backups.ts'
 import {
   type PlanRemarks,
   surveyRemarks,
@@ -21,7 +22,7 @@ import {
 } from './adoption.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
 import { type DeployChange, dataEffects, serviceEffects } from './effects.ts'
-import { dataRemarks } from './image-volumes.ts'
+import { dataRemarks, knownItems } from './image-volumes.ts'
 import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import type { WriteDecision } from './records.ts'
 import { roomRefusal } from './sealed.ts'
@@ -69,7 +70,9 @@ export function planOf(
     digest: digestOf(inquiry, facts, change.next),
     images: structuredClone(inquiry.pinned.images),
   }
-  const answer = { ...facts, notes, refusals, confirmation } as DeployPlan
+  const hasData = knownItems(inquiry, change.version).some(({ scope }) => scope === 'local')
+  const backup = hasData && backupGapOf(context.store.backups.values.get(name), name)
+  const answer = { ...facts, ...(backup && { backup }), notes, refusals, confirmation } as DeployPlan
   if (facts.changesNothing) return { answer }
   const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []
   return { answer, project: change.next, operations: [...operations, ...change.operations] }
@@ -142,7 +145,7 @@ function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluste
     ),
     next.placement.isOnce &&
       change.version.shape.data.length > 0 &&
-      `with --once a container is started again after \`docker stop\`, so for a backup use \`constellation projects stop ${next.name}\``,
+      `with --once a container is started again after \`docker stop\`, so for a backup by another program use \`constellation projects stop ${next.name}\``,
     old?.wanted === 'stopped' && 'the project is stopped, and this starts it',
     old?.follows !== undefined &&
       old.follows.source !== next.follows?.source &&

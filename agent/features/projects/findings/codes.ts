@@ -30,7 +30,7 @@ export const PROJECT_CODES = {
     meaning:
       'A project is tied to a host by its data or by `--on`, and that host is away or runs no projects. Nothing starts elsewhere. This is a warning while other copies serve.',
     remedy:
-      'Bring the host back. If it is lost for good, the finding has the `constellation projects move` that starts the project on another host.',
+      'Bring the host back. If it is lost for good, the finding has the `constellation projects restore` or `move` that starts the project on another host.',
   },
   'project-takeover-waits': {
     check: 'projects',
@@ -100,7 +100,7 @@ export const PROJECT_CODES = {
     meaning:
       'A host does not start its copy, because data that it should have are missing, or were left behind by a move.',
     remedy:
-      '`constellation projects NAME` says which data, and how to go on with newer ones on another host. If they are missing, run `sudo constellation projects stop NAME`, so that it does not start on a part of them, put them back, and run `sudo constellation projects start NAME`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
+      '`constellation projects NAME` says which data, and how to go on with newer ones on another host. If they are missing, `sudo constellation projects restore NAME` brings back the newest backup. To put them back by hand, run `sudo constellation projects stop NAME`, so that it does not start on a part of them, copy them, and run `sudo constellation projects start NAME`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
   },
   'project-files-missing': {
     check: 'projects',
@@ -170,6 +170,60 @@ export const PROJECT_CODES = {
       'Somebody has run `docker compose up` or `run` under the name of a deployed project. Compose replaces the live containers with ones that mount the folders beside its file, and the agent then puts its own back. On a host of the project the finding stays for an hour, or until the next version or a restart of the agent.',
     remedy:
       'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead. Look beside the Compose file for data that were written meanwhile, and remove leftover containers with `docker rm -f`.',
+  },
+  'project-backup-failed': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'The last backup of a project to one of its targets has failed. A scheduled backup is retried after a minute, and then at growing intervals.',
+    remedy:
+      '`constellation projects backups NAME` says why. Correct that, and run `sudo constellation projects backup NAME`.',
+  },
+  'project-backup-overdue': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 30_000,
+    dependsOn: STALE,
+    meaning:
+      'A scheduled backup of a project is late by more than its interval (at least two minutes, at most two hours), or has run for 12 hours.',
+    remedy:
+      '`constellation projects backups NAME` says what it waits for. It starts by itself once that has ended.',
+  },
+  'project-backup-unverified': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 30_000,
+    dependsOn: STALE,
+    meaning:
+      'The newest backup of a project could not be restored or did not get healthy, or its scheduled verification is overdue.',
+    remedy:
+      '`constellation projects backups NAME` says why. Correct that, create a new backup, and run `sudo constellation projects backup NAME --verify`.',
+  },
+  'project-backup-same-host': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'All backup targets of a project name the host that has its data, for example after a move. The loss of that host would destroy both.',
+    remedy:
+      'Add a target elsewhere with `sudo constellation projects backup NAME --to TARGET`, or move the project.',
+  },
+  'cluster-backup-failed': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'The last backup of the cluster to one of its targets has failed. A scheduled backup is retried after a minute, and then at growing intervals.',
+    remedy:
+      '`sudo constellation snapshot backups` says why. Correct that, and run `sudo constellation snapshot backup`.',
+  },
+  'cluster-backup-overdue': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 30_000,
+    dependsOn: STALE,
+    meaning:
+      'A scheduled backup of the cluster is late by more than its interval (at least two minutes, at most two hours), or has run for 12 hours.',
+    remedy:
+      '`sudo constellation snapshot backups` says what it waits for. It needs a host that runs projects.',
   },
   'project-unknown': {
     check: 'projects',

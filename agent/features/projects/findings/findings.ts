@@ -1,8 +1,10 @@
 import type { DockerSource } from '../../../../providers/docker/source.ts'
+import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
 import { LABELS, RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
 import { findCompose } from '../../../../providers/projects/runner/plan/compose-program.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { NEW_JOB } from '../../../../providers/schedules/job.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { counted } from '../../../../runtime/words.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
@@ -18,12 +20,13 @@ const projectFindingsModule = onFirstUse<typeof import('./project-findings.ts')>
   import.meta,
   './project-findings.ts',
 )
+const backupsModule = onFirstUse<typeof import('./rules/backups.ts')>(import.meta, './rules/backups.ts')
 
 const COMPOSE_LOOK_MS = 10_000
 
 /** Adds what is wrong with projects, and with this host if it runs them. */
 export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => Cluster): void {
-  const { projects } = store
+  const { projects, backups, jobs } = store
   host.findings.add({
     isShared: true,
     find: () => {
@@ -38,6 +41,20 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
     summaries: () =>
       projects.values.size === 0 ? [] : [ok('projects', counted(projects.values.size, 'project'))],
     onChange: (listener) => store.onChange(listener),
+  })
+  host.findings.add({
+    isShared: true,
+    find: () => {
+      if (backups.values.size === 0) return []
+      const cluster = clusterOf()
+      return [...backups.values.values()].flatMap((policy) =>
+        backupsModule().policyFindings(policy, jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB, cluster),
+      )
+    },
+    summaries: () =>
+      projects.values.size === 0
+        ? []
+        : backupsModule().backupHints([...projects.values.values()], backups.values),
   })
   host.findings.excuse(
     (found) =>

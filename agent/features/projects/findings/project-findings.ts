@@ -1,4 +1,5 @@
 import type { Project } from '../../../../providers/projects/project.ts'
+import { isVerification } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import { whyUnreadable } from '../../../../providers/projects/schedule/unreadable.ts'
@@ -13,6 +14,8 @@ import { withNames } from './rules/with-names.ts'
 
 /** What is wrong with one project. What a user has asked for is no finding. @param revision the current one of the source that it follows */
 export function projectFindings(project: Project, cluster: Cluster, revision?: Revision): readonly Finding[] {
+  // The result of the verification tells what was wrong.
+  if (isVerification(project)) return []
   const facts = { project, summary: summaryOf(project, cluster), cluster }
   const behind = undeployedRevision(project, revision)
   // Both would tell of the same failure, but only that of the version says that nothing runs.

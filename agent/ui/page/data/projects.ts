@@ -66,13 +66,14 @@ function hostsOf(words: readonly string[]): Placement['on'] {
 }
 
 /** One line for each thing that a deploy will do. */
-export function planLines({ services, images, data, survival, notes }: DeployPlan): string[] {
+export function planLines({ services, images, data, survival, backup, notes }: DeployPlan): string[] {
   return [
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
     ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),
     ...(survival?.lines ?? []).map((line, index) =>
       index === 0 ? `Survives its host: ${line}` : `  ${line}`,
     ),
+    ...(backup === undefined ? [] : [`Backup: ${backup}`]),
     ...notes.map(remarkText),
   ]
 }

@@ -15,7 +15,7 @@ import type { ProjectFacts } from './facts.ts'
 
 const AGENT_ALONE = 'If only its agent is down, the containers still run, and a published port still serves. '
 const POOLED_NO_DATA =
-  '`constellation projects NAME` says which data. Go on with the copy on the standby by `sudo constellation projects takeover NAME`, or with a snapshot by `sudo constellation projects restore NAME --at TIME`.'
+  '`constellation projects NAME` says which data. Go on with the copy on the standby by `sudo constellation projects takeover NAME`, or with a snapshot or a backup by `sudo constellation projects restore NAME --at TIME`.'
 
 /** Why the copy of a lost host starts nowhere else, as a statement about that host; null if the copy is replaced or has a standby. */
 const TIES: Readonly<Record<ModeKind, string | null>> = {
@@ -47,7 +47,7 @@ export function awayHosts({ project, summary, cluster }: ProjectFacts): readonly
       const from = hosts.length > 1 ? ` --from ${argument(node, 'FROM')}` : ''
       const move = `sudo constellation projects move NAME ${argument(other ?? 'OTHER', 'OTHER')}${from}`
       const way = hasLocalData
-        ? `If it is lost for good, restore your backup on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
+        ? `If it is lost for good, \`sudo constellation projects restore NAME\` brings back the newest backup. Or put your own copy of the data on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
         : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
       const isCordoned = cluster.nodes.some((each) => each.name === node && each.isCordoned)
       return finding('project-host-away', {

@@ -3,12 +3,14 @@ import t from 'tap'
 import { alertSource } from '../../../../../agent/features/notify/alert-source.ts'
 import { unknownProjects } from '../../../../../agent/features/projects/findings/findings.ts'
 import { projectFindings } from '../../../../../agent/features/projects/findings/project-findings.ts'
+import { backupHints, policyFindings } from '../../../../../agent/features/projects/findings/rules/backups.ts'
 import { isExpected } from '../../../../../agent/features/projects/findings/rules/expected.ts'
-import { setUpMetrics } from '../../../../../agent/features/projects/metrics.ts'
+import { setUpBackupMetrics, setUpMetrics } from '../../../../../agent/features/projects/metrics.ts'
 import type { Finding } from '../../../../../agent/findings/finding.ts'
 import { finding } from '../../../../../agent/findings/finding.ts'
 import { shownTo } from '../../../../../agent/findings/readers.ts'
 import type { CatalogInstance } from '../../../../../discovery/catalog/types.ts'
+import type { BackupPolicy, BackupTarget } from '../../../../../providers/projects/backups/policy.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import type { CopyReport, MoveReport } from '../../../../../providers/projects/report.ts'
 import type { Node, SchedulerView } from '../../../../../providers/projects/schedule/cluster.ts'
@@ -18,6 +20,7 @@ import { moved } from '../../../../../providers/projects/schedule/move-command.t
 import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../../providers/projects/version.ts'
+import { type JobState, NEW_JOB, withRunBegun, withRunEnded } from '../../../../../providers/schedules/job.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
 import { closedServer, rules } from '../../../security/access/fixtures.ts'
 
@@ -394,5 +397,69 @@ t.test(
     world.unreadable.add('project-secret/a')
     t.match(world.findings, [{ ...found, seen: /secrets set key`/ }])
     t.match(world.do(stopped).findings, [{ ...found, severity: 'warn' }])
+  },
+)
+
+function policyOf(target: Partial<BackupTarget> = {}, name = 'shop'): BackupPolicy {
+  const access = { address: 'n9', secret: null, hostKey: null, password: 'p' }
+  const targets = [
+    { ...access, id: 't', everyMs: DAY, verifyEveryMs: null, keep: {}, sinceMs: 1e12, ...target },
+  ]
+  return { name, targets, password: 'p', anchorMs: 1e12, dumps: [], excludes: [] }
+}
+const begun = (kind: string, startedMs: number, job = NEW_JOB) =>
+  withRunBegun(job, { id: 'r', node: 'n1', tasks: [`${kind}/t/`], startedMs, text: WORDS })
+const ran = (kind: string, isOk: boolean, job = NEW_JOB) =>
+  withRunEnded(begun(kind, 1e12, job), () => ({ isOk, text: WORDS }), 1e12)
+
+t.test('failed, overdue and unverified backups, and those beside their data', async (t) => {
+  const world = new World().deploy('a', {}, [VOLUME])
+  const found = (job: JobState, policy = policyOf()) => policyFindings(policy, job, world.cluster)
+  const [good, home = ''] = [ran('backup', true), world.project?.homes[0]?.node]
+  t.same([found(NEW_JOB), found(good)], [[], []])
+  const failed = found(ran('backup', false, good))
+  t.match(failed, [
+    { code: 'project-backup-failed', node: null, detail: `n9: ${WORDS}`, remedy: /backup shop`/ },
+  ])
+  t.notMatch(JSON.stringify(shownTo({ findings: failed, hidden: [] }, () => false)), /sesame|n9/)
+  t.match(found(ran('verify', false, good)), [{ code: 'project-backup-unverified' }])
+  t.match(found(ran('backup', false), policyOf({}, '_cluster')), [{ code: 'cluster-backup-failed' }])
+  t.same(found(ran('backup', false), policyOf({}, 'removed')), [])
+  t.match(found(good, policyOf({ address: `${home}:/mnt` })), [{ code: 'project-backup-same-host' }])
+  world.nowMs += DAY + 60 * MINUTE
+  t.same(found(good), [], 'a backup may wait for its turn')
+  world.nowMs += 120 * MINUTE
+  t.same(found(begun('backup', world.nowMs, good)), [], 'it is catching up')
+  t.match(found(begun('backup', world.nowMs - DAY, good)), [{ code: 'project-backup-overdue' }], 'it hangs')
+  t.same(found(good, policyOf({ everyMs: null })), [])
+  world.nodes = world.nodes.map((node) => (node.name === home ? { ...node, ...LOST } : node))
+  t.match(found(good), [{ code: 'project-backup-overdue', summary: `it cannot run now: ${home}` }])
+
+  const metrics = new Registry()
+  const store = {
+    backups: { values: new Map([['shop', policyOf()]]) },
+    jobs: { values: new Map([['backup/shop', good]]) },
+  }
+  setUpBackupMetrics({ metrics, isAccessOff: () => true }, store, () => world.cluster)
+  t.same((await metrics.metrics()).match(/(?<=^constellation_project_).*/gm), [
+    'backup_last_success_timestamp_seconds{project="shop"} 1000000000',
+    `backup_overdue_seconds{project="shop"} ${(world.nowMs - 1e12 - DAY) / 1000}`,
+  ])
+})
+
+t.test(
+  'data without scheduled backups get a hint, and a verification gets neither hints nor findings',
+  async (t) => {
+    const world = new World().deploy('a', {}, [VOLUME])
+    const hints = (policy?: BackupPolicy) =>
+      backupHints(world.cluster.projects, new Map(policy && [['shop', policy]]))
+    t.match(hints(), [{ status: 'hint', message: /^"shop": .*--to TARGET/ }])
+    t.match(hints(policyOf({ everyMs: null })), [{ message: /--every 1d/ }])
+    t.same(hints(policyOf()), [])
+    t.same(backupHints(new World().deploy('a').cluster.projects, new Map()), [])
+    world.nodes = world.nodes.map((node) => ({ ...node, ...LOST }))
+    t.match(world.findings, [{ remedy: /projects restore shop`.*--empty/ }])
+    Object.assign(world.project?.versions[0]?.shape ?? {}, { isolation: 'verification' })
+    t.same([world.findings, hints()], [[], []])
   },
 )

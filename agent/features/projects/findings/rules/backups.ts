@@ -1,0 +1,105 @@
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
+import { type BackupTask, backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import { parseTarget } from '../../../../../providers/restic/target.ts'
+import { type JobState, overdueMs, taskStateOf } from '../../../../../providers/schedules/job.ts'
+import { lasting, listed } from '../../../../../runtime/words.ts'
+import { explained, type Finding, hint, type Summary } from '../../../../findings/finding.ts'
+import { finding } from '../codes.ts'
+import { withNames } from './with-names.ts'
+
+const CODES = {
+  backup: { failed: 'project-backup-failed', overdue: 'project-backup-overdue' },
+  verify: { failed: 'project-backup-unverified', overdue: 'project-backup-unverified' },
+  cluster: { failed: 'cluster-backup-failed', overdue: 'cluster-backup-overdue' },
+} as const
+
+/** Reports what is wrong with the backups of one policy. The findings name no node, because notifications keep silent about an absent one. */
+export function policyFindings(policy: BackupPolicy, job: JobState, cluster: Cluster): readonly Finding[] {
+  const project = cluster.projects.find((each) => each.name === policy.name && !isRemoved(each))
+  return [
+    ...backupTasksOf(policy, job, cluster).flatMap((task) => taskFinding(policy, task, job, cluster) ?? []),
+    ...(project === undefined ? [] : besideData(project, policy)),
+  ].map((each) => withNames(each, policy.name))
+}
+
+/** Returns the hints of `doctor` about local data that backups do not protect, or may not. */
+export function backupHints(
+  projects: readonly Project[],
+  policies: ReadonlyMap<string, BackupPolicy>,
+): readonly Summary[] {
+  const originals = projects.filter(
+    (project) =>
+      project.homes.length > 0 && !isRemoved(project) && !liveVersions(project)[0]?.shape.isolation,
+  )
+  return [...Map.groupBy(originals, ({ name }) => backupGapOf(policies.get(name), 'NAME'))].flatMap(
+    ([gap, same]) =>
+      gap === null ? [] : hint('projects', `${listed(same.map(({ name }) => `"${name}"`))}: ${gap}`),
+  )
+}
+
+/** Says what the backups of a project with local data lack, and what to do; null if they lack nothing. */
+export function backupGapOf(policy: BackupPolicy | undefined, name: string): string | null {
+  const { targets = [] } = policy ?? {}
+  const command = `constellation projects backup ${name}`
+  if (targets.length === 0) return `the data have no backup; \`${command} --to TARGET\` schedules one`
+  if (targets.every(({ everyMs }) => everyMs === null))
+    return `the data are backed up only on request; \`${command} --every 1d\` adds a schedule`
+  return targets.every(({ address }) => address.startsWith('/'))
+    ? 'all backups go to a path on the host with the data; unless that is mounted from another machine, add a target'
+    : null
+}
+
+function taskFinding(
+  { name }: BackupPolicy,
+  task: BackupTask,
+  job: JobState,
+  { nowMs }: Cluster,
+): Finding | null {
+  const { kind, key, copy, target, obstacle } = task
+  const { last, lastOk } = taskStateOf(job, key)
+  const lateMs = overdueMs(task, job, nowMs)
+  const codes = CODES[name === CLUSTER_POLICY ? 'cluster' : kind]
+  const owner = name === CLUSTER_POLICY ? 'the cluster' : `the project "${name}"${copy && ` on ${copy}`}`
+  const what = `${kind === 'verify' ? 'the verification of a' : 'the'} backup of ${owner}`
+  const good =
+    lastOk === null
+      ? 'none has succeeded yet'
+      : `the last good one was ${lasting(Math.max(0, nowMs - lastOk.startedMs))} ago`
+  const about = { node: null, subject: `${name}:${key}` }
+  const why = obstacle === null ? '' : ` (it cannot run now: ${obstacle})`
+  if (last?.isOk === false)
+    return finding(codes.failed, {
+      ...about,
+      ...explained(
+        `${what} has failed${why}, and ${good}`,
+        last.text.includes(target.address) ? last.text : `${target.address}: ${last.text}`,
+      ),
+    })
+  if (lateMs === null) return null
+  const run = job.running === null ? '' : `; a run on ${job.running.node} says "${job.running.text}"`
+  return finding(codes.overdue, {
+    ...about,
+    ...explained(
+      `${what} is ${lasting(lateMs)} overdue${why}, and ${good}`,
+      `the target is ${target.address}${run}`,
+    ),
+  })
+}
+
+/** A path without a host is not judged, because it is meant for storage that is mounted from elsewhere. */
+function besideData({ name, homes }: Project, { targets }: BackupPolicy): readonly Finding[] {
+  return homes
+    .filter(
+      ({ node }) => targets.length > 0 && targets.every(({ address }) => parseTarget(address).node === node),
+    )
+    .map(({ node }) =>
+      finding('project-backup-same-host', {
+        node: null,
+        subject: name,
+        seen: `${node} has both the data of the project "${name}" and all its backups`,
+      }),
+    )
+}
