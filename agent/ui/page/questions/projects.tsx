@@ -16,7 +16,7 @@ const ORDERS = {
 export const BACKUP_VERBS = { backup: 'Back up', verify: 'Verify' } as const
 
 function post(api: Api, name: string, verb: string, json: object = {}): Promise<Response> {
-  return api.send(url`api/v1/projects/${name}/${verb}`, { method: 'POST', body: JSON.stringify(json) })
+  return api.send(url`api/v1/projects/${name}/` + verb, { method: 'POST', body: JSON.stringify(json) })
 }
 
 export function projectOrder(api: Api, verb: keyof typeof ORDERS, name: string): Question {
