@@ -72,12 +72,17 @@ async function changePolicy(
     ...change.to,
     hostKey: plan.targets.find(({ address }) => address === plan.target)?.hostKey ?? undefined,
   }
-  if (to.password === undefined && plan.needsPassword) {
-    // It is shown before the commit, whose answer may get lost.
-    to.password = newPassword()
-    tell(passwordLines(subject, to))
-  } else if (to.password === undefined) tell(['These backups use the same password as your earlier ones.'])
-  return put(api, subject, { ...change, to })
+  if (!plan.needsPassword) {
+    if (to.password === undefined) tell(['These backups use the same password as your earlier ones.'])
+    return put(api, subject, { ...change, to })
+  }
+  // It is shown before the commit, whose answer may get lost.
+  to.password = newPassword()
+  tell(passwordLines(subject, to))
+  return put(api, subject, { ...change, to }).catch((error) => {
+    io.note('If your next attempt prints a new password, store that one instead.')
+    throw error
+  })
 }
 
 async function removeTarget(
