@@ -4,6 +4,7 @@ import { HEALTHY_WITHIN_MS } from '../health-limit.ts'
 import { modeOf } from '../mode.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
+import { isolationOf, requirePrivatePaths } from '../spec/isolation.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
@@ -58,6 +59,9 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
 function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
   const base = old === null || isRemoved(old) ? begun(deploy.name, old) : old
   requireNoMove(base)
+  if (isolationOf(base) !== deploy.content.shape.isolation)
+    throw new ProjectError('PRJ_BUSY', `"${base.name}" was restored or removed meanwhile; deploy again`)
+  requirePrivatePaths(base.name, deploy.content.shape, base.homes[0]?.places)
   const placement = changedPlacement(base.placement, flagsOf(base, deploy))
   requireKnownHosts(placement, base.placement, cluster)
   if (placement.isOnce && !base.placement.isOnce) requireNoStrayCopy(base, cluster)

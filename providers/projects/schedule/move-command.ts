@@ -3,6 +3,7 @@ import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
 import { copiesOf, newAssignment, withAssignment, without } from '../record.ts'
+import { requirePrivatePaths } from '../spec/isolation.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
@@ -60,6 +61,7 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
       cluster.nowMs,
     )
   requireNoMove(project)
+  requirePrivatePaths(name, project.versions.at(-1)?.shape)
   const from = sourceOf(project, order)
   const next: Move = { id, from, to, step: 'starting', sinceMs: cluster.nowMs }
   const source = project.assignments.find(({ node }) => node === from)

@@ -1,3 +1,5 @@
+import { ProjectError } from '../errors.ts'
+import type { Project } from '../project.ts'
 import type { ProjectShape } from '../version.ts'
 
 /**
@@ -18,4 +20,27 @@ export function isolated(
       ...(item.volume && { volume: { name: null, isExternal: false, hasDriver: false } }),
     })),
   }
+}
+
+/** Returns the isolation that each new version of a project inherits. It ends only when the project's record is deleted. */
+export function isolationOf(project: Project | undefined): ProjectShape['isolation'] {
+  return project?.versions.at(-1)?.shape.isolation
+}
+
+/**
+ * Refuses a change after which a restored copy would use an absolute path of its files. Only a restore gives such a path a private folder.
+ * @param places those that the copy keeps after the change
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function requirePrivatePaths(
+  name: string,
+  shape: ProjectShape | undefined,
+  places: object = {},
+): void {
+  const item = shape?.isolation && shape.data.find(({ key }) => key.startsWith('path:') && !(key in places))
+  if (item)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `"${name}" is a restored copy, and would then use ${JSON.stringify(item.key.slice('path:'.length))}, which may hold the data of its original; restore the original again with --as and --on, or deploy under a new name`,
+    )
 }

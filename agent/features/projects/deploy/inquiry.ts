@@ -7,6 +7,7 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, versionOf } from '../../../../providers/projects/record.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
+import { isolated, isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { DeployRequest } from '../api/answers.ts'
@@ -43,7 +44,7 @@ export async function inquire(
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
 ): Promise<DeployInquiry> {
   const old = context.store.projects.values.get(name)
-  const analysis = await analyse(request.bundle, name, context.targetRules())
+  const analysis = withIsolationOf(old, await analyse(request.bundle, name, context.targetRules()))
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
   const running = current && context.store.bundle(current.bundle)
@@ -77,6 +78,19 @@ export function storedBundle(
 ): string | null {
   const names = new Set(old?.versions.map(({ bundle }) => bundle).toReversed())
   return names.values().find((name) => isDeepStrictEqual(store.bundle(name), request.bundle)) ?? null
+}
+
+/** The files of a restored copy are those of its original, so as written they would take its routes and write to its data. */
+function withIsolationOf(old: Project | undefined, analysis: Analysis): Analysis {
+  const isolation = isolationOf(old)
+  if (isolation === undefined) return analysis
+  const note = {
+    where: '',
+    message:
+      'this project is a restored copy, so it still gets no routes, ports, labels, or external volumes and networks',
+    remedy: 'for an ordinary project, deploy under a new name',
+  }
+  return { ...analysis, shape: isolated(analysis.shape, isolation), notes: [...analysis.notes, note] }
 }
 
 function mayFindData(old: Project | undefined, shape: ProjectShape): boolean {

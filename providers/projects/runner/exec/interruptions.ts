@@ -13,7 +13,8 @@ interface InterruptedCopy {
   readonly onChange: () => void
 }
 
-const SHUTDOWN_MS = 15_000
+/** systemd gives the whole agent 15 s. */
+const SHUTDOWN_MS = 8_000
 
 /** Runs the restarts and the stops for backups of one copy, one at a time and only between its tasks. */
 export class Interruptions {

@@ -4,6 +4,7 @@ import type { FoundPool } from '../../data/survey.ts'
 import { dataHolderOf, isPooled, poolName, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf, liveVersions } from '../../record.ts'
+import { requirePrivatePaths } from '../../spec/isolation.ts'
 import type { Standby } from '../../standby.ts'
 import type { Cluster } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
@@ -88,6 +89,7 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
 export function requirePoolable(project: Project): void {
   if (project.standby === undefined) return
   requireOneCopy(project)
+  requirePrivatePaths(project.name, project.versions.at(-1)?.shape)
   const pooled = isPooled(project) ? (project.homes[0]?.places ?? {}) : {}
   const declare =
     'list it under x-constellation as shared if all hosts see the same files, or as disposable if it may begin empty'

@@ -2,9 +2,10 @@ import t from 'tap'
 import type { Placement, Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { removed, scaled } from '../../../../providers/projects/schedule/commands.ts'
-import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
+import { deployed, rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
 import { type MoveOrder, moved } from '../../../../providers/projects/schedule/move-command.ts'
 import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
+import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { safety } from '../../../safety.ts'
 import { content, Model, VOLUME } from './model.ts'
 
@@ -159,4 +160,23 @@ t.test('a record stays until each host has removed its part, or is forgotten', a
   const forgotten = database().set('n1', 'off').command(remove(false)).pass(60)
   forgotten.hosts.shift()
   t.equal(forgotten.pass(1).project, null)
+})
+
+t.test('no deploy or move gives a restored copy the paths of its original', async (t) => {
+  const binding = (path: string) => {
+    const plain = content(path, { data: [{ ...VOLUME, key: `path:${path}` }] })
+    return { ...plain, shape: isolated(plain.shape, 'copy') }
+  }
+  const { record, cluster } = database()
+  const copy: Project = {
+    ...record,
+    versions: record.versions.map((version) => ({ ...version, shape: binding('/srv/a').shape })),
+    homes: [{ node: 'n1', places: { 'path:/srv/a': { path: '/private' } } }],
+  }
+  const deploy = (next: typeof DB): Project =>
+    deployed(copy, { name: copy.name, content: next, by: '' }, cluster)
+  t.equal(deploy(binding('/srv/a')).rollout?.to, 2)
+  t.throws(() => deploy(DB), { code: 'PRJ_BUSY' })
+  t.throws(() => deploy(binding('/srv/b')), /restored copy.*srv.b/)
+  t.throws(() => move('n2')(copy, cluster), /restored copy.*srv.a/)
 })
