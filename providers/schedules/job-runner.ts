@@ -5,7 +5,7 @@ import type { Clock, Timers } from '../../runtime/clock.ts'
 import { messageOf } from '../../runtime/errors.ts'
 import { fixedDelayLoop, Loop } from '../../runtime/loop.ts'
 import { shorten } from '../../runtime/text.ts'
-import { pause } from '../../runtime/wait.ts'
+import { pauseBy } from '../../runtime/wait.ts'
 import {
   type JobRun,
   type JobState,
@@ -86,9 +86,13 @@ export class JobRunner {
   }
 
   async #step(signal: AbortSignal): Promise<number> {
-    for (const job of this.#with.jobs()) {
+    const stateOf = ({ name }: ScheduledJob): JobState => this.#with.states.values.get(name) ?? NEW_JOB
+    const lastMs = (job: ScheduledJob): number =>
+      Math.max(0, ...Object.values(stateOf(job).tasks).map(({ last }) => last?.startedMs ?? 0))
+    // In a fixed order, two frequent jobs could take all turns.
+    for (const job of this.#with.jobs().toSorted((a, b) => lastMs(a) - lastMs(b))) {
       if (this.#runs.has(job.name)) continue
-      const state = this.#with.states.values.get(job.name) ?? NEW_JOB
+      const state = stateOf(job)
       if (state.running !== null) await this.#endIfOrphaned(job.name, state.running, signal)
       else if (this.#dueIn(job, state).length > 0) await this.#claim(job.name, signal)
     }
@@ -98,7 +102,7 @@ export class JobRunner {
   async #endIfOrphaned(name: string, { id, node }: JobRun, signal: AbortSignal): Promise<void> {
     if (node !== this.#node && !this.#with.isLost(node)) return
     const text = `it was interrupted, because ${node === this.#node ? `the agent on ${node} has restarted` : `${node} is away`}`
-    await this.#end(name, id, () => ({ isOk: false, text }), signal)
+    await this.#end(name, { id, endedMs: this.#with.clock.wall() }, () => ({ isOk: false, text }), signal)
   }
 
   #dueIn(job: ScheduledJob, state: JobState): readonly JobTask[] {
@@ -161,12 +165,16 @@ export class JobRunner {
     const outcomes = await job
       .run(tasks, { ...context, tell, signal: AbortSignal.any([stopping, cancelled.signal]) })
       .catch((error) => new Map(tasks.map(({ key }) => [key, failureOf(error)])))
+    const endedMs = clock.wall()
     await progress.stop()
     for (const { isOk, text: result } of outcomes.values())
       log[isOk ? 'info' : 'warn']({ job: job.name, result }, `a run has ${isOk ? 'succeeded' : 'failed'}`)
     const outcomeOf = (key: string): TaskOutcome => outcomes.get(key) ?? failureOf('it has not run')
-    while (!stopping.aborted && !(await this.#end(job.name, id, outcomeOf, stopping).catch(() => false)))
-      await pause(LOOK_MS, stopping)
+    while (
+      !stopping.aborted &&
+      !(await this.#end(job.name, { id, endedMs }, outcomeOf, stopping).catch(() => false))
+    )
+      await pauseBy(clock, LOOK_MS, stopping)
   }
 
   /** Writes the progress of a run, or cancels the run if the cluster has written it off or has none of its tasks any more. */
@@ -195,15 +203,14 @@ export class JobRunner {
 
   #end(
     name: string,
-    id: string,
+    { id, endedMs }: { readonly id: string; readonly endedMs: number },
     outcomeOf: (key: string) => TaskOutcome,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { states, clock } = this.#with
-    return states
+    return this.#with.states
       .at(name)
       .update(
-        ({ value }) => (value?.running?.id === id ? withRunEnded(value, outcomeOf, clock.wall()) : undefined),
+        ({ value }) => (value?.running?.id === id ? withRunEnded(value, outcomeOf, endedMs) : undefined),
         { signal },
       )
   }
