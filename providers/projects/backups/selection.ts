@@ -27,8 +27,11 @@ interface DataUse {
   readonly path: string
 }
 
-/** Where the images of databases keep their data. Their other mounts, such as configuration and keys, are saved as files. */
-const DATABASE_TARGET = /^\/(var\/lib|bitnami|data|pgdata)(\/|$)/
+/** Where the images of databases keep their data, the surest sign first. Their other mounts, such as configuration and keys, are saved as files. */
+const DATABASE_TARGETS = [
+  /^\/((var\/lib|bitnami)\/(postgresql|pgsql|mysql|mariadb)|pgdata)(\/|$)/,
+  /^\/(var\/lib|bitnami|data)(\/|$)/,
+]
 
 /** Returns the keys of the local data that a version has in a home. Only the home knows the `VOLUME`s of the images. */
 export function localKeysOf({ data, services }: ProjectShape, home: Home | undefined): readonly string[] {
@@ -65,7 +68,9 @@ export function selectionOf(
   )
   // A dumped folder itself is saved, for its owner and mode.
   const dumped = [...dumpedFolders.map((path) => `${literal(path)}/*`), ...dumpedFiles.map(literal)]
-  return { items, dumpedFolders, dumpedFiles, excludes: [...anchored.map(onlyStars), ...within, ...dumped] }
+  // A pattern without a slash would match anywhere. It names whole items, which restic never sees.
+  const named = anchored.filter((pattern) => pattern.includes('/')).map(onlyStars)
+  return { items, dumpedFolders, dumpedFiles, excludes: [...named, ...within, ...dumped] }
 }
 
 /** Refuses a pattern that names a place outside the data, such as a path in a container. @throws ProjectError `PRJ_REFUSED` */
@@ -127,8 +132,9 @@ function usesOf({ services }: ProjectShape, keys: readonly string[]): readonly D
 function foldersOf({ service }: DatabaseDump, uses: readonly DataUse[]): readonly string[] {
   const isOwn = ({ path }: DataUse): boolean =>
     !uses.some((other) => other.service !== service && pathBelow(path, other.path) !== null)
-  const own = uses.filter((use) => use.service === service && isOwn(use))
-  const folders = own.filter(({ target }) => own.length === 1 || DATABASE_TARGET.test(target))
+  const mounts = uses.filter((use) => use.service === service)
+  const sign = DATABASE_TARGETS.find((each) => mounts.some(({ target }) => each.test(target)))
+  const folders = mounts.filter(({ target }) => mounts.length === 1 || sign?.test(target)).filter(isOwn)
   if (folders.length > 0) return folders.map(({ path }) => path)
   throw refused(
     `no service "${service}" has a folder of its own for a dump to stand for, such as one below /var/lib or /data; check the name, or use --stop`,

@@ -122,7 +122,7 @@ async function keepCopy(
 
 /** The mark after `places` have been used for some of these items. */
 export function usedMark(
-  project: Project,
+  project: Pick<Project, 'versions'>,
   before: UsedMark | null,
   places: DataLocations,
   items: readonly DataItem[],
@@ -141,7 +141,7 @@ export function usedMark(
 }
 
 /** Tells a record from a later one of the same name, which a restore may have undone. */
-export function newestVersionAt({ versions }: Project): string {
+export function newestVersionAt({ versions }: Pick<Project, 'versions'>): string {
   return versions.reduce((newest, { at }) => (at > newest ? at : newest), '')
 }
 

@@ -73,12 +73,17 @@ export class PendingRestores {
 
   /** Puts the data in place if the record has switched to them, and marks the replaced data as outdated. Call it within `DataMarks.alone`. */
   async complete(project: Project, signal: AbortSignal): Promise<void> {
-    const { marks, node } = this.#host
-    const { name } = project
-    const mark = await this.find(homeOf(project, node)?.restoredBy ?? '', signal)
-    if (mark === undefined) return
-    await this.#swap(mark, signal)
-    const { id, places, replaced } = mark
+    const mark = await this.find(homeOf(project, this.#host.node)?.restoredBy ?? '', signal)
+    if (mark !== undefined) await this.#switchTo(mark, project, signal)
+  }
+
+  /** @param project undefined if it was removed meanwhile; a later deploy then finds the restored data by the marks */
+  async #switchTo(mark: RestoreMark, project: Project | undefined, signal: AbortSignal): Promise<void> {
+    const { marks, node, restic } = this.#host
+    const { id, project: name, places, replaced } = mark
+    if (mark.state !== 'switched') await this.#save({ ...mark, state: 'switched' }, signal)
+    for (const swap of mark.swaps) await restic.completeSwap(swap, signal)
+    const items = (project && versionOf(project, project.current))?.shape.data ?? []
     const { used, left } = await marks.read(name, signal)
     await marks.reuse(name, left, Object.values(places), signal)
     if (Object.keys(replaced).length > 0)
@@ -88,19 +93,9 @@ export class PendingRestores {
         { id, at: new Date().toISOString(), to: node, places: replaced, isFinal: true },
         signal,
       )
-    await marks.write(
-      name,
-      'used',
-      usedMark(project, used, places, versionOf(project, project.current)?.shape.data ?? []),
-      signal,
-    )
+    await marks.write(name, 'used', usedMark(project ?? { versions: [] }, used, places, items), signal)
     await syncDisks(signal)
     await this.#erase(mark, signal)
-  }
-
-  async #swap(mark: RestoreMark, signal: AbortSignal): Promise<void> {
-    if (mark.state !== 'switched') await this.#save({ ...mark, state: 'switched' }, signal)
-    for (const swap of mark.swaps) await this.#host.restic.completeSwap(swap, signal)
   }
 
   async #sweep(signal: AbortSignal): Promise<number> {
@@ -118,8 +113,7 @@ export class PendingRestores {
         const mark = await this.find(id, signal)
         if (mark === undefined || !isAbandoned(mark)) return
         if (mark.state !== 'switched') return this.discard(mark, signal)
-        await this.#swap(mark, signal)
-        await this.#erase(mark, signal)
+        await this.#switchTo(mark, store.projects.values.get(project), signal)
       })
     }
     return Number.POSITIVE_INFINITY

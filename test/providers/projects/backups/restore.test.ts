@@ -1,0 +1,142 @@
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import type { RestoreAttempt } from '../../../../providers/projects/backups/restore/attempt.ts'
+import { layoutOf } from '../../../../providers/projects/backups/restore/layout.ts'
+import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
+import { localKeysOf, selectionOf } from '../../../../providers/projects/backups/selection.ts'
+import { RESTORE_MARKS } from '../../../../providers/projects/data/marks.ts'
+import { usualPlace } from '../../../../providers/projects/data/places.ts'
+import type { Move, Project } from '../../../../providers/projects/project.ts'
+import { safety } from '../../../safety.ts'
+import { until } from '../../../until.ts'
+import { projectOf, shapeOf } from '../data/records.ts'
+import { ModelDisk, nameOf } from './model-disk.ts'
+
+const { signal } = new AbortController()
+const SHAPE = await shapeOf({ web: ['db:/db', 'cache:/cache', './up:/up', '/shop-media:/media'] })
+const PLACES = Object.fromEntries(SHAPE.data.map((item) => [item.key, usualPlace('shop', item, '/projects')]))
+const MOVE: Move = { id: 'r', from: 'n1', to: 'n1', step: 'preparing', sinceMs: 0 }
+const RESTORING = projectOf('shop', SHAPE, {
+  current: 1,
+  homes: [{ node: 'n1', places: PLACES }],
+  move: MOVE,
+})
+const OLD = { shop_db: 'old', shop_cache: 'old', '/projects/shop/up': 'old', '/shop-media': 'old' }
+const RESTORED = {
+  ...OLD,
+  shop_db_r: 'new',
+  '/projects/shop.r/up': 'new',
+  '/shop-media': 'new',
+  '/shop-media.kept': 'old',
+}
+
+function usedDisk(): ModelDisk {
+  const disk = new ModelDisk()
+  for (const place of Object.values(PLACES)) disk.write(place, 'old')
+  return disk
+}
+
+function layoutOn({ host }: ModelDisk, shape = SHAPE, move = MOVE) {
+  const { items } = selectionOf(shape, localKeysOf(shape, undefined), { dumps: [], excludes: ['cache'] })
+  return layoutOf(
+    { host, project: RESTORING, move, signal } as RestoreAttempt,
+    items.map((item) => ({ ...item, isFile: false })),
+    shape,
+  )
+}
+
+/** Writes a backup to the disk, and returns the record after the switch. */
+async function write(disk: ModelDisk): Promise<Project> {
+  const { mark, parts } = await layoutOn(disk)
+  await new PendingRestores(disk.host).write(mark, signal, async () => {
+    for (const { place } of parts) disk.write(place, 'new')
+  })
+  return { ...RESTORING, move: null, homes: [{ node: 'n1', places: mark.places, restoredBy: 'r' }] }
+}
+
+/** Starts the agent again, and lets it sweep once. */
+async function sweep(disk: ModelDisk): Promise<void> {
+  const pending = new PendingRestores(disk.host)
+  pending.start()
+  await pending.stop()
+}
+
+const pendingOn = async ({ host }: ModelDisk) => (await host.marks.read(RESTORE_MARKS, signal)).restores
+
+t.test('a restore writes to no place that is in use', async (t) => {
+  const written = async (...given: Parameters<typeof layoutOn>) =>
+    Object.values((await layoutOn(...given)).written)
+      .map(nameOf)
+      .sort()
+  const usual = ['/projects/shop.r/up', '/shop-media.staged', 'shop_db_r']
+  const apart = ['/projects/shop.r/_paths/shop-media', '/projects/shop.r/up', 'shop_cache_r', 'shop_db_r']
+  t.same(await written(usedDisk()), usual, 'an excluded volume stays')
+  t.same(await written(new ModelDisk()), [...usual, 'shop_cache_r'].sort(), 'or begins empty')
+  t.same(await written(new ModelDisk(), { ...SHAPE, isolation: 'copy' }), apart, 'a copy has its own binds')
+  t.same(await written(usedDisk(), SHAPE, { ...MOVE, kind: 'restore' }), apart, 'and so has a pool')
+  const nested = await shapeOf({ web: ['/shop-media:/a', '/shop-media/db:/b'] })
+  t.same(await written(usedDisk(), nested), ['/shop-media.staged', '/shop-media.staged/db'])
+  t.has(
+    (await layoutOn(usedDisk(), nested)).mark,
+    { places: PLACES, replaced: {} },
+    'the data of a later version stay',
+  )
+})
+
+t.test('an agent that dies at any change', async (t) => {
+  // The disk is in memory, and a real sync takes seconds on a busy machine.
+  const [{ PATH }, folder] = [process.env, t.testdir()]
+  symlinkSync('/bin/true', join(folder, 'sync'))
+  process.env.PATH = folder
+  t.teardown(() => void Object.assign(process.env, { PATH }))
+
+  /** Runs `work` with a death at each of its changes in turn, and yields the disk after each. */
+  async function* deathsIn(work: (disk: ModelDisk, changes: number) => Promise<unknown>) {
+    for (let changes = 0, hasDied = true; hasDied; changes++) {
+      const disk = usedDisk()
+      await work(disk, changes).catch((error) => disk.changesLeft < 0 || Promise.reject(error))
+      hasDied = disk.changesLeft < 0
+      yield Object.assign(disk, { changesLeft: Infinity })
+    }
+  }
+  const switched = await write(usedDisk())
+  const complete = ({ host }: ModelDisk) => new PendingRestores(host).complete(switched, signal)
+  const completing = (disk: ModelDisk, changesLeft: number) =>
+    write(disk).then(() => complete(Object.assign(disk, { changesLeft })))
+
+  await t.test('leaves nothing of a restore that has ended before its switch', async (t) => {
+    for await (const disk of deathsIn((each, changesLeft) =>
+      write(Object.assign(each, { changesLeft })).then(() => sweep(each)),
+    )) {
+      await sweep(disk)
+      t.same([Object.fromEntries(disk.data), await pendingOn(disk)], [OLD, []])
+    }
+  })
+
+  await t.test('completes a switch, and keeps the replaced data', async (t) => {
+    for await (const disk of deathsIn(completing)) {
+      disk.onRefresh = () => disk.projects.set('shop', switched)
+      await sweep(disk)
+      await complete(disk)
+      t.same(
+        [Object.fromEntries(disk.data), await pendingOn(disk)],
+        [RESTORED, []],
+        safety('old and new data are whole'),
+      )
+      const { used, left } = await disk.host.marks.read('shop', signal)
+      t.same(used?.places, switched.homes[0]?.places)
+      t.same(left.flatMap(({ places }) => Object.keys(places)).sort(), ['folder:up', 'volume:db'])
+    }
+  })
+
+  await t.test('leaves no mix of old and new data to the deploy after a removal', async (t) => {
+    for await (const disk of deathsIn(completing)) {
+      const pending = new PendingRestores(disk.host)
+      pending.start()
+      await until(async () => (await pendingOn(disk)).length === 0).finally(() => pending.stop())
+      const { used } = await disk.host.marks.read('shop', signal)
+      t.equal(disk.data.get(nameOf((used?.places ?? PLACES)['volume:db'])), disk.data.get('/shop-media'))
+    }
+  })
+})

@@ -1,0 +1,150 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import t from 'tap'
+import type { DatabaseDump } from '../../../../providers/projects/backups/policy.ts'
+import {
+  localKeysOf,
+  requireExcludable,
+  selectionOf,
+} from '../../../../providers/projects/backups/selection.ts'
+import { shapeOf } from '../data/records.ts'
+
+const SHAPE = await shapeOf({
+  web: ['files:/data', 'cache:/cache', './up[1]:/up', '/srv/media:/media'],
+  db: ['db:/var/lib/postgresql/data', 'keys:/etc/keys'],
+})
+const KEYS = localKeysOf(SHAPE, undefined)
+const dumpOf = (service: string, ...files: string[]): DatabaseDump => ({
+  service,
+  files,
+  recipe: 'command',
+  command: '',
+  load: '',
+})
+const select = (excludes: readonly string[], ...dumps: DatabaseDump[]) =>
+  selectionOf(SHAPE, KEYS, { excludes, dumps })
+
+t.test(
+  'the data of a version include the volumes of its images, but not those of earlier versions',
+  async (t) => {
+    const keys = ['anonymous:db:/var/run', 'anonymous:gone:/x', 'volume:old']
+    const places = Object.fromEntries(keys.map((key) => [key, { volume: 'v' }]))
+    t.same(localKeysOf(SHAPE, { node: 'n1', places }), [...KEYS, keys[0]])
+  },
+)
+
+t.test('an item is excluded as a whole only if a pattern names it', async (t) => {
+  const excluded = (...patterns: string[]) =>
+    select(patterns)
+      .items.flatMap(({ key, isExcluded }) => (isExcluded ? key : []))
+      .sort()
+  t.same(excluded('cache/', './up*', '/srv'), ['folder:up[1]', 'path:/srv/media', 'volume:cache'])
+  t.same(excluded('cache/*', 'files/**', 'media', './up1'), [])
+  t.notOk(select(['./']).excludes.includes('folders'), 'restic would leave out every file of that name')
+  for (const pattern of ['/data/tmp', './other', ' ', 'a\nb'])
+    t.throws(() => requireExcludable(pattern, KEYS), /names no data/)
+  for (const pattern of ['/srv/*/tmp', 'files/tmp', '*.log'])
+    t.doesNotThrow(() => requireExcludable(pattern, KEYS))
+})
+
+t.test('a dump stands only for the folder of its database', async (t) => {
+  const dumped = async (db: readonly string[], web: readonly string[] = []) => {
+    const shape = await shapeOf({ db, web })
+    return selectionOf(shape, localKeysOf(shape, undefined), { excludes: [], dumps: [dumpOf('db')] })
+      .dumpedFolders
+  }
+  t.same(select([], dumpOf('db')).dumpedFolders, ['volumes/db'])
+  t.same(await dumped(['db:/anywhere']), ['volumes/db'])
+  t.same(await dumped(['db:/var/lib/mysql', 'uploads:/data', 'out:/var/lib/mysql-files']), ['volumes/db'])
+  t.same(await dumped(['db:/var/lib/postgresql/data', 'wal:/var/lib/postgresql/wal']), [
+    'volumes/db',
+    'volumes/wal',
+  ])
+  await t.rejects(dumped(['db:/var/lib/mysql', 'keys:/etc/keys'], ['db:/db']), /folder of its own/)
+  t.throws(() => select([], dumpOf('none')), /no service "none"/)
+  t.throws(() => select([], dumpOf('web', '/tmp/app.db')), /lies in no volume/)
+  t.throws(() => select(['db'], dumpOf('db')), /do not exclude/)
+})
+
+t.test(
+  'restic leaves out what the patterns mean',
+  { skip: spawnSync('restic', ['version']).error && 'restic is missing' },
+  async (t) => {
+    const kept = [
+      ...[
+        'version/manifest.json',
+        'dumps/1-db',
+        'volumes/keys/key',
+        'volumes/files/cache/a',
+        'volumes/files/deep/tmp/a',
+      ],
+      ...[
+        'volumes/files/app.db',
+        'volumes/files/whatX',
+        'volumes/files/a/.constellation-x',
+        'folders/up[1]/a',
+        'paths/srv/media/a/b/thumbs/c',
+      ],
+    ]
+    const omitted = [
+      ...[
+        'volumes/cache/a',
+        'volumes/db/.hidden',
+        'volumes/db/base/1',
+        'volumes/files/tmp/a',
+        'volumes/files/a*.db',
+        'volumes/files/what?',
+      ],
+      ...[
+        'volumes/files/$HOME',
+        'volumes/files/a.json',
+        'folders/up[1]/b/c.json',
+        'folders/up[1]/old/a',
+        'volumes/keys/a/dumps/b',
+      ],
+      ...[
+        'paths/srv/media/a/thumbs/c',
+        'paths/srv/media/.constellation-kept/a',
+        'volumes/keys/x.bak',
+        'volumes/keys/a/b/x.bak',
+      ],
+    ]
+    const folder = t.testdir()
+    const root = join(folder, 'backup')
+    for (const path of [...kept, ...omitted].map((each) => join(root, each))) {
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, 'x')
+    }
+    const patterns = [
+      'cache',
+      'files/tmp',
+      '*.json',
+      'dumps',
+      'media',
+      'what?',
+      '$HOME',
+      './up[1]/old/**',
+      '/srv/media/*/thumbs',
+      'keys/**/*.bak',
+    ]
+    const { excludes } = select(patterns, dumpOf('db'), dumpOf('web', '/data/a*.db'))
+    const env = {
+      PATH: process.env.PATH,
+      RESTIC_PASSWORD: 'p',
+      RESTIC_REPOSITORY: join(folder, 'repository'),
+    }
+    const restic = (...args: string[]) =>
+      execFileSync('restic', ['--no-cache', ...args], { env, encoding: 'utf8' })
+    restic('init')
+    restic('backup', ...excludes.map((pattern) => `--exclude=${root}/${pattern}`), root)
+    const saved = restic('ls', 'latest')
+      .split('\n')
+      .map((path) => relative(root, path))
+    const folders = ['volumes/db', 'folders/up[1]/old']
+    t.same(
+      [...folders, ...kept, ...omitted].filter((path) => saved.includes(path)),
+      [...folders, ...kept],
+    )
+  },
+)

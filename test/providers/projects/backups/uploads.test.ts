@@ -1,0 +1,85 @@
+import t from 'tap'
+import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
+import { Uploads } from '../../../../providers/projects/backups/save/uploads.ts'
+import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
+import { ResticError, type ResticErrorCode } from '../../../../providers/restic/errors.ts'
+import type { RepositoryAccess, SaveOrder } from '../../../../providers/restic/repository.ts'
+import { type JobState, NEW_JOB } from '../../../../providers/schedules/job.ts'
+import { safety } from '../../../safety.ts'
+
+const { signal } = new AbortController()
+const WHOLE = ['save after null', 'save after 1', 'tag 2', 'forget 1']
+
+/** Makes two passes to the targets `a` and `b`. A call to `b` that `faults` names fails. Returns the calls and the outcome of each. */
+async function upload(
+  faults: Readonly<Record<string, ResticErrorCode>>,
+  { state = NEW_JOB, isConsistent = true } = {},
+) {
+  const calls: Record<string, string[]> = { a: [], b: [] }
+  const open = ({ address }: RepositoryAccess) => {
+    const call = async (text: string): Promise<void> => {
+      if (address === 'b' && faults[text]) throw new ResticError(faults[text], 'a fault')
+      if (text !== 'list') calls[address].push(text)
+    }
+    return {
+      snapshots: () => call('list').then(() => []),
+      create: () => call('create'),
+      save: ({ parent }: SaveOrder) =>
+        call(`save after ${parent}`).then(() => ({ id: `${Number(parent) + 1}`, bytes: 1, addedBytes: 1 })),
+      setTags: (id: string) => call(`tag ${id}`),
+      forget: (ids: readonly string[]) => call(`forget ${ids}`),
+      prune: () => call('prune'),
+    }
+  }
+  const host = {
+    node: 'n1',
+    restic: { open },
+    store: { secretValue: () => 'p' },
+    wall: () => 0,
+  } as unknown as BackupHost
+  const tasks = ['a', 'b'].map(
+    (key) => ({ key, copy: '', target: { address: key, secret: null } }) as BackupTask,
+  )
+  const uploads = new Uploads(host, 'shop', { id: 'ab', state, signal, tell: () => {} })
+  const outcomes = await uploads.perform(tasks, async () => {
+    for (const isLive of [true, false])
+      await uploads.pass(
+        { doing: 'saving', parts: [], excludes: [], atMs: 0, isLive, isUrgent: !isLive },
+        signal,
+      )
+    if (!isConsistent) throw new Error('the project has started meanwhile')
+    return { version: 1, method: 'stop' }
+  })
+  return Object.fromEntries(tasks.map(({ key }) => [key, { ...outcomes.get(key), calls: calls[key] }]))
+}
+
+t.test('only the last pass of a consistent run becomes a backup', async (t) => {
+  t.has(
+    await upload({ 'save after 1': 'RESTIC_FULL' }),
+    {
+      a: { isOk: true, calls: WHOLE },
+      b: { isOk: false, calls: ['save after null', 'forget 1', 'prune'] },
+    },
+    safety('a target that misses the last pass gets no tag'),
+  )
+  t.has(
+    (await upload({}, { isConsistent: false })).a,
+    { isOk: false, calls: WHOLE.slice(0, 2) },
+    safety('no tag'),
+  )
+  t.has((await upload({ 'tag 2': 'RESTIC_FAILED' })).b, { isOk: false })
+  t.match((await upload({ 'forget 1': 'RESTIC_FAILED' })).b, {
+    isOk: true,
+    text: 'old backups were not removed',
+  })
+})
+
+t.test('a repository is created only for a target that has never had a backup', async (t) => {
+  const state = { running: null, tasks: { b: { lastOk: {} } } } as unknown as JobState
+  t.has((await upload({ list: 'RESTIC_MISSING' })).b, { isOk: true, calls: ['create', ...WHOLE] })
+  t.match((await upload({ list: 'RESTIC_MISSING' }, { state })).b, {
+    isOk: false,
+    calls: [],
+    text: 'mount their disk',
+  })
+})
