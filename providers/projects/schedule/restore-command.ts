@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { BackupManifest } from '../backups/manifest.ts'
 import type { StoredBackup } from '../backups/tags.ts'
 import { upHostsOf } from '../backups/tasks.ts'
@@ -30,7 +31,7 @@ export interface RestoreCommand {
   /** The version of the backup, with the names that its files and secrets have in this cluster. */
   readonly content: VersionContent
   readonly on?: string | undefined
-  /** These hosts are chosen last. */
+  /** These hosts are chosen last, unless the project is there already. */
   readonly avoids: readonly string[]
   /** The hosts that could have a pool. A new project gets its standby back if two of them can. */
   readonly poolHosts: readonly string[]
@@ -65,8 +66,10 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
   const source = sourceOf(base, command.on, copy, cluster)
   const to = targetOf({ ...base, versions: [made] }, source, command, cluster)
   const from = source ?? to
+  const isSame = (version: Version): boolean =>
+    isSameContent(version, content) && isDeepStrictEqual(version.restoredSecrets, content.restoredSecrets)
   // All copies have one version, and the data of the others must not meet an older one. The restored copy catches up instead.
-  const isKept = current !== undefined && (modeOf(base).hasDataPerCopy || isSameContent(current, content))
+  const isKept = current !== undefined && (modeOf(base).hasDataPerCopy || isSame(current))
   const next = isKept ? base : withVersion(base, withImagesFrom(to, made))
   const getsPool =
     saved.standby !== null &&
@@ -170,9 +173,8 @@ function targetOf(
   const preferred = [source, project.standby?.node, saved.node].flatMap((node) =>
     node && others.includes(node) ? node : [],
   )
-  const byWish = [...preferred, ...others].sort(
-    (a, b) => Number(avoids.includes(a)) - Number(avoids.includes(b)),
-  )
+  const isAvoided = (node: string): boolean => node !== source && avoids.includes(node)
+  const byWish = [...preferred, ...others].sort((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))
   const hosts = on === undefined ? byWish : [on]
   const to = hosts.find((name) => whyNotOn(name) === null)
   if (to !== undefined) return to

@@ -19,6 +19,7 @@ import { isRemoved, liveVersions } from '../../../../providers/projects/record.t
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { NEW_JOB } from '../../../../providers/schedules/job.ts'
+import { byName } from '../../../../runtime/text.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
@@ -73,15 +74,19 @@ export async function configure(
  * @param isEmpty the target has no repository, so it counts as new, which allows the next backup to create one
  */
 export function withTarget(
-  old: BackupPolicy | undefined,
+  store: BackupsContext['store'],
   name: string,
   access: TargetAccess & Partial<BackupTarget>,
   { nowMs, isEmpty }: { readonly nowMs: number; readonly isEmpty: boolean },
 ): BackupPolicy {
-  const policy = old ?? {
+  // The first target may be a foreign repository, whose password must not replace that of the cluster.
+  const other = [...store.backups.values.values()]
+    .sort(byName)
+    .find(({ password }) => store.secretValue(password))
+  const policy = store.backups.values.get(name) ?? {
     name,
     targets: [],
-    password: access.password,
+    password: (other ?? access).password,
     anchorMs: nowMs,
     dumps: [],
     excludes: [],
@@ -123,7 +128,7 @@ function changedPolicy(
     throw refused(
       `${access.address} has the data of "${name}", and would take its backups along; choose another host`,
     )
-  const policy = access ? withTarget(old, name, access, { nowMs, isEmpty }) : requirePolicy(old, name)
+  const policy = access ? withTarget(store, name, access, { nowMs, isEmpty }) : requirePolicy(old, name)
   if (policy.targets.length > TARGETS_MAX)
     throw refused(`a project has at most ${TARGETS_MAX} targets; drop one with --remove`)
   const removed = change.remove === undefined ? undefined : targetIn(policy, change.remove)

@@ -79,7 +79,7 @@ export async function restoreBackup(
       backup: { id, atMs, snapshot, bytes, copy, repository: name, target: { ...found.target, address } },
       avoids: isolation
         ? (store.projects.values.get(name)?.homes ?? []).map(({ node }) => node)
-        : [parseTarget(address).node ?? ''].filter((node) => !old?.homes.some((home) => home.node === node)),
+        : [parseTarget(address).node ?? ''],
     }
     const begun = restoredFromBackup(old, command, cluster)
     const project = heldAt(
@@ -118,6 +118,9 @@ function recordFor({ store }: BackupsContext, name: string, order: BackupRestore
     throw refused(`the cluster holds at most ${PROJECTS_MAX} projects; remove one first`)
   if (order.as !== undefined && old?.versions.some(({ shape }) => shape.isolation !== 'copy'))
     throw refused(`there is a project "${name}" already; give --as another name`)
+  // The schedule of a removed project would save the copy as the newest backup of that project.
+  if (order.as !== undefined && old === null && store.backups.values.get(name)?.targets.length)
+    throw refused(`a removed project "${name}" still has backups; give --as another name`)
   return old
 }
 
@@ -168,7 +171,7 @@ function policyAfter(
 ): BackupPolicy | null {
   if (context.store.backups.values.has(name)) return null
   const policy = withTarget(
-    undefined,
+    context.store,
     name,
     { ...target, everyMs: null },
     { nowMs: context.clusterOf().nowMs, isEmpty: false },

@@ -1,0 +1,74 @@
+import type { Test } from 'tap'
+import type {
+  BackupsContext,
+  RepositoryAnswer,
+  RepositoryQuestion,
+} from '../../../../../agent/features/projects/backups/context.ts'
+import { backupOperations } from '../../../../../agent/features/projects/wiring/backups.ts'
+import type { BackupHost } from '../../../../../providers/projects/backups/backup-host.ts'
+import { type BackupManifest, MANIFEST_PATH } from '../../../../../providers/projects/backups/manifest.ts'
+import type { BackupSpool } from '../../../../../providers/projects/backups/save/spool.ts'
+import { spoolManifest } from '../../../../../providers/projects/backups/save/version-files.ts'
+import type { Version } from '../../../../../providers/projects/version.ts'
+import { projectServer } from '../api/server.ts'
+
+/** By `ADDRESS/NAME`. The backup with the id `bN` is the manifest at the index N, and was made at the time N. */
+type ModelRepositories = Map<string, { readonly password: string; readonly manifests: BackupManifest[] }>
+
+/** The real operations and records, with hosts that answer from `repositories`. */
+export async function clusterWithTargets(t: Test, repositories: ModelRepositories = new Map()) {
+  const server = await projectServer(t)
+  const { store } = server.context
+  const ask = async (
+    _id: string,
+    _report: string,
+    question: RepositoryQuestion,
+  ): Promise<RepositoryAnswer> => {
+    const { address, name, password } = question.access
+    const found = repositories.get(`${address}/${name}`)
+    if (found && found.password !== password)
+      return { code: 'RESTIC_WRONG_PASSWORD', message: 'wrong password' }
+    if (question.kind === 'probe') return { result: { state: found ? 'opens' : 'missing', hostKey: null } }
+    if (found === undefined) return { code: 'RESTIC_MISSING', message: 'no repository' }
+    if (question.kind === 'manifest') return { result: found.manifests[Number(question.snapshot)] }
+    return {
+      result: found.manifests.map(({ version }, at) => ({
+        id: `b${at}`,
+        atMs: at,
+        snapshot: `${at}`,
+        version: version.number,
+        method: 'stop',
+        copy: '',
+        bytes: 1,
+      })),
+    }
+  }
+  const context = {
+    ...server.context,
+    node: 'n1',
+    membership: { members: () => [] },
+    reports: { ask },
+  } as unknown as BackupsContext
+  return {
+    ...{ ...server, ...backupOperations(() => context), store, repositories },
+    /** Adds a backup of the newest version of `shop` to the target n3, whose password is `right`. */
+    async backUp(): Promise<void> {
+      const { manifests } = repositories.getOrInsert('n3/shop', { password: 'right', manifests: [] })
+      const writeSecret = async (path: string, text: string) =>
+        void (path === MANIFEST_PATH && manifests.push(JSON.parse(text)))
+      const contents = {
+        node: 'n1',
+        version: server.record().versions.at(-1) as Version,
+        items: [],
+        dumps: [],
+        excludes: ['*.log'],
+      }
+      await spoolManifest(
+        { store } as BackupHost,
+        { writeSecret } as unknown as BackupSpool,
+        server.record(),
+        contents,
+      )
+    },
+  }
+}

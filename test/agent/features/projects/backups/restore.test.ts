@@ -1,0 +1,94 @@
+import t, { type Test } from 'tap'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { secretChanged } from '../../../../../providers/projects/schedule/versions.ts'
+import { requestOf, WEB, WITH_SECRET } from '../api/server.ts'
+import { clusterWithTargets } from './cluster-with-targets.ts'
+
+const [by, from] = ['ann', { address: 'n3', password: 'right' }]
+
+/** A project with a secret, a target and a backup. */
+async function setUp(t: Test) {
+  const cluster = await clusterWithTargets(t)
+  const setSecret = (value: string) => cluster.root('PUT /api/v1/secrets/password', value)
+  await setSecret('old')
+  await cluster.run(requestOf(WITH_SECRET))
+  await cluster.backUp()
+  await cluster.configure('shop', { to: from }, {})
+  return { ...cluster, setSecret }
+}
+
+const switched = (project: Project): Project => ({
+  ...project,
+  move: null,
+  current: project.move?.backup?.version ?? null,
+})
+
+t.test('a backup is chosen by its id or its time', async (t) => {
+  const { restore, backUp, record } = await setUp(t)
+  await backUp()
+  const chosen = async (order: object) =>
+    (await restore('shop', { by, dryRun: true, ...order }, {})).backup.id
+  t.same(await Promise.all([{}, { atMs: 0 }, { backup: 'b0' }].map(chosen)), ['b1', 'b0', 'b0'])
+  await t.rejects(chosen({ atMs: -1 }), /is that old/)
+  await t.rejects(chosen({ backup: 'b9' }), /has the id "b9"/)
+  t.equal(record().move, null)
+  t.equal(
+    (await restore('shop', { by }, {})).project.versions.length,
+    1,
+    'the same files need no new version',
+  )
+})
+
+for (const isRolledOut of [true, false])
+  t.test(
+    `restored data keep their secret until it is set again, ${isRolledOut ? 'after' : 'before'} the rollout of a new value`,
+    async (t) => {
+      const { restore, run, setSecret, store, context } = await setUp(t)
+      await setSecret('new')
+      if (isRolledOut) await run(requestOf(WITH_SECRET))
+      const { project, notes } = await restore('shop', { by }, {})
+      const used = () =>
+        String(
+          store.secretValue(
+            secretChanged(switched(project), context.clusterOf()).versions.at(-1)?.secrets.password ?? '',
+          ),
+        )
+      t.match(notes.join(), 'The secret "password" has changed')
+      t.equal(used(), 'old')
+      t.equal(String(store.secretValue(store.secrets.values.get('password')?.revision ?? '')), 'new')
+      await setSecret('newer')
+      t.equal(used(), 'newer')
+    },
+  )
+
+t.test('a new cluster gets the files, the secrets and the target, but no schedule', async (t) => {
+  const { restore, store } = await clusterWithTargets(t, (await setUp(t)).repositories)
+  await t.rejects(restore('shop', { by }, {}), /--from/)
+  await t.rejects(restore('shop', { by, from: { address: 'n3' } }, {}), /--password-file/)
+  await restore('shop', { by, from, as: 'trial' }, {})
+  t.same([store.secrets.values.size, store.backups.values.size], [0, 0], 'a copy adds neither')
+  const answer = await restore('shop', { by, from }, {})
+  t.notMatch(JSON.stringify(answer), /right/)
+  t.equal(store.bundle(answer.project.versions[0]?.bundle ?? '')?.files[0]?.base64, btoa(WITH_SECRET))
+  t.equal(String(store.secretValue(store.secrets.values.get('password')?.revision ?? '')), 'old')
+  t.has(store.backups.values.get('shop'), {
+    excludes: ['*.log'],
+    targets: [{ address: 'n3', everyMs: null }],
+  })
+  t.same([...store.usage.unused], [])
+})
+
+t.test('a copy takes the place of no project, and of no backups', async (t) => {
+  const { restore, run, configure, consensus, store } = await setUp(t)
+  await run(requestOf(WEB), {}, 'blog')
+  await configure('blog', { to: from }, {})
+  await t.rejects(restore('shop', { by, as: 'blog' }, {}), /another name/)
+  await consensus.propose({ type: 'kv.delete', key: `${store.prefixes.projects}blog` })
+  await t.rejects(restore('shop', { by, as: 'blog' }, {}), /another name/)
+})
+
+t.test('a project stays on its host, though that has the backups', async (t) => {
+  const { restore, change, record } = await setUp(t)
+  await change({ assignments: [{ ...record().assignments[0], node: 'n3' }] })
+  t.has((await restore('shop', { by }, {})).project.move, { from: 'n3', to: 'n3' })
+})
