@@ -1,4 +1,5 @@
 import type { ProjectsContext } from '../../../../../agent/features/projects/api/context.ts'
+import { backupOperations } from '../../../../../agent/features/projects/wiring/backups.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import type { PoolStatus } from '../../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
@@ -150,6 +151,12 @@ export function projectsOver(client: ConsensusClient) {
         world.pools[node] = { ...pool, snapshots: pool.snapshots.filter(({ name }) => name !== snapshot) }
       },
     },
+    backups: backupOperations(() => ({
+      ...context,
+      node: 'n1',
+      membership: { members: () => [] },
+      reports: { ask: async () => ({ code: 'RESTIC_AWAY', message: 'the target does not answer' }) },
+    })),
     ownCopyOf: () => world.ownCopy,
     projectHosts: () => world.projectHosts,
     sources: {
