@@ -4,7 +4,7 @@ import type { ProjectDetail } from '../api/answers.ts'
 import { shortDigests } from './words.ts'
 
 /** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
-const COUNTING_MS = 5_000
+export const COUNTING_MS = 5_000
 /** Each host passes through these at every step, so they are news only when they last. */
 const PASSING = new Set(['has not answered yet', 'preparing', 'runs nothing', 'waits for its turn'])
 const PASSING_MS = 10_000

@@ -5,6 +5,7 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { BackupStatusAnswer, BackupTaskStatus } from '../../api/backups/answers.ts'
 import { call } from '../calls.ts'
+import { COUNTING_MS } from '../progress.ts'
 import { absenceOf, EXIT_CODES, PATIENCE, type ProjectWatchOptions, type WatchTimeouts } from '../watch.ts'
 import type { BackupSubject } from './subject.ts'
 import { taskName } from './words.ts'
@@ -67,11 +68,7 @@ export async function followTasks(
     const tasks = [...ended.values()]
     return { result: tasks.every(({ last }) => last?.isOk) ? result : 'failed', text, tasks }
   }
-  let told: readonly string[] = []
-  const tellNews = (lines: readonly string[]): void => {
-    tell(lines.filter((line) => !told.includes(line)))
-    told = lines
-  }
+  const tellNews = newsTeller(tell)
   for (let activeMs = performance.now(); !signal.aborted; await pause(pollMs, signal)) {
     if (performance.now() - activeMs > awayMs)
       return end('open', `nothing has happened for ${lasting(awayMs)}, and the request stays`)
@@ -89,6 +86,19 @@ export async function followTasks(
     tellNews(progressLines(pending, status))
   }
   return end('open', 'only the watching has stopped, and the cluster goes on')
+}
+
+/** Returns a function that tells the lines that have changed, and changes of mere numbers only now and then. */
+function newsTeller(tell: (lines: readonly string[]) => void): typeof tell {
+  const wordsOf = (lines: readonly string[]): string => lines.join().replace(/ [\d.]+ /g, '')
+  let told: readonly string[] = []
+  let toldMs = 0
+  return (lines) => {
+    if (wordsOf(lines) === wordsOf(told) && performance.now() - toldMs < COUNTING_MS) return
+    tell(lines.filter((line) => !told.includes(line)))
+    told = lines
+    toldMs = performance.now()
+  }
 }
 
 function progressLines(

@@ -1,4 +1,4 @@
-import { dataName } from '../../../../../providers/projects/version.ts'
+import { itemText } from '../../../../../providers/projects/data/changes.ts'
 import { fingerprintOf, parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
 import { localTime, section } from '../../../../cli/table.ts'
 import type { BackupPlan } from '../../api/backups/answers.ts'
@@ -36,12 +36,12 @@ export function backupPlanLines(subject: BackupSubject, plan: BackupPlan): reado
     ...section('Backup', [subject.name]),
     ...targets.flatMap((each) => (target === null || each.address === target ? targetLines(each, plan) : [])),
     ...section('Saves', [
-      ...saved.map((key) => dataName(key)),
+      ...saved.map(itemText),
       ...(method === 'dump' ? dumps : []).map(({ service, recipe }) => `a dump of "${service}" (${recipe})`),
       subject.contents,
     ]),
     ...section('Omits', [
-      ...omitted.map(({ key, reason }) => [dataName(key), OMISSIONS[reason]]),
+      ...omitted.map(({ key, reason }) => [itemText(key), OMISSIONS[reason]]),
       ...excludes.map((pattern) => [pattern, '--exclude']),
     ]),
     ...section('Method', method === null ? [] : METHODS[method]),
