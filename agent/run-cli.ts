@@ -50,10 +50,11 @@ export function buildProgram(features: readonly Feature[], io: CliIo): Command {
   return programOf(
     [...coreCommandsModule().CORE_COMMANDS, ...features.flatMap(({ commands = [] }) => commands)],
     io,
+    features,
   )
 }
 
-function programOf(commands: readonly CommandEntry[], io: CliIo): Command {
+function programOf(commands: readonly CommandEntry[], io: CliIo, features: readonly Feature[] = []): Command {
   const program = newCommand(
     'constellation',
     'A cluster agent: membership, key-value store, locks, service discovery and leases.',
@@ -65,6 +66,7 @@ function programOf(commands: readonly CommandEntry[], io: CliIo): Command {
     ],
   ).version(VERSION, '--version', 'print the version')
   addCommands(program, commands, io)
+  for (const feature of features) feature.extendCommands?.(program, io)
   program.addCommand(completeCommand(io, program), { hidden: true })
   configure(program, io, [])
   return program

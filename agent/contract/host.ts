@@ -11,6 +11,7 @@ import type { Clock, Timers } from '../../runtime/clock.ts'
 import type { ClusterLeases } from '../cluster/lease-eligibility/cluster-leases.ts'
 import type { ClusterLevel } from '../cluster/levels/cluster-level.ts'
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
+import type { Backups } from '../cluster/snapshot/backups.ts'
 import type { ConfigProblem } from '../config/errors.ts'
 import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
@@ -58,6 +59,8 @@ export interface Host<Options = unknown> {
   readonly keys: { readonly backedUp: string; readonly transient: string }
   /** The encrypted values of all features, so begin each name with a word of your own. They are in snapshots. */
   readonly secrets: Omit<SealedMap, 'open' | 'start' | 'stop'>
+  /** Saves and restores the whole replicated state. */
+  readonly snapshots: Pick<Backups, 'save' | 'restore' | 'clusterKeys'>
   readonly mesh: Mesh
   readonly membership: Membership
   /** Where the agents of the cluster listen. What carries the traffic of visitors must never connect there. */

@@ -38,6 +38,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     clock: systemClock,
     descriptors: core.descriptors,
     secrets: core.secrets,
+    snapshots: core.backups,
     run: (name, part, schedule) => parts.push({ name, part, ...schedule }),
     routes: { add: (route) => routes.push(route) },
     status: { add: (field) => status.push(field) },

@@ -58,16 +58,23 @@ function restoreCommand(io: CliIo): Command {
       'after',
       '\nKeys that are not in the file are deleted. Sessions and locks stay as they are: a locked key keeps its\nholder. Revoked hosts stay revoked. If a choice is needed, nothing changes and the flag is named.',
     )
-    .action(async (file: string, options: ClientOptions & RestoreFlags) => {
-      const { restoreFile } = await import('../transfer/snapshot-files.ts')
-      const { checked, report } = await restoreFile(await connect(options, io), file, options)
-      show(io, options, checked, `restored: ${file}`, report)
-      for (const warning of report?.warnings ?? []) io.note(`warning: ${warning}`)
-      if (report === null)
-        io.note(
-          'warning: the agent runs an older release, which may have left out tokens, the TLS root and autopilot',
-        )
-    })
+    .action((file: string, options: ClientOptions & RestoreFlags) => runFileRestore(io, file, options))
+}
+
+/** `snapshot restore FILE`. */
+export async function runFileRestore(
+  io: CliIo,
+  file: string,
+  options: ClientOptions & RestoreFlags,
+): Promise<void> {
+  const { restoreFile } = await import('../transfer/snapshot-files.ts')
+  const { checked, report } = await restoreFile(await connect(options, io), file, options)
+  show(io, options, checked, `restored: ${file}`, report)
+  for (const warning of report?.warnings ?? []) io.note(`warning: ${warning}`)
+  if (report === null)
+    io.note(
+      'warning: the agent runs an older release, which may have left out tokens, the TLS root and autopilot',
+    )
 }
 
 function choice(flag: string, description: string): Option {
@@ -121,8 +128,16 @@ function show(
   for (const [name, value] of Object.entries({ ...fields, holds: Object.keys(holds).sort().join(', ') })) {
     io.print(`${`${labels[name] ?? name}:`.padEnd(12)}${cell(value)}`)
   }
-  if (report === null) return
+  if (report !== null) io.print(reportLines(report))
+}
+
+/** Shows what a restore has made of each part. */
+export function reportLines(report: RestoreReport): readonly string[] {
   const rows = report.parts.map(({ part, outcome, detail }) => [part, outcome, cell(detail)])
-  for (const line of ['', ...renderTable(['PART', 'OUTCOME', 'DETAIL'], rows, ''), '']) io.print(line)
-  io.print(`in no snapshot: ${report.neverSaved.join('; ')}`)
+  return [
+    '',
+    ...renderTable(['PART', 'OUTCOME', 'DETAIL'], rows, ''),
+    '',
+    `in no snapshot: ${report.neverSaved.join('; ')}`,
+  ]
 }

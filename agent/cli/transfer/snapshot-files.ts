@@ -25,7 +25,7 @@ export interface CheckedFile extends Archive {
 }
 
 /** The flags of `snapshot restore`. */
-export interface RestoreFlags extends Omit<Choices, 'oldKey'> {
+export interface RestoreFlags extends Omit<Choices, 'oldKeys' | 'hasPushedFiles'> {
   readonly oldKeyFile?: string
 }
 
@@ -84,14 +84,8 @@ export async function restoreFile(
   path: string,
   flags: RestoreFlags,
 ): Promise<{ readonly checked: CheckedFile; readonly report: RestoreReport | null }> {
-  const { settings, access, tlsRoot, secrets, oldKeyFile } = flags
-  const headers =
-    oldKeyFile === undefined
-      ? {}
-      : { [OLD_KEY_HEADER]: Buffer.from(await readClusterKey(oldKeyFile)).toString('base64') }
-  const query = Object.entries({ settings, access, 'tls-root': tlsRoot, secrets })
-    .flatMap(([name, choice]) => (choice === undefined ? [] : `${name}=${choice}`))
-    .join('&')
+  const { access, tlsRoot, oldKeyFile } = flags
+  const { query, headers } = await encodeChoices(flags)
   const file = await openToReadTwice(path).catch(failure('read', path))
   try {
     const checked = await check(bytesOf(file)).catch(failure('read', path))
@@ -103,7 +97,7 @@ export async function restoreFile(
         `the agent at ${api.address} runs an older release, which ignores keys with a TTL, revoked hosts, --access, --tls-root and --old-key-file; upgrade it first`,
       )
     }
-    const answer = await api.expect(`${isOlder ? '' : '/api'}/v1/snapshot${query && `?${query}`}`, {
+    const answer = await api.expect(`${isOlder ? '' : '/api'}/v1/snapshot${query}`, {
       method: 'PUT',
       headers,
       body: { length: (await file.stat()).size, chunks: bytesOf(file) },
@@ -113,6 +107,21 @@ export async function restoreFile(
   } finally {
     await file.close()
   }
+}
+
+/** Turns the flags of a restore into the end of a URL and headers. @throws MeshError for the key file */
+export async function encodeChoices(
+  flags: RestoreFlags,
+): Promise<{ readonly query: string; readonly headers: Readonly<Record<string, string>> }> {
+  const { settings, access, tlsRoot, secrets, oldKeyFile } = flags
+  const headers =
+    oldKeyFile === undefined
+      ? {}
+      : { [OLD_KEY_HEADER]: Buffer.from(await readClusterKey(oldKeyFile)).toString('base64') }
+  const query = Object.entries({ settings, access, 'tls-root': tlsRoot, secrets })
+    .flatMap(([name, choice]) => (choice === undefined ? [] : `${name}=${choice}`))
+    .join('&')
+  return { query: query && `?${query}`, headers }
 }
 
 /** A pipe, as from a program that decrypts the snapshot, can be read only once. */

@@ -47,7 +47,7 @@ interface Keys {
   ): Promise<void>
 }
 
-interface RestoreCall extends CallOptions {
+export interface RestoreCall extends CallOptions {
   /** Throws if the caller has lost the right to restore. It is called last, when no token can change any more. */
   confirm(call: CallOptions): Promise<void>
 }
@@ -108,6 +108,11 @@ export class Backups {
       knownLeader,
       lastContactMs,
     }
+  }
+
+  /** Returns the keys that open the sealed values of an archive that is saved now, the primary first. */
+  clusterKeys(): readonly Uint8Array[] {
+    return this.#with.ring.keys()
   }
 
   /**

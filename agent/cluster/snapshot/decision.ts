@@ -10,11 +10,13 @@ export interface Choices {
   readonly access?: Choice | undefined
   readonly tlsRoot?: Choice | undefined
   readonly secrets?: Choice | undefined
-  /** The cluster key from the time of the snapshot. It only opens the TLS root and the secrets, and is not kept. */
-  readonly oldKey?: Uint8Array | undefined
+  /** The cluster keys from the time of the snapshot. They only open the TLS root and the secrets, and are not kept. */
+  readonly oldKeys?: readonly Uint8Array[] | undefined
+  /** The files of the pushed sources have come along with the snapshot. */
+  readonly hasPushedFiles?: boolean
 }
 
-/** The HTTP header that carries `oldKey`, in base64. */
+/** The HTTP header that carries one of `oldKeys`, in base64. */
 export const OLD_KEY_HEADER = 'x-constellation-old-key'
 
 /** The cluster into which a snapshot is restored. */

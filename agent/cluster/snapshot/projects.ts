@@ -92,7 +92,7 @@ export function decideProjects(
       ...warning(
         after.filter((project) => canRun(project) && needsBuild(project)),
         (names) =>
-          `${names} may lack an image that no registry has: unless a host still has it, build it and deploy again`,
+          `${names} may lack an image that no registry has: unless a host still has it, run \`constellation projects restore\`, or build it and deploy again`,
       ),
       ...warning(
         dropped,

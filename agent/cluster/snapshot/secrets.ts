@@ -40,14 +40,14 @@ export function decideSecrets(
   ring: SealingKeyring,
   needs: Needs,
 ): PartDecision {
-  const { secrets: choice, oldKey } = choices
+  const { secrets: choice, oldKeys } = choices
   const present = view.kvList(SECRETS_PREFIX)
   const presentNames = view.kvList(SECRET_NAMES_PREFIX)
   const isName = ({ key }: KeyRecord): boolean => key.startsWith(SECRET_NAMES_PREFIX)
   const saved = part.filter((record) => !isName(record))
   const ours = [...present, ...presentNames]
   if (saved.length === 0) return { outcome: 'absent', detail: '', records: ours }
-  const keys = oldKey === undefined ? ring.keys() : [...ring.keys(), oldKey]
+  const keys = oldKeys === undefined ? ring.keys() : [...ring.keys(), ...oldKeys]
   const records = new Map<string, KeyRecord>(present.map((each) => [each.key, each]))
   const differing = saved.filter((record) => !isSame(record, records.get(record.key), keys))
   if (choice === 'keep') {
@@ -81,9 +81,9 @@ export function decideSecrets(
   ])
   // This cluster has given up both those secrets and their key, as one does after a leak. It cannot have given up what the restore needs.
   const wereRetired =
-    isOwn && choice === undefined && oldKey === undefined && !locked.some(({ key }) => needed.has(key))
+    isOwn && choice === undefined && oldKeys === undefined && !locked.some(({ key }) => needed.has(key))
   if (locked.length > 0 && !wereRetired) {
-    const tried = oldKey === undefined ? 'no key of this cluster opens' : 'the given key does not open'
+    const tried = oldKeys === undefined ? 'no key of this cluster opens' : 'the given key does not open'
     return {
       refusal: `${tried} ${amounts(locked)} of the snapshot; name the cluster key of that time with --old-key-file FILE, ${OR_KEEP}`,
     }

@@ -17,7 +17,7 @@ export function secretsOfSources(records: readonly KeyRecord[]): readonly string
  */
 export function decideSources(
   part: readonly KeyRecord[],
-  { view }: RestoreTarget,
+  { view, choices: { hasPushedFiles } }: RestoreTarget,
   kept: ReadonlySet<string>,
   readable: Readable,
 ): PartOutcome {
@@ -27,14 +27,16 @@ export function decideSources(
   const [saved, present] = [sourcesIn(restored), sourcesIn(own.filter((each) => !staying.includes(each)))]
   const other = [...saved.keys()].filter((name) => !isDeepStrictEqual(saved.get(name), present.get(name)))
   const detail = [
-    ...(saved.size === 0 ? [] : [`${counted(saved.size, 'source')}, without the files`]),
+    ...(saved.size === 0
+      ? []
+      : [`${counted(saved.size, 'source')}, ${hasPushedFiles ? 'with the pushed' : 'without the'} files`]),
     ...named(
       'changed, also for the folders and projects that follow',
       other.filter((name) => present.has(name)),
     ),
     ...named(
       'push again unless a host still has the files',
-      other.filter((name) => saved.get(name)?.origin === null),
+      other.filter((name) => !hasPushedFiles && saved.get(name)?.origin === null),
     ),
     ...named(
       'dropped from this cluster',

@@ -1,4 +1,5 @@
 import type { Feature } from '../../contract/feature.ts'
+import { extendSnapshotCommand } from './cli/backups/cluster-commands.ts'
 import { deployCommand } from './cli/deploy-command.ts'
 import { projectsCommand } from './cli/projects-command.ts'
 import { secretsCommand } from './cli/secrets-command.ts'
@@ -23,6 +24,7 @@ export const PROJECTS: Feature<ProjectsOptions> = {
     },
     { group: 'Services', summary: 'Keep passwords and keys for projects', build: secretsCommand },
   ],
+  extendCommands: extendSnapshotCommand,
   setup: {
     flags: [
       {

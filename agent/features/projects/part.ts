@@ -40,7 +40,10 @@ export function setUp(host: Host<ProjectsOptions>): void {
     survey: data.survey,
     pools: data.pools,
     ownCopyOf: (name) => runner?.copyOf(name),
-    backups: backupOperations(() => backups),
+    backups: backupOperations(
+      () => backups,
+      () => ownBackups?.(),
+    ),
   })
   const backups: BackupsContext = {
     ...context,

@@ -3,6 +3,7 @@ import { Type } from 'typebox'
 import type { CallOptions } from '../../../consensus/client.ts'
 import { parseClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { ARCHIVE_BYTES_MAX } from '../../cluster/snapshot/archive.ts'
+import type { RestoreCall } from '../../cluster/snapshot/backups.ts'
 import { type Choice, type Choices, OLD_KEY_HEADER, OUTCOMES } from '../../cluster/snapshot/decision.ts'
 import { ArchiveError } from '../../cluster/snapshot/errors.ts'
 import type { RestoreReport } from '../../cluster/snapshot/plan.ts'
@@ -15,7 +16,7 @@ import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 
-const ReportSchema = Type.Object({
+export const ReportSchema = Type.Object({
   parts: Type.Array(
     Type.Object({ part: Type.String(), outcome: Type.Enum(OUTCOMES), detail: Type.String() }),
   ),
@@ -23,11 +24,22 @@ const ReportSchema = Type.Object({
   warnings: Type.Optional(Type.Array(Type.String(), { description: 'What the operator must do now' })),
 })
 
+/** Who may save a snapshot. */
+export const SAVE_ACCESS = {
+  permission: 'operator:read',
+  andPermissions: ['key:read', 'node:read', 'service:read', 'acl:read'],
+} as const
+
+/** Who may restore a snapshot. */
+export const RESTORE_ACCESS = {
+  permission: 'operator:write',
+  andPermissions: ['key:write', 'node:write', 'service:write', 'acl:write'],
+} as const
+
 /** What our route and Consul's have in common. */
 export const RESTORE_ROUTE = {
   method: 'PUT',
-  permission: 'operator:write',
-  andPermissions: ['key:write', 'node:write', 'service:write', 'acl:write'],
+  ...RESTORE_ACCESS,
   query: query({
     settings: 'keep: the settings of the cluster stay; restore: those of the archive count',
     access: 'keep or restore, for tokens, policies and roles',
@@ -61,15 +73,11 @@ export function addRestoreRoute(routes: RouteTable, context: HttpContext): void 
  */
 export async function restoreFrom(
   reply: FastifyReply,
-  { access, backups, log }: HttpContext,
+  { backups, log }: HttpContext,
   unusable: (text: string) => HttpError,
 ): Promise<RestoreReport> {
   const choices = choicesOf(reply.request)
-  const confirm = async (options: CallOptions): Promise<void> => {
-    await access.current(options)
-    await admitted(reply.request)
-  }
-  const call = { ...operationCall(reply), confirm }
+  const call = restoreCall(reply)
   try {
     const report = await streamBody(reply.request, (body) => backups.restore(body, choices, call))
     log.info({ parts: report.parts, warnings: report.warnings }, 'a snapshot was restored')
@@ -79,7 +87,17 @@ export async function restoreFrom(
   }
 }
 
-function choicesOf(request: FastifyRequest): Choices {
+/** Returns the options of a restore that checks the rights of its caller again before it commits. */
+export function restoreCall(reply: FastifyReply): RestoreCall {
+  const confirm = async (options: CallOptions): Promise<void> => {
+    await reply.server.access.current(options)
+    await admitted(reply.request)
+  }
+  return { ...operationCall(reply), confirm }
+}
+
+/** Reads the choices from the query and the headers. @throws HttpError 400 */
+export function choicesOf(request: FastifyRequest): Choices {
   const choice = (name: string): Choice | undefined => {
     const text = firstParam(request.query, name)
     if (text === undefined || text === 'keep' || text === 'restore') return text
@@ -93,7 +111,7 @@ function choicesOf(request: FastifyRequest): Choices {
   }
   const key = request.headers[OLD_KEY_HEADER]
   try {
-    return key === undefined ? choices : { ...choices, oldKey: parseClusterKey(String(key)) }
+    return key === undefined ? choices : { ...choices, oldKeys: [parseClusterKey(String(key))] }
   } catch {
     throw badRequest(`${OLD_KEY_HEADER} must be a cluster key: 32 bytes in base64`)
   }

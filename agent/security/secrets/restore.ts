@@ -18,7 +18,7 @@ interface SecretPlan {
 export function planSecret(
   kind: SecretKind,
   saved: KeyRecord | undefined,
-  { view, isOwn, choices: { oldKey } }: RestoreTarget,
+  { view, isOwn, choices: { oldKeys } }: RestoreTarget,
   { ring, choice }: { readonly ring: SealingKeyring; readonly choice: Choice | undefined },
 ): SecretPlan {
   const present = view.kvGet(kind.key)
@@ -26,10 +26,10 @@ export function planSecret(
   const sealed = decodeSealed(kind, saved?.value)
   if (sealed === null) return { outcome: 'absent', records }
   const own = unseal(kind, decodeSealed(kind, present?.value), ring.keys())
-  const secret = unseal(kind, sealed, oldKey === undefined ? ring.keys() : [...ring.keys(), oldKey])
+  const secret = unseal(kind, sealed, oldKeys === undefined ? ring.keys() : [...ring.keys(), ...oldKeys])
   if (own?.label === sealed.label && own.text === (secret ?? own).text) return { outcome: 'same', records }
   // This cluster has given up both that secret and its key, as one does after a leak.
-  const wasRetired = isOwn && secret === null && choice === undefined && oldKey === undefined
+  const wasRetired = isOwn && secret === null && choice === undefined && oldKeys === undefined
   if (choice === 'keep' || wasRetired) return { outcome: 'kept', records }
   if (ring.keys().length === 0) return { outcome: 'no-key', records }
   if (secret === null) return { outcome: 'locked', records }

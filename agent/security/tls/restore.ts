@@ -12,7 +12,7 @@ export function decideAuthority(
   target: RestoreTarget,
   ring: SealingKeyring,
 ): PartDecision {
-  const { tlsRoot: choice, oldKey } = target.choices
+  const { tlsRoot: choice, oldKeys } = target.choices
   const { outcome, records } = planSecret(AUTHORITY, saved[0], target, { ring, choice })
   const hasRoot = target.view.kvGet(AUTHORITY.key) !== undefined
   switch (outcome) {
@@ -33,7 +33,7 @@ export function decideAuthority(
         refusal: `the snapshot has a TLS root, which needs a cluster key here; set cluster.key_file, ${OR_KEEP}`,
       }
     case 'locked': {
-      const tried = oldKey === undefined ? 'no key of this cluster opens' : 'the given key does not open'
+      const tried = oldKeys === undefined ? 'no key of this cluster opens' : 'the given key does not open'
       return {
         refusal: `${tried} the TLS root of the snapshot; name the cluster key of that time with --old-key-file FILE, ${OR_KEEP}`,
       }

@@ -1,4 +1,5 @@
 import type { Routes } from '../../../http/route-table.ts'
+import { addClusterBackupRoutes } from './backups/cluster-routes.ts'
 import { addBackupRoutes } from './backups/routes.ts'
 import { addChangeRoutes } from './change-routes.ts'
 import type { ProjectsContext } from './context.ts'
@@ -13,6 +14,7 @@ export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addChangeRoutes(routes, context)
   addStandbyRoutes(routes, context)
   addBackupRoutes(routes, context)
+  addClusterBackupRoutes(routes, context)
   addFollowRoutes(routes, context)
   addSecretRoutes(routes, context, () => context.clusterOf().nowMs)
 }

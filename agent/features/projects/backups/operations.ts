@@ -8,6 +8,9 @@ import type { StoredBackup } from '../../../../providers/projects/backups/tags.t
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Retention } from '../../../../providers/restic/repository.ts'
+import type { RestoreCall } from '../../../cluster/snapshot/backups.ts'
+import type { Choices } from '../../../cluster/snapshot/decision.ts'
+import type { RestoreReport } from '../../../cluster/snapshot/plan.ts'
 
 /** A target as a user names it. What is omitted is taken from a policy that has the same target. */
 export interface NamedTarget {
@@ -80,6 +83,14 @@ export interface BegunRestore {
   readonly notes: readonly string[]
 }
 
+export interface ClusterRestoreOrder extends Pick<BackupRestoreOrder, 'from' | 'backup'> {
+  readonly choices: Choices
+}
+
+export interface RestoredCluster extends RestoreReport {
+  readonly backup: ListedBackup
+}
+
 /**
  * What any node can do about backups. `name` is that of a policy. A call may wait a minute for a target, whatever `call.timeoutMs`
  * allows a leader. All methods throw ProjectError or ConsensusError.
@@ -98,4 +109,6 @@ export interface BackupOperations {
   list(name: string, from: NamedTarget | undefined, signal: AbortSignal): Promise<BackupListing>
   /** Begins a restore. The project need not exist. */
   restore(name: string, order: BackupRestoreOrder, call: CallOptions): Promise<BegunRestore>
+  /** Restores a backup of the cluster. Only a host that runs projects can. @throws also as `Backups.restore` */
+  restoreCluster(order: ClusterRestoreOrder, call: RestoreCall): Promise<RestoredCluster>
 }

@@ -119,6 +119,8 @@ function changedPolicy(
 ): BackupPolicy {
   const { nowMs } = clusterOf()
   const [old, project] = [store.backups.values.get(name), store.projects.values.get(name)]
+  if (name === CLUSTER_POLICY && (change.verifyEveryMs || change.dumps?.length || change.excludes?.length))
+    throw refused('only the backups of projects have verifications, dumps and exclusions')
   if (access && name !== CLUSTER_POLICY && (project === undefined || isRemoved(project)))
     throw new ProjectError(
       'PRJ_NOT_FOUND',

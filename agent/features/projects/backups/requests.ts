@@ -23,6 +23,8 @@ export async function requestRun(
   const { store, clusterOf } = context
   await refresh(context, call)
   const policy = requirePolicy(store.backups.values.get(name), name)
+  if (name === CLUSTER_POLICY && kind === 'verify')
+    throw new ProjectError('PRJ_REFUSED', 'only the backups of projects can be verified')
   const target = address === undefined ? undefined : targetIn(policy, address)
   const tasks = backupTasksOf(
     policy,

@@ -1,3 +1,4 @@
+import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { type BackupsContext, REPOSITORY_REPORT, type RepositoryQuestion } from '../backups/context.ts'
@@ -10,11 +11,22 @@ const ownBackupsModule = onFirstUse<typeof import('./own-backups.ts')>(import.me
 const PEER_PURPOSE = 'project-backup/1'
 
 /** Returns the operations, each of which loads its code at its first call. */
-export function backupOperations(contextOf: () => BackupsContext): BackupOperations {
+export function backupOperations(
+  contextOf: () => BackupsContext,
+  ownOf: () => OwnBackups | undefined,
+): BackupOperations {
   return {
     configure: async (...given) => (await import('../backups/policies.ts')).configure(contextOf(), ...given),
     request: async (...given) => (await import('../backups/requests.ts')).requestRun(contextOf(), ...given),
     restore: async (...given) => (await import('../backups/restore.ts')).restoreBackup(contextOf(), ...given),
+    async restoreCluster(...given) {
+      const own = ownOf()
+      if (own !== undefined) return own.restoreCluster(...given)
+      throw new ProjectError(
+        'PRJ_REFUSED',
+        `${contextOf().node} runs no projects, so it cannot read backups; use a host that does, or run \`sudo constellation setup --projects\``,
+      )
+    },
     async list(...given) {
       const { listingOf, searchBackups } = await import('../backups/listing.ts')
       return listingOf(await searchBackups(contextOf(), ...given))

@@ -3,7 +3,11 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
 import { readManifest } from '../../../../providers/projects/backups/manifest.ts'
-import { type BackupPolicy, backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import {
+  type BackupPolicy,
+  backupJobOf,
+  CLUSTER_POLICY,
+} from '../../../../providers/projects/backups/policy.ts'
 import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
 import { restoreSteps } from '../../../../providers/projects/backups/restore/steps.ts'
 import { ProjectBackup } from '../../../../providers/projects/backups/save/project-backup.ts'
@@ -24,13 +28,16 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import type { Host } from '../../../contract/host.ts'
+import { restoreCluster } from '../backups/cluster/restore.ts'
+import { saveCluster } from '../backups/cluster/save.ts'
 import type { BackupsContext, RepositoryAnswer, RepositoryQuestion } from '../backups/context.ts'
+import type { BackupOperations } from '../backups/operations.ts'
 import { removeLeftovers, verify } from '../backups/verification.ts'
 import { refresh } from '../deploy/records.ts'
 import { dialerOf, type OwnProjectData } from './own-data.ts'
 
 /** The part of this host in backups, at work. */
-export interface OwnBackups extends HostRestores {
+export interface OwnBackups extends HostRestores, Pick<BackupOperations, 'restoreCluster'> {
   answer(question: RepositoryQuestion, signal: AbortSignal): Promise<RepositoryAnswer>
   serve(socket: Socket): Promise<void>
   stop(): Promise<void>
@@ -84,6 +91,7 @@ export function startOwnBackups(
     tasks: (state) => backupTasksOf(policy, state, cluster),
     async run(tasks, run) {
       await cleared
+      if (policy.name === CLUSTER_POLICY) return saveCluster(host, own, tasks, run)
       if (tasks[0]?.kind === 'verify') return verify(context, policy.name, tasks, run)
       const project = cluster.projects.find(({ name }) => name === policy.name) as Project
       return new ProjectBackup(own, project, policy, run).saveTo(tasks)
@@ -116,6 +124,7 @@ export function startOwnBackups(
           message: messageOf(error),
         }),
       ),
+    restoreCluster: (order, call) => restoreCluster(host, context, restic, order, call),
     serve: (socket) => restic.serve(socket),
     async stop() {
       await Promise.all(loops.map((loop) => loop.stop()))

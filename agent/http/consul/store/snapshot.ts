@@ -1,4 +1,4 @@
-import { RESTORE_ROUTE, restoreFrom } from '../../api/snapshot.ts'
+import { RESTORE_ROUTE, restoreFrom, SAVE_ACCESS } from '../../api/snapshot.ts'
 import { refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
 import { admitted } from '../../base/permissions.ts'
@@ -15,8 +15,7 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
   routes.add({
     method: 'GET',
     url: '/v1/snapshot',
-    permission: 'operator:read',
-    andPermissions: ['key:read', 'node:read', 'service:read', 'acl:read'],
+    ...SAVE_ACCESS,
     summary: 'All keys, values and flags of one moment as an archive.',
     query: query({ stale, consistent }),
     responses: { 200: { description: 'A gzip-compressed tar', media: 'application/gzip' } },

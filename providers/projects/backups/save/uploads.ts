@@ -102,6 +102,17 @@ export class Uploads {
     )
   }
 
+  /** Calls `check` with the newest earlier backup of each target that has one. @throws if no target is left */
+  inspectNewest(
+    check: (repository: Repository, snapshot: string) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#each(async ({ repository, earlier }) => {
+      const newest = backupsIn(earlier).at(-1)
+      if (newest !== undefined) await check(repository, newest.snapshot)
+    }, signal)
+  }
+
   async #open(task: BackupTask): Promise<void> {
     const { state, signal } = this.#run
     const { address } = task.target

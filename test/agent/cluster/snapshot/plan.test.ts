@@ -134,8 +134,8 @@ t.test('a TLS root is opened with the old key, or dropped by choice', async (t) 
   const [root, oldKey] = [makeAuthority('old', Date.now()), randomBytes(32)]
   const saved = [record(AUTHORITY_KEY, sealAuthority(root, oldKey, 7))]
   t.throws(() => plan(saved), /--old-key-file.*--tls-root keep/)
-  t.throws(() => plan(saved, { oldKey: randomBytes(32), isOwn: true }), /the given key does not open/)
-  const sealed = plan(saved, { oldKey }).records[0]?.value
+  t.throws(() => plan(saved, { oldKeys: [randomBytes(32)], isOwn: true }), /the given key does not open/)
+  const sealed = plan(saved, { oldKeys: [oldKey] }).records[0]?.value
   t.same([openAuthority(sealed, KEY), JSON.parse(String(sealed)).keyVersion], [root, 0])
   t.same(plan(saved, { tlsRoot: 'keep' }).kept, ['tls-root'])
   t.same(plan(saved, { isOwn: true }).kept, ['tls-root'])
@@ -166,26 +166,33 @@ t.test('a restore adds the secrets that the cluster lacks, and replaces none unl
   }
   const saved = [secret('a', 'old a', oldKey), secret('b', 'old b', oldKey)]
   const present = [secret('a', 'renewed a'), secret('c', 'later c')]
-  t.match(after(saved, { present, oldKey }), [
+  t.match(after(saved, { present, oldKeys: [oldKey] }), [
     'renewed a, later c, old b',
     /^restored: 1 private key .* own for 1 private key/,
   ])
-  t.match(after(saved, { present, oldKey, secrets: 'restore' }), ['old a, later c, old b', /^restored: 2 /])
+  t.match(after(saved, { present, oldKeys: [oldKey], secrets: 'restore' }), [
+    'old a, later c, old b',
+    /^restored: 2 /,
+  ])
   t.match(after(saved, { present, secrets: 'keep' }), ['renewed a, later c', /^kept/])
   t.match(after(saved, { present, isOwn: true }), [
     'renewed a, later c',
     /^kept.*1 private key .* would need --old-key-file/,
   ])
   t.same(after([], { present }), ['renewed a, later c'], 'a snapshot from before the first certificate')
-  t.equal(after(saved, { present: saved, oldKey })[0], 'old a, old b', 'what no key opens here is replaced')
+  t.equal(
+    after(saved, { present: saved, oldKeys: [oldKey] })[0],
+    'old a, old b',
+    'what no key opens here is replaced',
+  )
   t.throws(() => plan(saved), /opens 2 private keys .*--old-key-file.*--secrets keep/)
-  t.throws(() => plan(saved, { isOwn: true, oldKey: randomBytes(32) }), /the given key does not open/)
+  t.throws(() => plan(saved, { isOwn: true, oldKeys: [randomBytes(32)] }), /the given key does not open/)
 
   const projects = ['project-bundle/1', 'project-bundle/2', 'project-secret/3'].map((name) =>
     secret(name, 'x', oldKey),
   )
   t.equal(
-    after(projects, { oldKey })[1],
+    after(projects, { oldKeys: [oldKey] })[1],
     'restored: the files of 2 versions of projects, 1 value of a secret',
   )
   t.throws(
@@ -193,7 +200,7 @@ t.test('a restore adds the secrets that the cluster lacks, and replaces none unl
     /opens the files of 2 versions of projects, 1 value of a secret of the snapshot/,
   )
   t.equal(
-    after([secret('project-given/4', 'x', oldKey)], { oldKey })[1],
+    after([secret('project-given/4', 'x', oldKey)], { oldKeys: [oldKey] })[1],
     'restored: the variables and logins of 1 project',
   )
   t.match(after(projects, { secrets: 'keep' }), ['', /^kept: those of the snapshot are dropped/])
@@ -343,9 +350,9 @@ t.test(
     }
     for (const [what, saved] of Object.entries(cases)) {
       t.throws(() => plan(saved, { present, isOwn: true }), refusal, what)
-      t.doesNotThrow(() => plan(saved, { present, isOwn: true, oldKey: OLD_KEY }), what)
+      t.doesNotThrow(() => plan(saved, { present, isOwn: true, oldKeys: [OLD_KEY] }), what)
     }
-    t.same(projectsAfter(files, { present, oldKey: OLD_KEY }), ['old'])
+    t.same(projectsAfter(files, { present, oldKeys: [OLD_KEY] }), ['old'])
     t.same(
       projectsAfter(project('shop', 'new', OLD_KEY), { present }),
       ['new'],
@@ -449,7 +456,7 @@ t.test('the cluster keeps its backup policies with their passwords, and gains th
   ]
   const present = [...policy('shop', 'now', KEY), ...policy('wiki', 'own', KEY)]
   const saved = [...policy('shop', 'old', OLD_KEY), ...policy('blog', 'gained', OLD_KEY)]
-  const { records, report } = plan(saved, { present, oldKey: OLD_KEY, secrets: 'restore' })
+  const { records, report } = plan(saved, { present, oldKeys: [OLD_KEY], secrets: 'restore' })
   const passwords = records
     .filter(({ key }) => key.startsWith(BACKUP_POLICIES_PREFIX))
     .map(({ value }) => JSON.parse(String(Buffer.from(value))).password)

@@ -91,8 +91,8 @@ t.test('a restore seals the secret of a snapshot with the key of this cluster', 
       { ring },
     )
   t.equal(plan({}).outcome, 'locked')
-  t.equal(plan({ oldKey }, undefined, ringOf()).outcome, 'no-key')
-  t.equal(plan({ oldKey }, record(SECRET, KEY)).outcome, 'same')
-  const { outcome, records } = plan({ oldKey }, record({ ...SECRET, text: 'later' }, KEY))
+  t.equal(plan({ oldKeys: [oldKey] }, undefined, ringOf()).outcome, 'no-key')
+  t.equal(plan({ oldKeys: [oldKey] }, record(SECRET, KEY)).outcome, 'same')
+  const { outcome, records } = plan({ oldKeys: [oldKey] }, record({ ...SECRET, text: 'later' }, KEY))
   t.same([outcome, opened(records[0].value)], ['resealed', SECRET])
 })

@@ -81,6 +81,11 @@ export const BackupRestoreRequest = Type.Object(
   exactly,
 )
 
+export const ClusterRestoreRequest = Type.Object(
+  { from: Type.Optional(Target), backup: BackupRestoreRequest.properties.backup },
+  exactly,
+)
+
 const Result = nullable(
   Type.Object({ isOk: Type.Boolean(), text: Type.String(), node: Type.String(), at: Time }),
 )

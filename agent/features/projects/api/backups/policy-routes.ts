@@ -1,8 +1,9 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { bodyOf } from '../../../../http/base/api-requests.ts'
 import { leaderCall, operationCall } from '../../../../http/base/leader-call.ts'
+import type { RouteAccess } from '../../../../http/base/permissions.ts'
 import { clientSignal } from '../../../../http/base/replies.ts'
-import type { RouteDescription, Routes } from '../../../../http/route-table.ts'
+import type { Routes } from '../../../../http/route-table.ts'
 import type { NamedTarget } from '../../backups/operations.ts'
 import { isCurrent } from '../../deploy/records.ts'
 import type { ProjectsContext } from '../context.ts'
@@ -22,8 +23,8 @@ export interface BackupRouteScope {
   readonly url: string
   /** For the summaries, such as `a project`. */
   readonly subject: string
-  readonly read: RouteDescription['permission']
-  readonly write: RouteDescription['permission']
+  readonly read: RouteAccess
+  readonly write: RouteAccess
   /** Returns the name of the policy that a request is about. It may throw to refuse the request. */
   nameOf(request: FastifyRequest): string
 }
@@ -49,7 +50,7 @@ export function addPolicyRoutes(
   routes.add({
     method: 'GET',
     url,
-    permission: read,
+    ...read,
     summary: `The backups of ${subject}, read from its targets.`,
     responses: { 200: { description: 'OK', json: BackupList }, ...BACKUP_REFUSALS },
     answer: answering((_request, reply) => list(reply)),
@@ -57,7 +58,7 @@ export function addPolicyRoutes(
   routes.add({
     method: ['POST'],
     url: `${url}/search`,
-    permission: write,
+    ...write,
     summary: `The backups of ${subject} on any target. It changes nothing.`,
     body: BackupSearchRequest,
     responses: { 200: { description: 'OK', json: BackupList }, ...BACKUP_REFUSALS },
@@ -68,7 +69,7 @@ export function addPolicyRoutes(
   routes.add({
     method: 'GET',
     url: `${url}/policy`,
-    permission: read,
+    ...read,
     summary: `The backup targets of ${subject}, with their last, current and next runs.`,
     responses: { 200: { description: 'OK', json: BackupStatusAnswer }, 400: 'The name is wrong' },
     async answer(request, reply): Promise<BackupStatusAnswer> {
@@ -80,7 +81,7 @@ export function addPolicyRoutes(
   routes.add({
     method: 'PUT',
     url: `${url}/policy`,
-    permission: write,
+    ...write,
     summary: `Change where, when and how ${subject} is backed up, or only plan that.`,
     body: BackupPolicyRequest,
     responses: { 200: { description: 'OK', json: BackupPlan }, ...BACKUP_REFUSALS },
@@ -97,7 +98,7 @@ export function addPolicyRoutes(
   routes.add({
     method: ['POST'],
     url: `${url}/runs`,
-    permission: write,
+    ...write,
     summary: `Request a run of the backup policy of ${subject} now.`,
     body: BackupRunRequest,
     responses: { 200: { description: 'It is requested', json: BackupRunAnswer }, ...BACKUP_REFUSALS },

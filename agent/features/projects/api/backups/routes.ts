@@ -16,8 +16,8 @@ export function addBackupRoutes(routes: Routes, context: ProjectsContext): void 
   addPolicyRoutes(routes, context, {
     url,
     subject: 'a project',
-    read: 'project:read',
-    write: 'project:write',
+    read: { permission: 'project:read' },
+    write: { permission: 'project:write' },
     nameOf: projectName,
   })
   routes.add({

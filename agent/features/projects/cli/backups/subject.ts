@@ -20,3 +20,10 @@ export function projectSubject(name: string): BackupSubject {
     command: (verb) => `constellation projects ${verb} ${name}`,
   }
 }
+
+export const CLUSTER_SUBJECT: BackupSubject = {
+  name: 'the cluster',
+  path: '/api/v1/snapshot/backups',
+  contents: 'a snapshot, the cluster key, and the files of pushed sources; not the data of projects',
+  command: (verb) => `constellation snapshot ${verb}`,
+}
