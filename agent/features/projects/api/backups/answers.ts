@@ -161,7 +161,11 @@ export type BackupList = Static<typeof BackupList>
 
 export const BackedUpProjects = Type.Object({
   projects: Type.Array(
-    Type.Object({ name: Type.String(), damage: nullable(text('Why it needs a restore')) }),
+    Type.Object({
+      name: Type.String(),
+      damage: nullable(text('Why it needs a restore')),
+      isPending: flag('None of its hosts has reported a result yet'),
+    }),
   ),
   mayBeStale,
 })

@@ -67,7 +67,15 @@ export function backedUpProjects({ store, clusterOf }: ProjectsContext): BackedU
   const cluster = clusterOf()
   return [...store.backups.values.values()]
     .filter(({ name, targets }) => name !== CLUSTER_POLICY && targets.length > 0)
-    .map(({ name }) => ({ name, damage: damageOf(store.projects.values.get(name), cluster) }))
+    .map(({ name }) => {
+      const project = store.projects.values.get(name)
+      const damage = damageOf(project, cluster)
+      return {
+        name,
+        damage,
+        isPending: damage === null && project !== undefined && isPending(project, cluster),
+      }
+    })
     .sort(byName)
 }
 
@@ -82,6 +90,13 @@ function damageOf(project: Project | undefined, cluster: Cluster): string | null
     .map((copy) => currentReport(project, copy, cluster))
     .find((each) => each?.state === 'no-data' || each?.state === 'failed')
   return report ? `${report.node}: ${report.text}` : null
+}
+
+function isPending(project: Project, cluster: Cluster): boolean {
+  if (isRemoved(project) || project.move !== null || copiesOf(project).length === 0) return false
+  return copiesOf(project).every(
+    (copy) => (currentReport(project, copy, cluster)?.state ?? 'working') === 'working',
+  )
 }
 
 function resultOf(result: TaskResult | null): BackupTaskStatus['last'] {

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ApiClient } from '../../../../cli/api-client.ts'
 import { connect } from '../../../../cli/client-command.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
@@ -12,11 +14,14 @@ import { watchAndTell } from '../watch.ts'
 import type { ProjectRestoreOptions } from './choice.ts'
 import { postRestore, previewLines } from './restore.ts'
 
+const PENDING_MS = 45_000
+const POLL_MS = 500
+
 /** `projects restore --all`. A project that cannot be restored does not hold up the others. */
 export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): Promise<void> {
   const api = await connect(options, io)
   const tell = (line: string): void => (options.json === true ? io.note(line) : io.print(line))
-  const { projects, mayBeStale } = await call<BackedUpProjects>(api, '/api/v1/backups')
+  const { projects, mayBeStale } = await settledProjects(api, tell)
   if (mayBeStale)
     throw new CliError(
       'CLI_BUSY',
@@ -69,4 +74,19 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
     }
   })
   if (options.json === true) io.writeJson({ projects: [...results.values()] })
+}
+
+/** Right after the restore of a cluster, the hosts have not looked for their data yet, and the old hosts do not count as lost yet. */
+async function settledProjects(api: ApiClient, tell: (line: string) => void): Promise<BackedUpProjects> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const answer = await call<BackedUpProjects>(api, '/api/v1/backups')
+    const pending = answer.projects.flatMap(({ name, isPending }) => (isPending ? name : [])).join(', ')
+    if (pending === '' || answer.mayBeStale) return answer
+    if (waitedMs === 0) tell(`Waiting for the hosts of ${pending}`)
+    if (waitedMs >= PENDING_MS) {
+      tell(`The hosts of ${pending} are still busy; repeat this command if they find data or images missing.`)
+      return answer
+    }
+    await sleep(POLL_MS)
+  }
 }
