@@ -130,8 +130,7 @@ void t.test('a cluster backs up itself and its project', { timeout: 300_000 }, a
     'no copy of the key is left',
   )
 
-  await other.put('/v1/acl/policy', { Name: 'deploy', Rules: 'project = "write"' })
-  const body = JSON.stringify({ Policies: [{ Name: 'deploy' }] })
+  const body = JSON.stringify({ Policies: [{ Name: 'builtin/projects' }] })
   other.agent.secret = (
     await other.agent.json<{ SecretID: string }>('/v1/acl/token', { method: 'PUT', body })
   ).SecretID
