@@ -2,8 +2,8 @@ import { sizeText } from '../../../runtime/text.ts'
 import { lasting } from '../../../runtime/words.ts'
 import type { TransferListener } from '../../restic/repository.ts'
 
-/** An estimate from a shorter time is mostly wrong. */
-const SAMPLE_MS_MIN = 900
+/** An estimate from less is mostly wrong, because restic first reads its index. */
+const SAMPLE_MIN = { ms: 900, bytes: 2 ** 20 }
 
 /** Returns a listener that tells lines such as `saving to n3: 1.0 GiB of 2.0 GiB, 40 s left`. It tells `doing` at once. */
 export function transferMeter(
@@ -14,11 +14,11 @@ export function transferMeter(
   let first: { readonly bytes: number; readonly atMs: number } | undefined
   tell(doing)
   return (bytes, totalBytes) => {
-    first ??= { bytes, atMs: now() }
+    if (first === undefined || bytes < SAMPLE_MIN.bytes) first = { bytes, atMs: now() }
     const [moved, tookMs] = [bytes - first.bytes, now() - first.atMs]
     if (totalBytes === null || totalBytes < bytes) return tell(`${doing}: ${sizeText(bytes)}`)
     const left =
-      moved > 0 && tookMs >= SAMPLE_MS_MIN
+      moved >= SAMPLE_MIN.bytes && tookMs >= SAMPLE_MIN.ms
         ? `, ${lasting(Math.max(1_000, ((totalBytes - bytes) * tookMs) / moved))} left`
         : ''
     tell(`${doing}: ${sizeText(bytes)} of ${sizeText(totalBytes)}${left}`)

@@ -36,11 +36,9 @@ export async function requestRun(
       'PRJ_NOT_FOUND',
       `there is no project "${name}"; \`constellation projects restore ${name}\` brings it back`,
     )
-  if (tasks.every(({ node }) => node === null))
-    throw new ProjectError(
-      'PRJ_BUSY',
-      `no ${kind === 'backup' ? kind : 'verification'} of "${name}" can begin now: ${tasks[0]?.obstacle}`,
-    )
+  // A verification only waits for a backup that is about to run.
+  if (kind === 'backup' && tasks.every(({ node }) => node === null))
+    throw new ProjectError('PRJ_BUSY', `no backup of "${name}" can begin now: ${tasks[0]?.obstacle}`)
   const keys = tasks.map(({ key }) => key)
   await markRequested(context, name, () => keys, call)
   return keys

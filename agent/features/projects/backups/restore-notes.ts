@@ -3,11 +3,10 @@ import { type BackupManifest, outermost } from '../../../../providers/projects/b
 import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
 import { itemText } from '../../../../providers/projects/data/changes.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
-import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
-import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
-import { poolReportOf } from '../../../../providers/projects/schedule/standby/choosing.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
 import type { BackupListing } from './operations.ts'
 
@@ -25,24 +24,24 @@ export function restoreNotes(
   { old, project, manifest, problems, policy }: PlannedRestore,
   cluster: Cluster,
 ): readonly string[] {
-  const { name, standby } = project
+  const { name } = project
   const { from, to, kind, backup } = project.move as Required<Move>
   const { shape, restoredSecrets = {} } = versionOf(project, backup.version) as Version
   const isInPlace = kind === undefined && shape.isolation === undefined
   const saved = manifest.items.filter(({ isExcluded }) => !isExcluded)
-  const hasCopy =
-    isPooled(project) &&
-    statusOf(cluster, standby?.node ?? '') === 'up' &&
-    Boolean(poolReportOf(project, project.standby.node, cluster)?.newestEpoch)
+  const standby = standbyWithCopy(project, cluster)
   const notes = [
+    old !== null &&
+      modeOf(old).hasLocalData &&
+      'The project restarts, and loses all later writes. The present data stay on their disk.',
     ...problems.map(
       ({ address, text }) => `${address} may have a newer backup, but could not be read: ${text}.`,
     ),
     backup.isSourceWrittenOff &&
       `${from} is away. Make sure that it does not run ${name}, since its writes would be left behind.`,
     backup.isSourceWrittenOff &&
-      hasCopy &&
-      `${standby?.node} has a copy that is probably newer: \`constellation projects takeover ${name}\` continues with that.`,
+      standby !== null &&
+      `${standby} has a copy that is probably newer: \`constellation projects takeover ${name}\` continues with that.`,
     old?.current != null &&
       old.current !== backup.version &&
       `The files, images and secrets of the backup replace version ${old.current}, as version ${backup.version}.`,

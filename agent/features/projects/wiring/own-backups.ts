@@ -27,6 +27,7 @@ import { StoreDisk } from '../../../../providers/sources/store/disk.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { Host } from '../../../contract/host.ts'
 import { restoreCluster } from '../backups/cluster/restore.ts'
 import { saveCluster } from '../backups/cluster/save.ts'
@@ -111,13 +112,21 @@ export function startOwnBackups(
     step: (signal) => removeLeftovers(context, signal),
     failed: (err) => log.debug({ err }, 'the project of an interrupted verification cannot be removed yet'),
   })
+  // Whoever may read projects can ask for lists, and each costs a container.
+  const listings = new Map<string, SerialQueue>()
+  const inTurn = (question: RepositoryQuestion, signal: AbortSignal): Promise<unknown> => {
+    const ask = (): Promise<unknown> => resultFor(restic, question, signal)
+    return question.kind === 'list'
+      ? listings.getOrInsertComputed(question.access.address, () => new SerialQueue()).run(ask)
+      : ask()
+  }
   const loops = [jobs, pending, sweeping]
   for (const loop of loops) loop.start()
   return {
     stepsOf: (attempt, backup) => restoreSteps({ ...attempt, host: own, pending, backup }),
     complete: (project, signal) => pending.complete(project, signal),
     answer: (question, signal) =>
-      resultFor(restic, question, signal).then(
+      inTurn(question, signal).then(
         (result) => ({ result }),
         (error) => ({
           code: error instanceof ResticError ? error.code : 'RESTIC_FAILED',
@@ -138,6 +147,7 @@ async function resultFor(
   question: RepositoryQuestion,
   signal: AbortSignal,
 ): Promise<unknown> {
+  signal.throwIfAborted()
   const repository = restic.open(question.access)
   switch (question.kind) {
     case 'probe':

@@ -28,6 +28,15 @@ export function hasCurrentCopy(project: PooledProject, node: string | null, clus
   )
 }
 
+/** Returns the standby if it is up and has a copy of any age; otherwise null. */
+export function standbyWithCopy(project: Project, cluster: Cluster): string | null {
+  if (!isPooled(project)) return null
+  const { node } = project.standby
+  return statusOf(cluster, node ?? '') === 'up' && poolReportOf(project, node, cluster)?.newestEpoch
+    ? node
+    : null
+}
+
 /** Returns why a host could not run the project in place of `holder`, as a sentence; null if it could. */
 export function whyNotStandby(
   project: Project,

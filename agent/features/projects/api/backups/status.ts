@@ -12,6 +12,7 @@ import {
   isLost,
   serves,
 } from '../../../../../providers/projects/schedule/cluster.ts'
+import { standbyWithCopy } from '../../../../../providers/projects/schedule/standby/choosing.ts'
 import { NEW_JOB, nextRunMs, type TaskResult, taskStateOf } from '../../../../../providers/schedules/job.ts'
 import { byName } from '../../../../../runtime/text.ts'
 import type { ListedBackup } from '../../backups/operations.ts'
@@ -79,11 +80,12 @@ export function backedUpProjects({ store, clusterOf }: ProjectsContext): BackedU
     .sort(byName)
 }
 
-/** A project that still serves, or whose data are being moved or taken over, would lose writes by a restore. */
+/** A project that still serves, whose data are being moved, or whose standby could take over, would lose writes by a restore. */
 function damageOf(project: Project | undefined, cluster: Cluster): string | null {
   if (project === undefined || isRemoved(project) || project.move !== null) return null
   const copies = copiesOf(project)
   if (copies.some((copy) => serves(project, copy, cluster))) return null
+  if (standbyWithCopy(project, cluster) !== null) return null
   const lost = [...project.homes, ...copies].find(({ node }) => isLost(cluster, node))
   if (lost !== undefined) return `${lost.node} is lost`
   const report = copies
