@@ -4,7 +4,7 @@ import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { shorten } from '../../runtime/text.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 
-const HOLDER = /locked (?:exclusively )?by PID (\d+) on (\S*) by.*\s+lock was created at (\S+ \S+)/
+const HOLDER = /locked (?:exclusively )?by PID (\d+) on (\S*) by.*\s+lock was created at (.*)/
 /** The first match counts. `%` stands for the words that have matched. */
 const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   [
@@ -94,7 +94,7 @@ export function complaintIn(line: string): string {
 export function failureOf(complaints: readonly string[]): ResticError {
   const text = complaints.join('\n')
   const [, pid, hostname = '', since = ''] = HOLDER.exec(text) ?? []
-  if (pid !== undefined) return new ResticLockedError(Number(pid), hostname, since)
+  if (pid !== undefined) return new ResticLockedError(Number(pid), hostname, since.replace(/\.\d+/, ''))
   for (const [pattern, code, message] of KNOWN) {
     const [words] = pattern.exec(text) ?? []
     if (words !== undefined)

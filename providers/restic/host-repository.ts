@@ -6,7 +6,7 @@ import { abortable } from '../../runtime/wait.ts'
 import type { RootContainers } from './containers.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 import { byLine } from './lines.ts'
-import { demandProgram, shownHostKey } from './logins.ts'
+import { demandProgram, sftpCleanup, shownHostKey } from './logins.ts'
 import {
   type Repository,
   type RepositoryAccess,
@@ -108,9 +108,11 @@ export class HostRepository implements Repository {
   prune(signal: AbortSignal): Promise<void> {
     return this.#work(signal, async (run) => {
       const args = ['prune', '--cleanup-cache']
-      if ((await run({ args }).catch(unless('RESTIC_FULL'))) !== null) return
+      const isFull = (await run({ args }).catch(unless('RESTIC_FULL'))) === null
+      const target = parseTarget(this.#access.address)
+      if (target.kind === 'sftp') await this.#containers.demand(sftpCleanup(target, this.#access), signal)
       // Without room to repack, the files that are wholly unused can still go.
-      await run({ args: [...args, '--max-repack-size=0'] })
+      if (isFull) await run({ args: [...args, '--max-repack-size=0'] })
     })
   }
 
@@ -129,13 +131,16 @@ export class HostRepository implements Repository {
     const left = new AbortController()
     const ended = AbortSignal.any([signal, left.signal])
     const output = new PassThrough()
+    // Each piece that the reader takes is progress, so a slow reader is not the target's fault.
+    let pieces = 0
     const garbage = new Garbage()
     const onOutput = async (bytes: Buffer): Promise<void> => {
       garbage.add(bytes.length)
       await abortable(new Promise((resolve) => output.write(bytes, resolve)), ended)
+      pieces++
     }
     const args = ['dump', '--no-lock', '--', id, join(SNAPSHOT_ROOT, path)]
-    const dumped = this.#work(ended, (run) => run({ args, onOutput })).then(
+    const dumped = this.#work(ended, (run) => run({ args, onOutput, steps: () => pieces })).then(
       () => output.end(),
       (error) => output.destroy(error),
     )

@@ -4,6 +4,7 @@
  */
 
 import type { Socket } from 'node:net'
+import { abortable } from '../../runtime/wait.ts'
 import type { HostPlace } from '../pools/pool.ts'
 import { RootContainers, type RootContainersCollaborators, type RootContainersOptions } from './containers.ts'
 import { encodeError } from './errors.ts'
@@ -41,6 +42,10 @@ export class HostRestic implements Restic {
 
   open(access: RepositoryAccess): Repository {
     return new HostRepository(access, this.#runner, this.#containers)
+  }
+
+  sweep(signal: AbortSignal): Promise<void> {
+    return abortable(this.#containers.prepare(), signal)
   }
 
   watchWrites(

@@ -4,9 +4,11 @@ import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { join } from 'node:path'
 import { messageOf } from '../../runtime/errors.ts'
+import { shellQuote } from '../../runtime/shell-quote.ts'
 import { HOST_PATH } from '../guard/host-programs.ts'
 import { parseHostKeys, scanHostKeys } from '../sources/origins/git/host-keys.ts'
 import { PROXY_VARIABLES, privateKeyOf, SSH_OPTIONS } from '../sources/origins/git/login.ts'
+import type { RootCommand } from './definition.ts'
 import { ResticError } from './errors.ts'
 import type { RepositoryAccess } from './repository.ts'
 import type { SftpFolder } from './target.ts'
@@ -25,7 +27,9 @@ const INSTALL = {
 const S3_VARIABLE =
   /^\s*(?:export\s+)?(AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|DEFAULT_REGION))\s*=\s*(["']?)(\S+)\2\s*$/gim
 /** The working folder of the container is in memory. */
-const WRITE_SSH_FILES = String.raw`(umask 077; printf '%s\n' "$SSH_KEY" >key; printf '%s\n' "$SSH_HOSTS" >known_hosts; printf '%s\n' "$SSH_CONFIG" >ssh_config)`
+const PREPARE_SSH = String.raw`(umask 077; printf '%s\n' "$SSH_KEY" >key; printf '%s\n' "$SSH_HOSTS" >known_hosts; printf '%s\n' "$SSH_CONFIG" >ssh_config); exec 4>&2`
+/** ssh complains directly to the container's standard error, because restic may end before it has passed the reason on. */
+const SSH_COMMAND = "sh -c 'exec ssh -F ssh_config origin -s sftp 2>&4'"
 
 /** @throws ResticError `RESTIC_UNSUPPORTED` unless this host has the program */
 export function demandProgram(program: keyof typeof INSTALL, node: string): void {
@@ -73,10 +77,17 @@ export function sftpLogin(
       SSH_HOSTS: hosts.join('\n'),
       SSH_CONFIG: [...config, ...SSH_OPTIONS].join('\n'),
     }
-    return { env, args: ['--option=sftp.command=ssh -F ssh_config origin -s sftp'], before: WRITE_SSH_FILES }
+    return { env, args: [`--option=sftp.command=${SSH_COMMAND}`], before: PREPARE_SSH }
   } catch (cause) {
     throw new ResticError('RESTIC_INVALID', messageOf(cause), { cause })
   }
+}
+
+/** Returns a command that tries to delete the partial uploads of interrupted runs, which restic never does. A live run uploads again. */
+export function sftpCleanup(folder: SftpFolder, access: RepositoryAccess): RootCommand {
+  const batch = `cd ${shellQuote(join(folder.path, access.name))}\nrm data/*/*-restic-temp-*`
+  const script = String.raw`printf '%s\n' "$1" | timeout 300 sftp -F ssh_config -b - origin || true`
+  return { ...sftpLogin(folder, access), command: ['sh', '-c', script, 'sh', batch], hasNetwork: true }
 }
 
 /** Returns the key that a server shows now, preferably the one whose fingerprint ssh would print. */

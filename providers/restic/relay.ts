@@ -14,6 +14,12 @@ import { byLine } from './lines.ts'
 
 type Dial = (signal: AbortSignal) => Promise<Socket>
 
+interface Relay {
+  /** The repository, as restic takes it. */
+  readonly url: string
+  readonly carriedBytes: () => number
+}
+
 const OPEN_MS = 25_000
 const HEARTBEAT_MS = 5000
 const CLOSE_MS = 1000
@@ -43,7 +49,7 @@ export async function withRelay<T>(
   dial: Dial,
   { name, path }: { readonly name: string; readonly path: string | null },
   signal: AbortSignal,
-  work: (repository: string, signal: AbortSignal) => Promise<T>,
+  work: (relay: Relay, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const auth = `restic:${randomBytes(24).toString('hex')}`
   const failure = new AbortController()
@@ -59,7 +65,15 @@ export async function withRelay<T>(
     return closed.signal.aborted ? socket.destroy() : socket
   }
   const connect = (): Promise<Socket> => dial(closed.signal).then(keep)
-  const server = relayServer(auth, connect, fail).on('connection', keep)
+  let carriedBytes = 0
+  const passOn = async (socket: Socket): Promise<void> => {
+    splice(socket, await connect())
+    socket.on('data', (bytes) => {
+      carriedBytes += bytes.length
+    })
+  }
+  const server = relayServer(auth, (socket) => passOn(socket).catch(fail))
+  server.on('connection', keep).on('error', fail)
   try {
     const query = new URLSearchParams({ name, ...(path !== null && { path }) })
     const opening = connect().then((socket) => openSession(socket, auth, query, fail))
@@ -68,7 +82,8 @@ export async function withRelay<T>(
     late.cancel()
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const { port } = server.address() as AddressInfo
-    return await work(`rest:http://${auth}@127.0.0.1:${port}/`, ended).finally(closeSession)
+    const url = `rest:http://${auth}@127.0.0.1:${port}/`
+    return await work({ url, carriedBytes: () => carriedBytes }, ended).finally(closeSession)
   } finally {
     late.cancel()
     closed.abort()
@@ -108,7 +123,7 @@ async function openSession(
 }
 
 /** Any local user can connect, so a connection is passed on only if its first request has the password. */
-function relayServer(auth: string, connect: () => Promise<Socket>, fail: (error: unknown) => void): Server {
+function relayServer(auth: string, passOn: (socket: Socket) => void): Server {
   const expected = hash('sha256', btoa(auth))
   const server = createServer((socket) => {
     // restic writes the head of a request in one piece.
@@ -116,13 +131,11 @@ function relayServer(auth: string, connect: () => Promise<Socket>, fail: (error:
       const [, given = ''] = /\r\nAuthorization: Basic (\S+)\r\n/.exec(head.toString('latin1')) ?? []
       if (hash('sha256', given) !== expected) return void socket.destroy()
       socket.pause().unshift(head)
-      connect()
-        .then((store) => splice(socket, store))
-        .catch(fail)
+      passOn(socket)
     })
   })
   server.maxConnections = CONNECTIONS_MAX
-  return server.on('error', fail)
+  return server
 }
 
 function away(why: string): ResticError {

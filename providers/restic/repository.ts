@@ -113,6 +113,8 @@ export interface Repository {
 /** The replacement of a file or folder of the host. It is plain JSON, so that it can be completed after a crash. */
 export interface PathSwap {
   readonly path: string
+  /** The path after following its links. This is what is replaced. */
+  readonly resolved: string
   /** Where the new contents are written first, on the same file system. */
   readonly staged: string
   /** Where the old contents are kept. */
@@ -122,6 +124,8 @@ export interface PathSwap {
 /** restic on this host, and the work on files around it that needs root. All methods throw ResticError or DockerError. */
 export interface Restic {
   open(access: RepositoryAccess): Repository
+  /** Removes the containers of a killed agent, which may hold volumes. All other work does so by itself. */
+  sweep(signal: AbortSignal): Promise<void>
   /**
    * Call it before a pass over files that are in use, and call its result once their writers have stopped. The next pass then reads
    * every file that was written in between, even through a memory mapping, which need not change the times of the file.

@@ -6,6 +6,7 @@ import { pause } from '../../runtime/wait.ts'
 import { complaintIn, failureOf, ResticLockedError } from './complaints.ts'
 import type { RootContainers } from './containers.ts'
 import { mountOf, type RootCommand, USAGE_LINE } from './definition.ts'
+import { ResticError } from './errors.ts'
 import { demandProgram, type ResticLogin, s3Login, sftpLogin } from './logins.ts'
 import { withRelay } from './relay.ts'
 import type { RepositoryAccess } from './repository.ts'
@@ -22,6 +23,8 @@ export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNe
   /** restic waits while a promise that this returns is pending. */
   readonly onOutput?: (bytes: Buffer) => void | Promise<void>
   readonly onComplaint?: (line: string) => void
+  /** Returns a count that grows with progress. Without it, only restic's reads, writes and CPU time show that it does not hang. */
+  readonly steps?: () => number
   /** Hears once a second how many bytes restic has written. */
   readonly onWritten?: (bytes: number) => void
 }
@@ -32,6 +35,7 @@ type DialStore = (node: string, signal: AbortSignal) => Promise<Socket>
 
 const CACHE = '/tmp/cache'
 const LOCK_WAIT_MS = 10_000
+const EXIT_KILLED = 137
 const COMPLAINTS_MAX = 50
 
 /** Runs restic against any kind of target, and deals with the locks that it meets. */
@@ -86,9 +90,11 @@ export class ResticRunner {
       return this.#execute(sftpLogin(target, access), password, call, signal)
     }
     const dial = (closed: AbortSignal): Promise<Socket> => this.#dial(target.node ?? this.node, closed)
-    return withRelay(dial, { name, path: target.path }, signal, (RESTIC_REPOSITORY, ended) =>
-      this.#execute({ env: { RESTIC_REPOSITORY } }, password, call, ended),
-    )
+    return withRelay(dial, { name, path: target.path }, signal, ({ url, carriedBytes }, ended) => {
+      // On a slow line, the buffers of the sockets drain long after restic's last write.
+      const steps = (): number => carriedBytes() + (call.steps?.() ?? 0)
+      return this.#execute({ env: { RESTIC_REPOSITORY: url } }, password, { ...call, steps }, ended)
+    })
   }
 
   async #execute(
@@ -109,35 +115,35 @@ export class ResticRunner {
     }
     const watchdog = new TargetWatchdog(call.isUrgent ?? false)
     const complaints: string[] = []
-    const onOutput = async (bytes: Buffer): Promise<void> => {
-      const taken = call.onOutput?.(bytes)
-      if (taken === undefined) return
-      // A slow reader is not the target's fault.
-      watchdog.suspend()
-      await taken
-      watchdog.noteProgress()
-    }
+    const { onOutput = () => {}, steps = () => 0 } = call
     const onComplaint = (line: string): void => {
       const [usage, read, written, ticks] = USAGE_LINE.exec(line) ?? []
       if (usage === undefined) {
         if (complaints.push(complaintIn(line)) > COMPLAINTS_MAX) complaints.shift()
         watchdog.noteComplaint(line)
         call.onComplaint?.(line)
-      } else if (written === '') watchdog.noteProgress()
-      else {
-        watchdog.noteUsage(Number(read) + Number(written), Number(ticks))
+      } else if (written !== '') {
+        watchdog.noteUsage({
+          readBytes: Number(read),
+          writtenBytes: Number(written),
+          ticks: Number(ticks),
+          steps: steps(),
+        })
         call.onWritten?.(Number(written))
       }
     }
     this.#liveHostnames.add(hostname)
-    watchdog.noteProgress()
     try {
       const ended = AbortSignal.any([signal, watchdog.signal])
       const code = await this.#containers.run(order, { onOutput, onComplaint }, ended)
       if ([0, call.tolerated].includes(code) && !call.fatal?.test(complaints.join('\n'))) return code
-      throw failureOf(code > 128 || complaints.length === 0 ? [`it has ended with code ${code}`] : complaints)
+      if (code === EXIT_KILLED)
+        throw new ResticError(
+          'RESTIC_FAILED',
+          `restic was killed on ${this.node}, perhaps for lack of memory; see \`journalctl -k\` there, and try again`,
+        )
+      throw failureOf(complaints.length === 0 ? [`it has ended with code ${code}`] : complaints)
     } finally {
-      watchdog.suspend()
       this.#liveHostnames.delete(hostname)
     }
   }

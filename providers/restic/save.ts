@@ -45,10 +45,12 @@ export async function saveSnapshot(run: RunRestic, order: SaveOrder): Promise<Sa
 async function pass(run: RunRestic, order: SaveOrder): Promise<Pass> {
   const unread = new Map<string, string | null>()
   let summary = fieldsOf(null)
+  let filesDone = 0
   let hasVanished = false
   const onLine = (line: string): void => {
     const fields = fieldsOf(parseJson(line.slice(line.indexOf('{'))))
     const { message_type: type, bytes_done = 0, total_bytes, during, item, error } = fields
+    filesDone = Number(fields.files_done ?? filesDone)
     if (type === 'summary') summary = fields
     if (type === 'status') order.onProgress(Number(bytes_done), Number(total_bytes) || null)
     if (type !== 'error' || during === 'scan') return
@@ -64,6 +66,8 @@ async function pass(run: RunRestic, order: SaveOrder): Promise<Pass> {
     tolerated: EXIT_INCOMPLETE,
     onOutput: byLine(onLine),
     onComplaint: onLine,
+    // Unchanged files on a slow disk cause hardly any reads.
+    steps: () => filesDone,
   })
   const { snapshot_id: id, total_bytes_processed: bytes, data_added: added } = summary
   if (typeof id !== 'string') throw new ResticError('RESTIC_FAILED', 'restic has not named its snapshot')

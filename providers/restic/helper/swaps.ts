@@ -37,17 +37,17 @@ export async function planSwap(given: string, id: string): Promise<PathSwap> {
       `"${given}" cannot be replaced while "${hostPathOf(obstacle)}" is mounted; unmount that first`,
     )
   const prefix = mounted.includes(resolved) ? join(path, HIDDEN) : `${path}.`
-  return { path, staged: `${prefix}restore-${id}`, kept: `${prefix}replaced-${id}` }
+  return { path: given, resolved: path, staged: `${prefix}restore-${id}`, kept: `${prefix}replaced-${id}` }
 }
 
 export async function completeSwap(swap: PathSwap): Promise<void> {
   const [path, staged, kept] = await Promise.all([
-    entryAt(swap.path),
+    entryAt(swap.resolved),
     entryAt(swap.staged),
     entryAt(swap.kept),
   ])
   if ((await statIfThere(staged)) !== null)
-    await (dirname(staged) === path ? swapContents : swapNames)({ path, staged, kept })
+    await (dirname(staged) === path ? swapContents : swapNames)(path, staged, kept)
   await syncFolder(dirname(staged))
 }
 
@@ -60,7 +60,7 @@ async function entryAt(path: string): Promise<string> {
   return join(await resolveMounted(dirname(path)), basename(path))
 }
 
-async function swapNames({ path, staged, kept }: PathSwap): Promise<void> {
+async function swapNames(path: string, staged: string, kept: string): Promise<void> {
   // After a crash between the two steps, the engine may have created the path again.
   if ((await statIfThere(path)) !== null)
     await rename(path, (await statIfThere(kept)) === null ? kept : `${kept}.${Date.now()}`)
@@ -68,7 +68,7 @@ async function swapNames({ path, staged, kept }: PathSwap): Promise<void> {
 }
 
 /** A mount point cannot be renamed, so its entries move. `kept` appears only when all old entries have left. */
-async function swapContents({ path, staged, kept }: PathSwap): Promise<void> {
+async function swapContents(path: string, staged: string, kept: string): Promise<void> {
   if ((await statIfThere(kept)) === null) {
     const partial = `${kept}.partial`
     await createFolder(partial)

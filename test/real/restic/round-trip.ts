@@ -112,6 +112,7 @@ await t.test('a swap keeps the old contents, and can be repeated', { timeout: 15
   await site.sh('mkdir folder; ln -s "$PWD/folder" link; touch folder/old "a disk/old"')
   for (const name of ['link', 'a disk']) {
     const swap = await restic.planSwap(join(site.folder, name), 'x1', signal)
+    t.equal(swap.path, join(site.folder, name))
     await site.sh('mkdir -m 750 "$1"; touch "$1/new"; chown 7 "$1"', swap.staged)
     await restic.completeSwap(swap, signal)
     await restic.completeSwap(swap, signal)

@@ -66,6 +66,7 @@ export class PendingRestores {
   async discard(mark: RestoreMark, signal: AbortSignal): Promise<void> {
     const host = this.#host
     await host.runner.sweepLoads(signal)
+    await host.restic.sweep(signal)
     for (const swap of mark.swaps) await host.restic.discardSwap(swap, signal)
     for (const place of mark.created) await deletePlace(host, mark.project, place, signal)
     await this.#erase(mark, signal)
