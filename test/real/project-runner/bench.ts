@@ -1,14 +1,17 @@
 import { execFile } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { pino } from 'pino'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import type { Fence } from '../../../providers/guard/fence.ts'
+import type { DatabaseDump } from '../../../providers/projects/backups/policy.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
-import type { Assignment, Project } from '../../../providers/projects/project.ts'
+import type { Assignment, Home, Project } from '../../../providers/projects/project.ts'
 import type { CopyReport } from '../../../providers/projects/report.ts'
 import type { Share } from '../../../providers/projects/runner/collaborators.ts'
 import { Containers, type ProjectContainer } from '../../../providers/projects/runner/containers.ts'
@@ -28,7 +31,7 @@ import { until } from '../../until.ts'
 import type { RealEngine } from '../docker/engine.ts'
 
 export const IMAGE = 'localhost/bb:1'
-const NEVER = new AbortController().signal
+export const NEVER = new AbortController().signal
 /** As on a host, the projects of an engine share these. */
 const SUBNETS = new WeakMap<RealEngine, Subnets>()
 const log = pino({ level: 'silent' })
@@ -159,6 +162,38 @@ export class Bench {
     const report = await this.reported(({ state }) => state !== 'working')
     if (report.state === 'ready' && version !== null) await this.change({ current: version })
     return report
+  }
+
+  get runner(): Runner {
+    if (this.#runner === null) throw new Error('the agent does not run')
+    return this.#runner
+  }
+
+  /** Returns the whole output of a dump. */
+  async dump(dump: DatabaseDump): Promise<Buffer> {
+    const pieces: Buffer[] = []
+    await this.copy.dump(dump, async (bytes) => void pieces.push(bytes), NEVER)
+    return Buffer.concat(pieces)
+  }
+
+  /** Loads a dump for the first version into a new volume in place of the volume `data`, and returns the places. */
+  async load(dump: DatabaseDump, input: Iterable<Buffer>): Promise<Home['places']> {
+    const {
+      name: project,
+      versions: [version],
+    } = this.project
+    if (version === undefined) throw new Error('the project has no version')
+    const volume = `${project}_${randomUUID()}`
+    await this.#real.ask('POST /volumes/create', { Name: volume })
+    const places = { 'volume:data': { volume } }
+    await this.runner.loadDump({ project, version, places, dump, input: Readable.from(input), signal: NEVER })
+    return places
+  }
+
+  /** Runs the first version on other data. */
+  async switchTo(places: Home['places']): Promise<CopyReport> {
+    await this.change({ homes: [{ node: 'n1', places }] })
+    return this.run(1)
   }
 
   get copy(): Copy {

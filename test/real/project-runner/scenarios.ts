@@ -1,7 +1,9 @@
 import t from 'tap'
 import { RealEngine } from '../docker/engine.ts'
+import { backupCrash, backupStop, dumps } from './backups.ts'
 import { Bench } from './bench.ts'
 import { commands } from './commands.ts'
+import { isolation } from './isolation.ts'
 import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
 import { networks } from './networks.ts'
@@ -28,6 +30,10 @@ const SCENARIOS = {
   cause,
   particular,
   commands,
+  'backup-stop': backupStop,
+  'backup-crash': backupCrash,
+  dumps,
+  isolation,
 }
 
 t.setTimeout(600_000)

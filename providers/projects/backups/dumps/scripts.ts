@@ -1,6 +1,9 @@
 /* The shell scripts of the recipes. They run in the database's own image, so they use only what both BusyBox and Debian have. */
 
-/** `setting NAME...` prints the first of these variables that is set, either directly or through `NAME_FILE`. */
+/**
+ * `setting NAME...` prints the first of these variables that is set, either directly or through `NAME_FILE`. Each recipe defines `sql`,
+ * and a query `$probe` that tells its final server from the temporary one.
+ */
 const COMMON = `set -e
 fail() { echo "$*" >&2; exit 1; }
 setting() {
@@ -10,9 +13,13 @@ setting() {
     if [ -n "$file" ]; then cat "$file"; return; fi
   done
 }
+require_ready() {
+  answer=$(sql "$probe")
+  [ "$answer" = ready ] || fail "the server does not listen on TCP, which a restore waits for; let it listen on localhost, or use --stop"
+}
 await() {
   tries=0
-  until answer=$(sql "$1" 2>&1 </dev/null) && [ "\${answer%ready}" != "$answer" ]; do
+  until answer=$(sql "$probe" 2>&1 </dev/null) && [ "\${answer%ready}" != "$answer" ]; do
     [ $((tries += 1)) -lt 600 ] || fail "the server does not listen on TCP after 10 minutes: $answer"
     sleep 1
   done
@@ -25,7 +32,10 @@ case $PGHOST in /*) ;; *) unset PGHOST ;; esac
 unset PGHOSTADDR PGSERVICE
 PGUSER=$(setting POSTGRES_USER)
 PGPASSWORD=$(setting POSTGRES_PASSWORD PGPASSWORD)
-export PGUSER="\${PGUSER:-postgres}" PGPASSWORD`
+export PGUSER="\${PGUSER:-postgres}" PGPASSWORD
+client() { psql -XqAtw -v ON_ERROR_STOP=1 -v VERBOSITY=terse -d postgres "$@"; }
+sql() { client -c "$1"; }
+probe="SELECT 'ready' WHERE current_setting('listen_addresses') <> ''"`
 
 /**
  * The image initialises an empty folder with a temporary server that does not listen on TCP. The load waits for the final server, and
@@ -33,11 +43,10 @@ export PGUSER="\${PGUSER:-postgres}" PGPASSWORD`
  */
 export const POSTGRES = {
   command: `${POSTGRES_LOGIN}
+require_ready
 exec pg_dumpall --no-password --clean --if-exists`,
   load: `${POSTGRES_LOGIN}
-client() { psql -XqAtw -v ON_ERROR_STOP=1 -v VERBOSITY=terse -d postgres "$@"; }
-sql() { client -c "$1"; }
-await "SELECT 'ready' WHERE current_setting('listen_addresses') <> ''"
+await
 client <<'SQL'
 SELECT format('ALTER DATABASE %I IS_TEMPLATE false', datname), format('DROP DATABASE %I', datname)
   FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1') \\gexec
@@ -66,6 +75,7 @@ fi
 export MYSQL_PWD
 login() { "$@" --protocol=socket --host=localhost --user="$user" --max-allowed-packet=1G --default-character-set=utf8mb4; }
 sql() { login "$program" -NBre "$1" </dev/null; }
+probe="SELECT 'ready' FROM DUAL WHERE NOT @@skip_networking"
 own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"`
 
 /**
@@ -74,6 +84,7 @@ own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"`
  */
 export const MARIADB = {
   command: `${MARIADB_LOGIN}
+require_ready
 lock=--lock-all-tables
 if [ "$user" != root ]; then
   lock=--lock-tables
@@ -87,7 +98,7 @@ others=$(sql "SELECT COUNT(*) FROM information_schema.tables WHERE engine NOT IN
 case $("$dumper" --help) in *set-gtid-purged*) set -- --set-gtid-purged=OFF ;; esac
 login "$dumper" --all-databases --routines --events --hex-blob --no-tablespaces "$lock" "$@"`,
   load: `${MARIADB_LOGIN}
-await "SELECT 'ready' FROM DUAL WHERE NOT @@skip_networking"
+await
 [ "$user" != root ] || sql "SET GLOBAL max_allowed_packet = 1073741824"
 before=$(sql "SELECT CONCAT('DROP DATABASE \\\`', REPLACE(schema_name, '\\\`', '\\\`\\\`'), '\\\`;') FROM information_schema.schemata WHERE schema_name $own")
 after=
@@ -108,6 +119,7 @@ export const SQLITE = {
 fail() { echo "$*" >&2; exit 1; }
 command -v sqlite3 >/dev/null || fail "the image has no sqlite3; add it to the image, or use --stop"
 [ -f "$db" ] && [ ! -L "$db" ] || fail "$db is not a regular file; give the path of the database in the container"
+if grep -qF " $db " /proc/self/mounts; then fail "$db is mounted as a single file; mount its folder, or use --stop"; fi
 folder=$(mktemp -d 2>/dev/null || mktemp -d "$db-dump.XXXXXX")
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
