@@ -118,3 +118,19 @@ t.test('progress has the time left once it can be estimated', async (t) => {
     'saving: 4.0 GB',
   ])
 })
+
+t.test('the first few bytes give no estimate', async (t) => {
+  let [line, nowMs] = ['', 0]
+  const hear = transferMeter(
+    'restoring',
+    (text) => {
+      line = text
+    },
+    () => nowMs,
+  )
+  for (nowMs of [0, 2_000]) hear(nowMs, 5e6)
+  t.notMatch(line, /left/)
+  nowMs = 30_000
+  hear(2e6, 5e6)
+  t.match(line, /left/)
+})
