@@ -62,6 +62,7 @@ export class ModelDisk {
         refresh: async () => this.onRefresh(),
       },
       restic: {
+        sweep: async () => {},
         planSwap: async (path: string) => ({ path, staged: `${path}.staged`, kept: `${path}.kept` }),
         discardSwap: async ({ staged }: PathSwap) => this.#delete(staged),
         completeSwap: async ({ path, staged, kept }: PathSwap) => {
