@@ -23,6 +23,11 @@ export function dumpOf(service: string, spec: string, load: string | undefined):
   return { service, recipe: 'command', command: spec, load, files: [] }
 }
 
+/** Returns a stored dump with the scripts that this release has for its recipe. */
+export function withCurrentRecipe(dump: DatabaseDump): DatabaseDump {
+  return { ...dump, ...recipeOf(dump.service, [dump.recipe, ...dump.files.slice(0, 1)].join(':')) }
+}
+
 function recipeOf(service: string, spec: string): Omit<DatabaseDump, 'service'> | null {
   if (spec === 'postgres') return { recipe: spec, ...POSTGRES, files: [] }
   if (spec === 'mariadb' || spec === 'mysql') return { recipe: 'mariadb', ...MARIADB, files: [] }

@@ -13,6 +13,7 @@ import type { Copy } from '../../runner/copy.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { Version } from '../../version.ts'
 import type { BackupHost } from '../backup-host.ts'
+import { withCurrentRecipe } from '../dumps/recipes.ts'
 import { dumpFilesOf, outermost } from '../manifest.ts'
 import type { BackupMethod, BackupPolicy } from '../policy.ts'
 import { transferMeter } from '../progress.ts'
@@ -45,7 +46,10 @@ export class ProjectBackup {
     this.#project = project
     this.#version = versionOf(project, project.current) as Version
     this.#method = methodOf(project, policy)
-    this.#choices = { dumps: this.#method === 'dump' ? policy.dumps : [], excludes: policy.excludes }
+    this.#choices = {
+      dumps: this.#method === 'dump' ? policy.dumps.map(withCurrentRecipe) : [],
+      excludes: policy.excludes,
+    }
     this.#run = run
     this.#uploads = new Uploads(host, project.name, run)
     this.#spool = new BackupSpool(host, run.id)
