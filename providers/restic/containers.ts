@@ -118,7 +118,6 @@ export class RootContainers {
       // The engine passes later mounts of the host on to this one, because it contains the engine's own folder.
       mounts: [mountOf({ path: '/' }, HELPER_PATHS.host)],
       capabilities: CAPABILITIES.write,
-      isUrgent: true,
     }
   }
 

@@ -18,8 +18,8 @@ export interface RootCommand {
   readonly capabilities?: readonly string[]
   readonly hasNetwork?: boolean
   readonly hostname?: string
-  /** An application waits for the command, so it gets the usual share of the CPU. */
-  readonly isUrgent?: boolean
+  /** The command is long and nobody waits for it, so it leaves the CPU to the applications. */
+  readonly isBackground?: boolean
   readonly program?: GuardProgram
 }
 
@@ -100,7 +100,7 @@ export function commandDefinition(
       CapAdd: ['DAC_OVERRIDE', ...(order.capabilities ?? [])],
       SecurityOpt: ['no-new-privileges', 'label=disable'],
       UsernsMode: 'host',
-      CpuShares: order.isUrgent ? 0 : 256,
+      CpuShares: order.isBackground ? 256 : 0,
       LogConfig: { Type: 'none', Config: {} },
       Ulimits: [
         { Name: 'nofile', Soft: 4096, Hard: 4096 },

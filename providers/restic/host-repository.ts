@@ -108,7 +108,7 @@ export class HostRepository implements Repository {
   prune(signal: AbortSignal): Promise<void> {
     return this.#work(signal, async (run) => {
       const args = ['prune', '--cleanup-cache']
-      const isFull = (await run({ args }).catch(unless('RESTIC_FULL'))) === null
+      const isFull = (await run({ args, isBackground: true }).catch(unless('RESTIC_FULL'))) === null
       const target = parseTarget(this.#access.address)
       if (target.kind === 'sftp') await this.#containers.demand(sftpCleanup(target, this.#access), signal)
       // Without room to repack, the files that are wholly unused can still go.

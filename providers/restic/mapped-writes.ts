@@ -27,8 +27,7 @@ export async function watchMappedWrites(
   const mounts = places.map((place, index) => mountOf(place, `/places/${index}`))
   const run = async (script: string, ended: AbortSignal): Promise<void> => {
     const command = ['sh', '-c', script, 'sh', since]
-    if (mounts.length > 0)
-      await containers.demand({ command, mounts, capabilities: ['FOWNER'], isUrgent: true }, ended)
+    if (mounts.length > 0) await containers.demand({ command, mounts, capabilities: ['FOWNER'] }, ended)
   }
   await run(CLEAN_PAGES, signal)
   return (ended) => run(TOUCH_WRITTEN, ended)

@@ -29,7 +29,7 @@ export async function findParts(
     owner.bytes += Number(size)
   }
   const args = ['ls', '--no-lock', '--json', '--recursive', '--', id, ...found.map(({ root }) => root)]
-  await run({ args, onOutput: byLine(onLine), isUrgent: true })
+  await run({ args, onOutput: byLine(onLine) })
   return found.map(({ part, type, bytes }) => {
     if (type !== 'dir' && type !== 'file')
       throw new ResticError(

@@ -16,6 +16,8 @@ import { TargetWatchdog } from './watchdog.ts'
 /** One command of restic. */
 export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNetwork' | 'program'> {
   readonly args: readonly string[]
+  /** As in `SaveOrder`. */
+  readonly isUrgent?: boolean
   /** An exit code besides 0 that is not a failure. */
   readonly tolerated?: number
   /** A warning that means a failure, although restic ends with 0. */

@@ -63,6 +63,7 @@ async function pass(run: RunRestic, order: SaveOrder): Promise<Pass> {
     mounts: order.parts.map(({ place, path }) => mountOf(place, join(SNAPSHOT_ROOT, path), true)),
     capabilities: CAPABILITIES.read,
     isUrgent: order.isUrgent,
+    isBackground: !order.isUrgent,
     tolerated: EXIT_INCOMPLETE,
     onOutput: byLine(onLine),
     onComplaint: onLine,
