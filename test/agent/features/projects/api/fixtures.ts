@@ -151,12 +151,15 @@ export function projectsOver(client: ConsensusClient) {
         world.pools[node] = { ...pool, snapshots: pool.snapshots.filter(({ name }) => name !== snapshot) }
       },
     },
-    backups: backupOperations(() => ({
-      ...context,
-      node: 'n1',
-      membership: { members: () => [] },
-      reports: { ask: async () => ({ code: 'RESTIC_AWAY', message: 'the target does not answer' }) },
-    })),
+    backups: backupOperations(
+      () => ({
+        ...context,
+        node: 'n1',
+        membership: { members: () => [] },
+        reports: { ask: async () => ({ code: 'RESTIC_AWAY', message: 'the target does not answer' }) },
+      }),
+      () => undefined,
+    ),
     ownCopyOf: () => world.ownCopy,
     projectHosts: () => world.projectHosts,
     sources: {

@@ -23,7 +23,15 @@ t.test('a secret holds any bytes, and nothing answers them', async (t) => {
   const [listed] = (await root('GET /api/v1/secrets')).json().secrets
   t.same(
     { ...listed, at: typeof listed.at },
-    { name: 'password', at: 'string', by: 'root on n1', usedBy: [], sources: [], isLocked: false },
+    {
+      name: 'password',
+      at: 'string',
+      by: 'root on n1',
+      usedBy: [],
+      sources: [],
+      backups: [],
+      isLocked: false,
+    },
   )
   t.equal((await root(`GET ${PASSWORD}`)).statusCode, 405)
   t.equal((await root(`PUT ${PASSWORD}`, '')).statusCode, 400)
