@@ -23,7 +23,7 @@ const HOOK = `
  * An idle agent loads the modules of providers that follow records and labels and describe routes. This bound is just above their
  * number, so that the test also notices a worker that `WORKERS` does not name.
  */
-const PROVIDER_MODULES_MAX = 245
+const PROVIDER_MODULES_MAX = 248
 
 /** The main modules of work that an idle agent does not do. */
 const WORKERS = [
@@ -37,6 +37,7 @@ const WORKERS = [
   'providers/docker/run-once/run-once.ts',
   'providers/docker/source.ts',
   'providers/floating-address/floating-address.ts',
+  'providers/projects/backups/save/uploads.ts',
   'providers/projects/data/move/mover.ts',
   'providers/projects/runner/exec/processes.ts',
   'providers/projects/runner/networks/networks.ts',
@@ -48,9 +49,11 @@ const WORKERS = [
   'providers/public-dns/webhook/writer.ts',
   'providers/reach/any/balancer.ts',
   'providers/reach/bytes/carrier.ts',
+  'providers/restic/host-restic.ts',
   'providers/roles/mongodb/driver.ts',
   'providers/roles/redis/driver.ts',
   'providers/roles/replication/replicator.ts',
+  'providers/schedules/job-runner.ts',
   'providers/sources/origins/archive/unpack.ts',
   'providers/sources/origins/git/fetch.ts',
   'providers/sources/origins/http/fetch.ts',

@@ -160,14 +160,26 @@ t.test('backups and snapshots are one list and one restore', async (t) => {
 })
 
 t.test('restore --all takes only damaged projects, and goes on after a refusal', async (t) => {
-  const { cli, calls, script, run, report, lose, context } = await backupSite(t)
+  const { cli, calls, script, run, report, lose, context, write } = await backupSite(t)
   for (const [name, node] of [
     ['refused', 'n2'],
     ['sound', 'n3'],
   ]) {
     await run(requestOf(WITH_DB), { homes: [{ node, places: PLACES }] }, name)
     await context.backups.configure(name, { to: { address: 'n3' } }, {})
+    const [{ generation }] = context.store.projects.values.get(name).assignments
+    await write(`${context.store.prefixes.reports}${name}/${node}`, {
+      project: name,
+      node,
+      generation,
+      state: 'ready',
+      text: 'runs',
+      running: 1,
+      data: [],
+      places: {},
+    })
   }
+  await report('n1')
   script.backups = [backupAt('aaaaaaaa', '2020-01-01')]
   t.match(await cli('restore --all'), { code: 0, out: 'Left as they are: refused, shop, sound' })
   lose('n2')
