@@ -3,7 +3,7 @@ import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, isRemoved } from '../record.ts'
-import { type Cluster, currentReport, statusOf } from '../schedule/cluster.ts'
+import { type Cluster, currentReport, nodeOf, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
 import { type BackupMethod, type BackupPolicy, type BackupTarget, CLUSTER_POLICY } from './policy.ts'
@@ -78,7 +78,9 @@ function savingHost(project: Project, { address }: BackupTarget, copy: string, c
 }
 
 function anyHost(cluster: Cluster): TaskHost {
-  const [node] = upHostsOf(cluster)
+  // The backup of the cluster reads the files of sources.
+  const hosts = upHostsOf(cluster)
+  const node = hosts.find((name) => nodeOf(cluster, name)?.mountsSources) ?? hosts[0]
   return node === undefined ? hindered('no host that runs projects is up') : { node, obstacle: null }
 }
 

@@ -59,7 +59,7 @@ SQL
 /^DROP ROLE /d
 s/^CREATE ROLE .*;$/DO $role$ BEGIN & EXCEPTION WHEN duplicate_object THEN END $role$;/
 }' || kill $$; } | client >/dev/null
-vacuumdb --no-password --all --analyze-only --quiet`,
+vacuumdb --no-password --all --analyze-only --quiet || true`,
 } as const
 
 /** If the password of root is random or given as a hash, only the application's user can log in. */

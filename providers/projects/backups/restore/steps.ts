@@ -28,8 +28,10 @@ export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
   return {
     check: () =>
       prepare(attempt).catch((error) => {
-        // restic has retried by itself, so only a run that was cut off is worth another attempt.
-        throw error instanceof ResticError && error.code !== 'RESTIC_FAILED' ? refusal(error.message) : error
+        // Each attempt downloads all data again, which is worthwhile only if restic or the engine was cut off.
+        const isFinal =
+          error instanceof ResticError ? error.code !== 'RESTIC_FAILED' : error instanceof ProjectError
+        throw isFinal ? refusal(error.message) : error
       }),
     copy: () => offer(attempt),
   }
