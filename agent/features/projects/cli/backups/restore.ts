@@ -21,9 +21,13 @@ export async function runRestore(io: CliIo, name: string, options: ProjectRestor
   const atMs = id === undefined ? options.at : undefined
   if (kind === 'snapshot') return restoreSnapshot(io, name, options, { atMs, snapshot: id })
   const order = { from, on: options.on, as: options.as }
-  const preview = await postRestore(api, name, { ...order, backup: id, atMs, dryRun: true })
+  // Each request reads the targets, so there is a dry run only for a person who is asked.
+  const dryRun = options.yes !== true
+  const preview = await postRestore(api, name, { ...order, backup: id, atMs, dryRun })
   await warnAndConfirm(io, options.as ?? name, options, previewLines(name, preview))
-  const { project, backup } = await postRestore(api, name, { ...order, backup: preview.backup.id })
+  const { project, backup } = dryRun
+    ? await postRestore(api, name, { ...order, backup: preview.backup.id })
+    : preview
   await watchChange(io, api, project, goalAfter(project), options, { backup })
 }
 

@@ -156,7 +156,7 @@ t.test('backups and snapshots are one list and one restore', async (t) => {
     out: /projects old/,
     err: /as old on n2.*A note/s,
   })
-  t.match(calls.slice(-2), [{ dryRun: true }, { backup: 'bbbbbbbb', as: 'old' }])
+  t.match(calls.at(-1), { dryRun: false, as: 'old' })
 })
 
 t.test('restore --all takes only damaged projects, and goes on after a refusal', async (t) => {
