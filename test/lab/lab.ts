@@ -15,6 +15,8 @@ export const PROJECTS_DIR = '/var/lib/constellation-projects'
 /** All that the agent, the engine and the projects store. */
 export const DATA_DIRS = [PROJECTS_DIR, '/var/lib/constellation', '/var/lib/docker', '/var/lib/containerd']
 const VISITOR_ADDRESS = '10.0.0.100'
+/** The site reports each POST to this port of its host. */
+const ENABLE_FIREWALL = 'ufw allow 514/udp; ufw --force enable'
 const ELECTIONS_MAX = 20
 
 /** Three hosts with different releases of Debian and Docker on one switch, a visitor, and the contender that is to serve it. */
@@ -46,8 +48,7 @@ export class Lab {
         network.boot('n2', undefined, middle),
         network.boot('n3', undefined, newest),
       ])
-      // The site reports each POST to this port of its host.
-      await hosts[1].must('ufw allow 514/udp; ufw --force enable')
+      await hosts[1].must(ENABLE_FIREWALL)
       return new Lab(contender, network, hosts, await network.connect('visitor', VISITOR_ADDRESS))
     } catch (error) {
       await network.close()
@@ -114,6 +115,13 @@ export class Lab {
     await Promise.all(this.hosts.map((host) => (host.isOn ? host.plugCable() : host.boot())))
     await this.onAll('docker ps -aq --filter status=exited | xargs -r docker start')
     await this.whole()
+  }
+
+  /** Ends all hosts, and boots them with new disks. The contender is not installed then. */
+  async wipe(): Promise<void> {
+    await Promise.all(this.hosts.map((host) => host.wipe()))
+    await Promise.all(this.hosts.map((host) => host.boot()))
+    await this.firewalled.must(ENABLE_FIREWALL)
   }
 
   /** Makes one of these hosts the leader of Raft, unless one is. */

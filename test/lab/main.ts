@@ -6,6 +6,7 @@ import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ROOT, run } from '../../scripts/package/files.ts'
 import { ARCHITECTURE } from '../packages/built.ts'
 import { disksUnavailable } from '../real/hosts/disk.ts'
+import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { keepUp } from './by-hand.ts'
 import { outsideUnavailable } from './certificates/outside.ts'
 import { CERTIFICATES, playCertificates } from './certificates/play.ts'
@@ -36,7 +37,17 @@ interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly disks?: true
 }
 
-const PLAYS = [...ROWS, CERTIFICATES, RENTED, PROJECTS, ...GROUPS, STANDBY, ...STANDBY_GROUPS]
+const PLAYS = [
+  ...ROWS,
+  CERTIFICATES,
+  RENTED,
+  PROJECTS,
+  ...GROUPS,
+  STANDBY,
+  ...STANDBY_GROUPS,
+  BACKUP,
+  ...BACKUP_GROUPS,
+]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
 const MORE_HELP = `
@@ -80,13 +91,16 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const lack = has(CERTIFICATES) ? outsideUnavailable() : null
   if (lack !== null && !isShort) throw new Error(lack)
   if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
-  const standby = STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group))
-  const diskLack = standby.length > 0 ? disksUnavailable() : null
+  const withDisks = [
+    ...STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group)),
+    ...BACKUP_GROUPS.filter((group) => has(BACKUP) || has(group)),
+  ]
+  const diskLack = withDisks.length > 0 ? disksUnavailable() : null
   if (diskLack !== null && !isShort) throw new Error(diskLack)
   if (diskLack !== null) tell(`${STANDBY.name}: skipped: ${diskLack}`)
   const groups = [
     ...GROUPS.filter((group) => has(PROJECTS) || has(group)),
-    ...(diskLack === null ? standby : []),
+    ...(diskLack === null ? withDisks : []),
   ]
   if (contenders.length === 0 && groups.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
@@ -101,8 +115,8 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
   const projects: Outcome[] = []
   // To save time, the short form plays all groups on the same hosts.
-  for (const played of Map.groupBy(groups, (group) => isShort || standby.includes(group)).values()) {
-    const onDisk = played.some((group) => standby.includes(group))
+  for (const played of Map.groupBy(groups, (group) => isShort || withDisks.includes(group)).values()) {
+    const onDisk = played.some((group) => withDisks.includes(group))
       ? isShort
         ? [PROJECTS_DIR]
         : DATA_DIRS

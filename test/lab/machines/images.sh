@@ -35,7 +35,7 @@ redis() {
 postgres() {
   pg=/usr/lib/postgresql/15
   begin $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_isready $pg/bin/pg_amcheck $pg/bin/pgbench \
-    $pg/bin/pg_dump $pg/bin/pg_dumpall $pg/lib/plpgsql.so $pg/lib/dict_snowball.so $pg/lib/amcheck.so
+    $pg/bin/pg_dump $pg/bin/pg_dumpall $pg/bin/vacuumdb $pg/lib/plpgsql.so $pg/lib/dict_snowball.so $pg/lib/amcheck.so
   cp -r --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC /usr/share/zoneinfo/Etc .
   install -d -o 70 -g 70 var/lib/postgresql/data var/run/postgresql
   cat >entrypoint.sh <<'END'

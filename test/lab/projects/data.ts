@@ -2,15 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
-import { quoted } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
 import { eventually, type Scene } from '../scenes.ts'
+import { endNotifications, forgetPeak, killAgent, memory, receiveNotifications } from './agents.ts'
 import type { ProjectSite } from './site.ts'
 import { demand, detail, fingerprint, inVault, runsOn, startByCompose } from './vault.ts'
 
 const STEPS = ['preparing', 'stopping', 'copying', 'comparing', 'starting']
 const EXTRA_MEGABYTES_MAX = 100
-const CONFIG = '/etc/constellation/constellation.yaml'
 
 /** Of the data as plain Compose has had them. */
 let original = ''
@@ -36,6 +35,8 @@ export const DATA: readonly Scene<ProjectSite>[] = [
         `${megabytes} MB and ${files} files: moved and checked in ${Math.round((nowMs() - from) / 1000)} s; the agents' peak memory grew by ${extra[0]} MB (source) and ${extra[1]} MB (target)`,
       )
       if (Math.max(...extra) >= EXTRA_MEGABYTES_MAX) throw new Error('the move takes too much memory')
+      // The short form has no time for the groups about backups.
+      if (site.options.isShort) await backUpAndRestore(site, n1)
     },
   },
   {
@@ -67,7 +68,7 @@ export const DATA: readonly Scene<ProjectSite>[] = [
       const text = await until(told, { within: 180_000, why: received })
       demand(text, /nothing starts elsewhere/)
       demand(text, /Bring n2 back.*constellation projects move vault n\d --empty/)
-      await n1.must(`docker rm -f receiver; mv ${CONFIG}.before ${CONFIG}; systemctl restart constellation`)
+      await endNotifications(n1)
       await site.mend()
       await runsOn(site, n2)
       // The power cut has left a start without its stop.
@@ -130,7 +131,7 @@ async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null
     const isCopying = move.step === 'copying'
     const step = isCopying && /^comparing/.test(move.text) ? 'comparing' : move.step
     if (victim === null || killedIn.includes(step) || (isCopying && move.bytes === 0)) return null
-    await victim.must('kill -9 $(systemctl show --value -p MainPID constellation | grep -vx 0)')
+    await killAgent(victim)
     killedIn.push(step)
     return null
   }
@@ -141,6 +142,16 @@ async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null
   const [, deleting] = /delete them there with: (.*)$/.exec(text) ?? []
   if (deleting === undefined) throw new Error(`nothing about the old data: ${text}`)
   await from.must(deleting)
+}
+
+async function backUpAndRestore(site: ProjectSite, host: Host): Promise<void> {
+  const from = nowMs()
+  await site.command('projects backup vault --to n3 --yes')
+  await runsOn(site, host)
+  await inVault(host, 'rm /db/big /files/name /anonymous/name /absolute/name; : >/single')
+  await site.command('projects restore vault --yes')
+  await demandWhole(site, host)
+  site.options.tell(`backed up to a peer and restored in ${Math.round((nowMs() - from) / 1000)} s`)
 }
 
 /** It runs on this host with all its data, which have everything up to the last stop. */
@@ -159,28 +170,4 @@ function refusal(site: ProjectSite, host: Host): Promise<string> {
     if (copy === undefined || running.length > 0) throw new Error(JSON.stringify({ copies, running }))
     return copy.text
   })
-}
-
-/** Gives one host a webhook on itself. The function answers all that it has got. */
-async function receiveNotifications(site: ProjectSite, host: Host): Promise<() => Promise<string>> {
-  const answer = `timeout 1 cat >>/tmp/got; printf 'HTTP/1.1 204 OK\\r\\n\\r\\n'`
-  const notify = { slack: { url_file: '/etc/constellation/hook.url' }, after: '5s', host_after: '10s' }
-  await host.must(`docker run -d --name receiver --network host nginx nc -ll -p 9000 -e sh -c ${quoted(answer)}
-    echo http://127.0.0.1:9000/ >${notify.slack.url_file}; cp -p ${CONFIG} ${CONFIG}.before
-    echo 'notify: ${JSON.stringify(notify)}' >>${CONFIG}; systemctl restart constellation`)
-  await site.voters()
-  return () => host.must('docker exec receiver cat /tmp/got || :')
-}
-
-/** Has the kernel count the agent's peak anew. Answers its memory, in MB. */
-async function forgetPeak(host: Host): Promise<number> {
-  await host.must('echo 5 >/proc/$(systemctl show --value -p MainPID constellation)/clear_refs')
-  return memory(host, 'VmRSS')
-}
-
-async function memory(host: Host, field: string): Promise<number> {
-  const line = await host.must(
-    `grep ${field} /proc/$(systemctl show --value -p MainPID constellation)/status`,
-  )
-  return Math.round(Number(/\d+/.exec(line)?.[0]) * 1024e-6)
 }

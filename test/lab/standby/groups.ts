@@ -4,7 +4,10 @@ import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
 import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
 
 /** For the command line, where it stands among the rows. */
-export const STANDBY = { name: 'standby', what: 'all of the following, on disks that lose unsynced writes' }
+export const STANDBY = {
+  name: 'standby',
+  what: 'all groups that begin with standby-, on disks that lose unsynced writes',
+}
 
 export const STANDBY_GROUPS: readonly Group[] = [
   { name: 'standby-light', what: 'a takeover and a move of one small container', scenes: [LIGHT] },

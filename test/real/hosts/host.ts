@@ -11,13 +11,15 @@ interface Cords {
   powerOn(address: string): Promise<Running>
   /** Kills the host whose systemd has this process id. */
   cut(systemd: number): Promise<void>
+  /** Deletes the disks of a host that is off. */
+  erase(): Promise<void>
   setPort(state: 'up' | 'down'): Promise<unknown>
 }
 
 /** One host. After `systemctl reboot` it boots again with its disk; after `systemctl poweroff` it stays away until `boot`. */
 export class Host {
   readonly name: string
-  /** The times of its power cuts, in milliseconds since 1970. */
+  /** The times of the power cuts of its present disks, in milliseconds since 1970. */
   readonly powerCuts: number[] = []
   readonly #cords: Cords
   #address: string
@@ -65,17 +67,17 @@ export class Host {
   }
 
   /**
-   * Runs a shell command on the host as root, for at most two minutes.
+   * Runs a shell command on the host as root, by default for at most two minutes.
    * @throws Error if the host is down
    */
-  async run(command: string, input = ''): Promise<Finished> {
+  async run(command: string, input = '', timeoutMs = COMMAND_MS_MAX): Promise<Finished> {
     const [program = '', ...words] = this.enter()
     // As a login does, the command gets a session of its own, and with it its own share of the processors.
     // setsid forks instead of nsenter. A shutdown briefly stops all processes, and nsenter would then stop itself for good and
     // leave a zombie, for which systemd waits three minutes.
     return runCommand(program, [...words, '--no-fork', 'setsid', '--fork', '--wait', 'sh', '-ec', command], {
       env: { PATH, HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' },
-      timeoutMs: COMMAND_MS_MAX,
+      timeoutMs,
       input,
     })
   }
@@ -84,8 +86,8 @@ export class Host {
    * Runs a shell command and answers its trimmed output.
    * @throws Error with all its output unless it ends with 0
    */
-  async must(command: string, input = ''): Promise<string> {
-    const { code, out, err } = await this.run(command, input)
+  async must(command: string, input = '', timeoutMs = COMMAND_MS_MAX): Promise<string> {
+    const { code, out, err } = await this.run(command, input, timeoutMs)
     if (code !== 0) throw new Error(`${this.name}: ${command} ended with ${code}:\n${out}${err}`)
     return out.trim()
   }
@@ -128,6 +130,13 @@ export class Host {
     this.powerCuts.push(Date.now())
     if (this.#systemd !== undefined) await this.#cords.cut(this.#systemd)
     await this.#power?.ended
+  }
+
+  /** Ends the host at once and deletes its disks. At the next `boot` it has only the files of its model. */
+  async wipe(): Promise<void> {
+    await this.cutPower()
+    await this.#cords.erase()
+    this.powerCuts.length = 0
   }
 
   /** The host runs on, and its eth0 loses the carrier. */

@@ -136,6 +136,13 @@ export class Hosts {
           setFrozen(groups, false)
         }
       },
+      erase: async () => {
+        if (existsSync(image)) await releaseDisk(image)
+        rmSync(image, { force: true })
+        await this.#onSwitch(
+          `cd ${this.#folder}; umount -R ${number}/root; rm -r --one-file-system ${number}`,
+        )
+      },
       setPort: (state) => this.#onSwitch(`ip link set host${number} ${state}`),
     })
     await host.boot()

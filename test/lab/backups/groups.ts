@@ -1,0 +1,20 @@
+import type { Group } from '../projects/groups.ts'
+import { KILLS } from './kills.ts'
+import { SCHEDULE } from './schedule.ts'
+import { SIZE } from './size.ts'
+import { TARGETS } from './targets.ts'
+import { WIPE } from './wipe.ts'
+import { WITH_STANDBY } from './with-standby.ts'
+
+/** For the command line, where it stands among the rows. */
+export const BACKUP = { name: 'backup', what: 'all groups that begin with backup-' }
+
+export const BACKUP_GROUPS: readonly Group[] = [
+  {
+    name: 'backup-faults',
+    what: 'kill -9 at each step, bad targets, and a schedule',
+    scenes: [...KILLS, ...TARGETS, SCHEDULE, ...WITH_STANDBY],
+  },
+  { name: 'backup-size', what: '2 GB and 50,000 files, beside plain restic', scenes: [SIZE] },
+  { name: 'backup-wipe', what: 'Gitea comes back after the loss of one host, and of all', scenes: WIPE },
+]
