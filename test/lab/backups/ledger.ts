@@ -116,7 +116,7 @@ export class Ledger extends ProjectBackups {
   told(when: string, finished: Finished): Finished {
     const { code, out, ms } = finished
     this.site.options.tell(
-      `${when}: exit code ${code} after ${Math.round(ms / 1000)} s: ${out.trim().split('\n').at(-1)}`,
+      `${when}: exit code ${code} after ${Math.round(ms / 1000)} s: ${/^Failed: .*/m.exec(out)?.[0] ?? out.trim().split('\n').at(-1)}`,
     )
     return finished
   }
