@@ -35,6 +35,8 @@ export const DATA: readonly Scene<ProjectSite>[] = [
         `${megabytes} MB and ${files} files: moved and checked in ${Math.round((nowMs() - from) / 1000)} s; the agents' peak memory grew by ${extra[0]} MB (source) and ${extra[1]} MB (target)`,
       )
       if (Math.max(...extra) >= EXTRA_MEGABYTES_MAX) throw new Error('the move takes too much memory')
+      // The short form has no time for the groups about backups.
+      if (site.options.isShort) await backUpAndRestore(site, n1)
     },
   },
   {
@@ -140,6 +142,16 @@ async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null
   const [, deleting] = /delete them there with: (.*)$/.exec(text) ?? []
   if (deleting === undefined) throw new Error(`nothing about the old data: ${text}`)
   await from.must(deleting)
+}
+
+async function backUpAndRestore(site: ProjectSite, host: Host): Promise<void> {
+  const from = nowMs()
+  await site.command('projects backup vault --to n3 --yes')
+  await runsOn(site, host)
+  await inVault(host, 'rm /db/big /files/name /anonymous/name /absolute/name; : >/single')
+  await site.command('projects restore vault --yes')
+  await demandWhole(site, host)
+  site.options.tell(`backed up to a peer and restored in ${Math.round((nowMs() - from) / 1000)} s`)
 }
 
 /** It runs on this host with all its data, which have everything up to the last stop. */
