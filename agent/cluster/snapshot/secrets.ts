@@ -91,8 +91,15 @@ export function decideSecrets(
   const unopened = new Set(locked)
   const restored = wanted.filter((record) => !unopened.has(record))
   const opening = new Set([...readable, ...restored.map(({ key }) => key)])
+  const textOf = (name: KeyRecord | undefined): string | undefined => {
+    const value = name && records.get(valueKeyOf(name))
+    return value && open(value, ring.keys())?.text
+  }
+  // A credential that was set again to reach a backup has another revision, but does not differ.
+  const isNews = (name: KeyRecord): boolean =>
+    choice === 'restore' || textOf(name) !== textOf(view.kvGet(name.key))
   const names = decideNames(
-    part.filter(isName),
+    part.filter(isName).filter(isNews),
     presentNames,
     (key) => opening.has(key),
     choice === 'restore',

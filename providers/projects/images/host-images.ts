@@ -173,7 +173,7 @@ function notFetched(name: string, { digest, origin }: PinnedImage, failures: rea
   const why = failures.length === 0 ? 'no host that answers has it' : failures.join('; ')
   const remedy =
     digest === undefined
-      ? `Bring ${origin} back, or build the image on another host and deploy there`
+      ? `Bring ${origin} back, restore a backup, or build the image on another host and deploy there`
       : 'If the login has expired, run "docker login" and deploy again'
   return `cannot get the image "${name}" (${why}). ${remedy}`
 }

@@ -34,6 +34,8 @@ export class ProgressPrinter {
       .filter(({ role, state }) => role !== 'spare' || state === 'failed')
       .map(({ node, text }) => ({ node, text }))
       .filter(({ node }) => !isCopying || node !== move.to)
+      // What the old copies lack is the reason for a restore, and no news about it.
+      .filter(() => move?.backup === undefined || move.step !== 'preparing')
     if (isCopying && (move.text || isPlainMove))
       hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
     if (

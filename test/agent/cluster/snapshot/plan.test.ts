@@ -246,9 +246,9 @@ t.test('the report names the sources that change, need a push, or are dropped', 
 t.test('a secret keeps the value that it got after the snapshot, unless asked, and is named', async (t) => {
   const oldKey = randomBytes(32)
   const names = 'constellation/feature-state/projects/secrets/'
-  const secret = (name: string, revision: string, key: Uint8Array = KEY) => {
+  const secret = (name: string, revision: string, key: Uint8Array = KEY, text = revision) => {
     const kind = kindOf(`project-secret/${revision}`)
-    const sealed = seal(kind, { label: revision, text: revision }, { ring: null, keys: () => [key] })
+    const sealed = seal(kind, { label: revision, text }, { ring: null, keys: () => [key] })
     return [record(names + name, JSON.stringify({ revision })), record(kind.key, encodeSealed(kind, sealed))]
   }
   const after = (saved: readonly KeyRecord[], given: Given) => {
@@ -274,6 +274,7 @@ t.test('a secret keeps the value that it got after the snapshot, unless asked, a
     'db=old gone=g later=l same=s',
     /now has the value of the snapshot: "db"$/,
   ])
+  t.notMatch(after(saved, { present: secret('db', 'again', KEY, 'old') }).join(), /differs/)
   t.equal(after(saved, { present, secrets: 'keep' })[0], 'db=new later=l same=s')
   t.same(after([], { present }), ['db=new later=l same=s'])
   const locked = secret('db', 'old', oldKey)
