@@ -91,7 +91,7 @@ t.test('the command line, and what goes wrong on the way', async (t) => {
     ['exec shop web mysql -u me', 64, /put -- between/],
     ['exec shop web psql -U me', 64, /own options go after --/],
     ['exec shop web -e UNSET sh', 64, /--preserve-env/],
-    ['backup shop db', 64, /unknown command 'backup shop'; the commands are list, /],
+    ['archive shop db', 64, /unknown command 'archive shop'; the commands are list, /],
     ['shop restrat', 64, /unknown command 'restrat' \(Did you mean restart\?\)/],
     ['exec shpo web sh', 1, /did you mean "shop"/],
     ['exec shop db sh', 1, /no service "db"; it has "web"/],
