@@ -174,6 +174,8 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
   readonly hasData: boolean
   /** The host `from` was lost when the user asked for the restore, which vouches that it runs nothing. */
   readonly isSourceWrittenOff: boolean
+  /** The user has left files out of the backup, so the replaced data may have their only copy. */
+  readonly hasExclusions: boolean
 }
 
 /** How a rollout or a move has ended. */

@@ -42,3 +42,8 @@ export function failureIn(text: string): string | null {
 export function withoutVersion(text: string): string {
   return text.replace(/^version \d+ (was )?/, '')
 }
+
+/** Returns the text of a failure so that it names its backup target exactly once. */
+export function withAddress({ address, text }: { readonly address: string; readonly text: string }): string {
+  return text.includes(address) ? text : `${address}: ${text}`
+}

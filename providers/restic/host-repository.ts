@@ -11,17 +11,15 @@ import {
   type Repository,
   type RepositoryAccess,
   type RepositoryProbe,
-  type ResticSnapshot,
-  type Retention,
+  type ResticPart,
   type SavedSnapshot,
   type SaveOrder,
   SNAPSHOT_ROOT,
-  type SnapshotPart,
-  type TransferListener,
 } from './repository.ts'
-import { findParts, writeParts } from './restore.ts'
+import { requireParts, writeParts } from './restore.ts'
 import type { ResticRunner, RunRestic } from './runner.ts'
 import { saveSnapshot } from './save.ts'
+import type { ResticSnapshot, Retention } from './snapshot.ts'
 import { parseTarget } from './target.ts'
 
 interface ListedSnapshot {
@@ -154,15 +152,22 @@ export class HostRepository implements Repository {
 
   async restore(
     id: string,
-    parts: readonly SnapshotPart[],
-    onProgress: TransferListener,
+    parts: readonly ResticPart[],
+    onWritten: (bytes: number) => void,
     signal: AbortSignal,
   ): Promise<void> {
     if (parts.length === 0) return
-    const found = await this.#work(signal, (run) => findParts(run, id, parts))
-    const paths = found.flatMap(({ place, isFile }) => ('path' in place ? { path: place.path, isFile } : []))
+    const paths = parts.flatMap(({ place, isFile = false }) =>
+      'path' in place ? { path: place.path, isFile } : [],
+    )
     if (paths.length > 0) await this.#containers.demand(this.#containers.helper('createPaths', paths), signal)
-    await this.#work(signal, (run) => writeParts(run, id, found, onProgress))
+    await this.#work(signal, async (run) => {
+      const results = await Promise.allSettled([
+        requireParts(run, id, parts),
+        writeParts(run, id, parts, onWritten),
+      ])
+      for (const result of results) if (result.status === 'rejected') throw result.reason
+    })
   }
 
   /** Gives `work` a way to run restic, and names the target in its errors. */

@@ -1,4 +1,5 @@
 import type { HostPlace } from '../pools/pool.ts'
+import type { ResticSnapshot, Retention } from './snapshot.ts'
 
 /** All that is needed to open a repository. */
 export interface RepositoryAccess {
@@ -21,19 +22,10 @@ export interface RepositoryProbe {
 }
 
 /** A volume, folder or file of the host, and its path below `SNAPSHOT_ROOT` in a snapshot. No such path lies within another. */
-export interface SnapshotPart {
+export interface ResticPart {
   readonly place: HostPlace
   readonly path: string
   readonly isFile?: boolean
-}
-
-export interface ResticSnapshot {
-  /** The eight digits that restic shows. */
-  readonly id: string
-  /** Milliseconds since 1970. */
-  readonly atMs: number
-  readonly host: string
-  readonly tags: readonly string[]
 }
 
 /** Hears about once a second how many bytes are done. The total is null while it is unknown. */
@@ -41,7 +33,7 @@ export type TransferListener = (bytes: number, totalBytes: number | null) => voi
 
 export interface SaveOrder {
   /** They must exist, and are mounted read-only. */
-  readonly parts: readonly SnapshotPart[]
+  readonly parts: readonly ResticPart[]
   /** Patterns of restic, relative to `SNAPSHOT_ROOT`. One without a slash matches a name at any depth. */
   readonly excludes: readonly string[]
   readonly host: string
@@ -62,11 +54,6 @@ export interface SavedSnapshot {
   readonly bytes: number
   readonly addedBytes: number
 }
-
-/** For how many periods of each length the last snapshot is kept. */
-export type Retention = Readonly<
-  Partial<Record<'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly', number>>
->
 
 /** The folder in which a snapshot has all its parts. */
 export const SNAPSHOT_ROOT = '/backup'
@@ -104,8 +91,8 @@ export interface Repository {
    */
   restore(
     id: string,
-    parts: readonly SnapshotPart[],
-    onProgress: TransferListener,
+    parts: readonly ResticPart[],
+    onWritten: (bytes: number) => void,
     signal: AbortSignal,
   ): Promise<void>
 }

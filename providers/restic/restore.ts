@@ -1,55 +1,37 @@
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { CAPABILITIES, mountOf } from './definition.ts'
 import { ResticError } from './errors.ts'
 import { byLine } from './lines.ts'
-import { SNAPSHOT_ROOT, type SnapshotPart, type TransferListener } from './repository.ts'
+import { type ResticPart, SNAPSHOT_ROOT } from './repository.ts'
 import type { RunRestic } from './runner.ts'
-
-/** A part as a snapshot has it. */
-interface FoundPart extends SnapshotPart {
-  readonly isFile: boolean
-  readonly bytes: number
-}
 
 const TARGET = '/tmp/restore'
 
 /** Looks parts up in a snapshot, because restic reports success when it restores a path that the snapshot lacks. */
-export async function findParts(
-  run: RunRestic,
-  id: string,
-  parts: readonly SnapshotPart[],
-): Promise<FoundPart[]> {
-  const found = parts.map((part) => ({ part, root: join(SNAPSHOT_ROOT, part.path), type: '', bytes: 0 }))
-  const onLine = (line: string): void => {
-    const { path, type, size = 0 } = fieldsOf(parseJson(line))
-    const owner = found.find(({ root }) => `${path}/`.startsWith(`${root}/`))
-    if (owner === undefined) return
-    if (owner.root === path) owner.type = String(type)
-    owner.bytes += Number(size)
-  }
-  const args = ['ls', '--no-lock', '--json', '--recursive', '--', id, ...found.map(({ root }) => root)]
-  await run({ args, onOutput: byLine(onLine) })
-  return found.map(({ part, type, bytes }) => {
-    if (type !== 'dir' && type !== 'file')
-      throw new ResticError(
-        'RESTIC_FAILED',
-        `the snapshot ${id} does not contain "${part.path}"; choose another backup`,
-      )
-    return { ...part, isFile: type === 'file', bytes }
-  })
+export async function requireParts(run: RunRestic, id: string, parts: readonly ResticPart[]): Promise<void> {
+  const missing = new Map(parts.map(({ path }) => [join(SNAPSHOT_ROOT, path), path]))
+  // The folders above the parts are small, whereas a part may have a million entries.
+  const args = ['ls', '--no-lock', '--json', '--', id, ...new Set(missing.keys().map(dirname))]
+  await run({ args, onOutput: byLine((line) => void missing.delete(String(fieldsOf(parseJson(line)).path))) })
+  const [path] = missing.values()
+  if (path !== undefined)
+    throw new ResticError(
+      'RESTIC_FAILED',
+      `the snapshot ${id} does not contain "${path}"; choose another backup`,
+    )
 }
 
 /** Writes parts to places that exist. Each has a run of its own, because restic fails at a hard link between two mounts. */
 export async function writeParts(
   run: RunRestic,
   id: string,
-  parts: readonly FoundPart[],
-  onProgress: TransferListener,
+  parts: readonly ResticPart[],
+  onWritten: (bytes: number) => void,
 ): Promise<void> {
-  const totalBytes = parts.reduce((sum, { bytes }) => sum + bytes, 0)
   let doneBytes = 0
-  for (const { place, path, bytes } of parts) {
+  for (const { place, path } of parts) {
+    const earlierBytes = doneBytes
     const root = join(SNAPSHOT_ROOT, path)
     const pattern = root.replace(/[\\*?[\]]/g, '\\$&')
     await run({
@@ -59,9 +41,10 @@ export async function writeParts(
       after: 'sync --file-system /written',
       fatal: /^ignoring error/m,
       // restic 0.14 prints no progress.
-      onWritten: (written) => onProgress(doneBytes + Math.min(written, bytes), totalBytes),
+      onWritten: (bytes) => {
+        doneBytes = earlierBytes + bytes
+        onWritten(doneBytes)
+      },
     })
-    doneBytes += bytes
-    onProgress(doneBytes, totalBytes)
   }
 }

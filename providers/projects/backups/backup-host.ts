@@ -6,10 +6,12 @@ import type { Images } from '../runner/collaborators.ts'
 import type { Roots } from '../runner/folders.ts'
 import type { Runner } from '../runner/runner.ts'
 import type { ProjectStore } from '../store.ts'
+import type { ManifestReader } from './manifest.ts'
 
 /** What the code that creates and restores backups needs of this host. */
 export interface BackupHost extends DataHost {
   readonly restic: Restic
+  readonly readManifest: ManifestReader
   readonly store: ProjectStore
   readonly runner: Pick<Runner, 'copyOf' | 'loadDump' | 'sweepLoads'>
   readonly standbys: () => Standbys

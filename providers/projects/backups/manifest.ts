@@ -8,9 +8,10 @@
  *   version/files/, version/secrets/             the Compose files and the secrets once more, for people
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
-import type { Repository } from '../../restic/repository.ts'
+import type { Repository, RepositoryAccess, Restic } from '../../restic/repository.ts'
 import { ProjectError } from '../errors.ts'
 import type { Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
@@ -43,6 +44,13 @@ export interface BackupManifest
   readonly items: readonly BackupItem[]
 }
 
+/** @throws ProjectError `PRJ_REFUSED` if this release cannot read the manifest; ResticError, DockerError */
+export type ManifestReader = (
+  access: RepositoryAccess,
+  snapshot: string,
+  signal: AbortSignal,
+) => Promise<BackupManifest>
+
 export const MANIFEST_FORMAT = 1
 export const MANIFEST_PATH = 'version/manifest.json'
 const MANIFEST_BYTES_MAX = 32 * 2 ** 20
@@ -65,8 +73,18 @@ export function outermost<Item extends Pick<BackupItem, 'path'>>(items: readonly
   return items.filter(({ path }) => !items.some((other) => pathBelow(other.path, path)))
 }
 
-/** @throws ProjectError `PRJ_REFUSED` if this release cannot read it; ResticError, DockerError */
-export async function readManifest(
+/** Returns a reader that remembers its last manifest, since the preview, the command and the restore itself all ask for the same. */
+export function manifestReader(restic: Pick<Restic, 'open'>): ManifestReader {
+  let last: { readonly question: object; readonly manifest: BackupManifest } | null = null
+  return async (access, snapshot, signal) => {
+    const question = { access, snapshot }
+    if (last === null || !isDeepStrictEqual(last.question, question))
+      last = { question, manifest: await readManifest(restic.open(access), snapshot, signal) }
+    return last.manifest
+  }
+}
+
+async function readManifest(
   repository: Repository,
   snapshot: string,
   signal: AbortSignal,

@@ -17,7 +17,8 @@
  *
  * Files: `save/` creates backups on a host, `restore/` brings them back, and `dumps/` runs the commands of databases.
  */
-import type { Retention } from '../../restic/repository.ts'
+
+import type { Retention } from '../../restic/snapshot.ts'
 
 /** How a target is reached. It holds no secret. */
 export interface TargetAccess {

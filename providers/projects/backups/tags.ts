@@ -1,5 +1,5 @@
 /* The tags of a restic snapshot say all that a list of backups shows, so that a list takes one call for each target. */
-import type { ResticSnapshot } from '../../restic/repository.ts'
+import type { ResticSnapshot } from '../../restic/snapshot.ts'
 import type { BackupMethod } from './policy.ts'
 
 export interface BackupFacts {

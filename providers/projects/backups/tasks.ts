@@ -1,3 +1,4 @@
+import { parseTarget } from '../../restic/target.ts'
 import { type JobState, type JobTask, taskStateOf } from '../../schedules/job.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
@@ -6,7 +7,13 @@ import { copiesOf, isRemoved } from '../record.ts'
 import { type Cluster, currentReport, nodeOf, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
-import { type BackupMethod, type BackupPolicy, type BackupTarget, CLUSTER_POLICY } from './policy.ts'
+import {
+  type BackupMethod,
+  type BackupPolicy,
+  type BackupTarget,
+  CLUSTER_POLICY,
+  type TargetAccess,
+} from './policy.ts'
 
 export interface BackupTask extends JobTask {
   readonly kind: 'backup' | 'verify'
@@ -86,4 +93,9 @@ function anyHost(cluster: Cluster): TaskHost {
 
 function hindered(obstacle: string): TaskHost {
   return { node: null, obstacle }
+}
+
+/** Tells whether there are targets, and one host of the cluster has them all. A path without a host may be mounted from elsewhere. */
+export function areAllOn(node: string, targets: readonly TargetAccess[]): boolean {
+  return targets.length > 0 && targets.every(({ address }) => parseTarget(address).node === node)
 }

@@ -126,6 +126,8 @@ function changedPolicy(
       'PRJ_NOT_FOUND',
       `there is no project "${name}"; \`constellation projects\` lists them`,
     )
+  if (access && project?.current === null && project.rollout === null && project.move === null)
+    throw refused(`no version of "${name}" has got healthy, so there is nothing to back up; deploy it first`)
   if (project?.homes.length === 1 && access?.address === dataHolderOf(project))
     throw refused(
       `${access.address} has the data of "${name}", and would take its backups along; choose another host`,

@@ -1,13 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type BackupManifest, outermost } from '../../../../providers/projects/backups/manifest.ts'
-import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
+import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/backups/policy.ts'
+import { areAllOn } from '../../../../providers/projects/backups/tasks.ts'
 import { itemText } from '../../../../providers/projects/data/changes.ts'
+import { homeOf } from '../../../../providers/projects/data/settle.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
+import { withAddress } from '../../../../providers/projects/wording.ts'
 import type { BackupListing } from './operations.ts'
 
 interface PlannedRestore extends Pick<BackupListing, 'problems'> {
@@ -17,11 +21,13 @@ interface PlannedRestore extends Pick<BackupListing, 'problems'> {
   readonly manifest: BackupManifest
   /** The policy that the restore creates. */
   readonly policy: BackupPolicy | null
+  /** The targets that the project has after the restore. */
+  readonly targets: readonly TargetAccess[]
 }
 
 /** Returns what a user should know before agreeing to a restore. */
 export function restoreNotes(
-  { old, project, manifest, problems, policy }: PlannedRestore,
+  { old, project, manifest, problems, policy, targets }: PlannedRestore,
   cluster: Cluster,
 ): readonly string[] {
   const { name } = project
@@ -33,10 +39,8 @@ export function restoreNotes(
   const notes = [
     old !== null &&
       modeOf(old).hasLocalData &&
-      'The project restarts, and loses all later writes. The present data stay on their disk.',
-    ...problems.map(
-      ({ address, text }) => `${address} may have a newer backup, but could not be read: ${text}.`,
-    ),
+      `The ${modeOf(old).hasDataPerCopy ? `copy on ${from}` : 'project'} restarts, and loses all later writes. The present data stay on their disk.`,
+    ...problems.map((problem) => `A newer backup may be out of reach: ${withAddress(problem)}.`),
     backup.isSourceWrittenOff &&
       `${from} is away. Make sure that it does not run ${name}, since its writes would be left behind.`,
     backup.isSourceWrittenOff &&
@@ -55,7 +59,9 @@ export function restoreNotes(
     ),
     ...outermost(saved).map(
       ({ key }) =>
-        isInPlace && key.startsWith('path:') && `On ${to}, ${itemText(key)} is put aside and replaced.`,
+        isInPlace &&
+        key.startsWith('path:') &&
+        `On ${to}, ${itemText(key)} is restored. What is there now is put aside.`,
     ),
     ...shape.data.map(
       ({ key, volume }) =>
@@ -63,8 +69,11 @@ export function restoreNotes(
         saved.some((item) => item.key === key) &&
         `The data of ${itemText(key)} go to a new local volume, whatever name or driver the file gives it.`,
     ),
-    manifest.excludes.length > 0 &&
-      `The backup lacks ${manifest.excludes.join(', ')}. A volume or folder that was excluded as a whole stays as it is on ${to}; other excluded files stay with the replaced data.`,
+    ...exclusionNotes(old, to, manifest),
+    shape.isolation === undefined &&
+      backup.hasData &&
+      areAllOn(to, targets) &&
+      `${to} will have both the data and all backups; choose another host with --on, or add a target.`,
     shape.isolation !== undefined &&
       'The copy can still reach other machines, and may send mail or run jobs as the original does.',
     old === null &&
@@ -79,4 +88,23 @@ export function restoreNotes(
       `No backups are scheduled until you run \`constellation projects backup ${name} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
+}
+
+function exclusionNotes(
+  old: Project | null,
+  to: string,
+  { items, excludes }: BackupManifest,
+): readonly string[] {
+  if (excludes.length === 0) return []
+  const hasPool = old !== null && isPooled(old) && [dataHolderOf(old), old.standby.node].includes(to)
+  const present = old === null || isPooled(old) ? {} : (homeOf(old, to)?.places ?? {})
+  return [
+    `The backup has excluded ${excludes.join(', ')}. Those files are not restored, and not deleted from the old data.`,
+    ...outermost(items)
+      .filter(({ isExcluded }) => isExcluded)
+      .map(({ key }) => {
+        if (hasPool || key in present) return `On ${to}, ${itemText(key)} stays as it is.`
+        return `On ${to}, ${itemText(key)} ${key.startsWith('path:') ? 'may start' : 'starts'} EMPTY.`
+      }),
+  ]
 }

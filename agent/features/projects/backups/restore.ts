@@ -14,6 +14,7 @@ import {
   type RestoreCommand,
   restoredFromBackup,
 } from '../../../../providers/projects/schedule/restore-command.ts'
+import { withAddress } from '../../../../providers/projects/wording.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
@@ -76,7 +77,16 @@ export async function restoreBackup(
         on: order.on,
         poolHosts,
       },
-      backup: { id, atMs, snapshot, bytes, copy, repository: name, target: { ...found.target, address } },
+      backup: {
+        id,
+        atMs,
+        snapshot,
+        bytes,
+        copy,
+        repository: name,
+        target: { ...found.target, address },
+        hasExclusions: manifest.excludes.length > 0,
+      },
       avoids: isolation
         ? (store.projects.values.get(name)?.homes ?? []).map(({ node }) => node)
         : [parseTarget(address).node ?? ''],
@@ -87,11 +97,12 @@ export async function restoreBackup(
       begun.follows && context.sources.get(begun.follows.source)?.revisions.at(-1),
     )
     const policy = isolation ? null : policyAfter(context, name, found, manifest)
+    const targets = (policy ?? store.backups.values.get(name))?.targets ?? []
     const backup = listingOf(search).backups.find((each) => each.id === id) as ListedBackup
     const answer = {
       project,
       backup,
-      notes: restoreNotes({ old, project, manifest, problems: search.problems, policy }, cluster),
+      notes: restoreNotes({ old, project, manifest, problems: search.problems, policy, targets }, cluster),
     }
     if (order.dryRun) return { answer }
     return {
@@ -137,13 +148,16 @@ function chosenBackup(
   const list = `\`constellation projects backups ${name}\` lists them`
   if (id === undefined && copy === undefined && hosts.length > 0)
     throw refused(
-      `each of ${hosts.join(', ')} has its own data and backups; choose with --on or --backup. ${list}`,
+      `each of ${hosts.join(', ')} has its own data and backups; choose one of these hosts with --on, or a backup with --backup. ${list}`,
     )
   const chosen = found.findLast((each) =>
     id === undefined ? each.atMs <= atMs && each.copy === (copy ?? each.copy) : each.id === id,
   )
   if (chosen !== undefined) return chosen
-  if (found.length === 0 && problems.length > 0) throw refused(problems.map(({ text }) => text).join('; '))
+  if (found.length === 0 && problems.length > 0)
+    throw refused(
+      `no target of "${name}" can be read: ${problems.map(withAddress).join('; ')}. If the backups are also elsewhere, name that place with --from`,
+    )
   if (found.length === 0)
     throw new ProjectError(
       'PRJ_NOT_FOUND',

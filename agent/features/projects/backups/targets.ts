@@ -8,7 +8,7 @@ import { refused } from '../../../../providers/projects/schedule/placement-chang
 import type { RepositoryAccess } from '../../../../providers/restic/repository.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { byName } from '../../../../runtime/text.ts'
+import { abridged, byName } from '../../../../runtime/text.ts'
 import { refuseIf } from '../api/requests.ts'
 import { keyRefusal } from '../deploy/sealed.ts'
 import {
@@ -105,7 +105,7 @@ export async function askRepository<Result>(
       answer.code === 'RESTIC_UNSUPPORTED' ||
       (question.access.address.startsWith('/') && answer.code !== 'RESTIC_WRONG_PASSWORD')
     if (!isOfHost) throw refused(answer.message)
-    failures.push(answer.message)
+    failures.push(answer.message.includes(node) ? answer.message : `on ${node}: ${answer.message}`)
   }
   throw refused(
     failures[0] ?? 'no host that runs projects is up; `sudo constellation setup --projects` adds one',
@@ -116,7 +116,13 @@ export async function askRepository<Result>(
 export function requirePeerUp(cluster: Cluster, address: string): void {
   const { node } = parseTarget(address)
   const down = node === null ? null : whyDown(cluster, node)
-  if (down !== null) throw refused(`${down}; \`constellation members\` lists the hosts`)
+  if (down === null) return
+  const [known, names] = [cluster.nodes.some(({ name }) => name === node), upHostsOf(cluster)]
+  throw refused(
+    known || names.length === 0
+      ? `the target ${down}`
+      : `the target ${down}; the hosts are ${abridged(names, 5)}`,
+  )
 }
 
 function hostsFor(

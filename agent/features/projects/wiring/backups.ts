@@ -3,6 +3,7 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { type BackupsContext, REPOSITORY_REPORT, type RepositoryQuestion } from '../backups/context.ts'
 import type { BackupOperations } from '../backups/operations.ts'
+import { onDemand } from './on-demand.ts'
 import type { BackupParts, OwnBackups } from './own-backups.ts'
 
 const ownBackupsModule = onFirstUse<typeof import('./own-backups.ts')>(import.meta, './own-backups.ts')
@@ -37,22 +38,10 @@ export function backupOperations(
 /** Has a host that runs projects take part in backups, from the moment when the cluster first needs that. */
 export function setUpOwnBackups(host: Host, context: BackupsContext, parts: BackupParts): () => OwnBackups {
   const { store } = context
-  let started: OwnBackups | null = null
-  const own = (): OwnBackups =>
-    (started ??= ownBackupsModule().startOwnBackups(host, context, parts, PEER_PURPOSE))
-  const startIfNeeded = (): void => {
-    if (store.backups.values.size > 0) own()
-  }
-  let unsubscribe = (): void => {}
-  host.run('the backups of projects', {
-    start: async () => {
-      unsubscribe = store.onChange(startIfNeeded)
-      startIfNeeded()
-    },
-    stop: async () => {
-      unsubscribe()
-      await started?.stop()
-    },
+  const { get: own } = onDemand(host, store, {
+    name: 'the backups of projects',
+    isNeeded: () => store.backups.values.size > 0,
+    start: () => ownBackupsModule().startOwnBackups(host, context, parts, PEER_PURPOSE),
   })
   host.reports.offer(REPOSITORY_REPORT, (question, _from, signal) =>
     own().answer(question as RepositoryQuestion, signal),

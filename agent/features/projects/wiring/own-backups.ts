@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
-import { readManifest } from '../../../../providers/projects/backups/manifest.ts'
+import { manifestReader } from '../../../../providers/projects/backups/manifest.ts'
 import {
   type BackupPolicy,
   backupJobOf,
@@ -21,7 +21,6 @@ import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'
 import { HostRestic } from '../../../../providers/restic/host-restic.ts'
-import type { Restic } from '../../../../providers/restic/repository.ts'
 import { JobRunner, type ScheduledJob } from '../../../../providers/schedules/job-runner.ts'
 import { StoreDisk } from '../../../../providers/sources/store/disk.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
@@ -77,6 +76,7 @@ export function startOwnBackups(
   const disk = new StoreDisk(dataDir, node)
   const own: BackupHost = {
     ...{ ...data.host, restic, store, runner, standbys, images },
+    readManifest: manifestReader(restic),
     engineImages: new EngineImages(engine),
     spoolRoots: { durable: join(dataDir, 'backup-spool'), volatile: join(memory, 'backup-secrets') },
     demandSpoolRoom: (bytes) => disk.demandRoom(bytes),
@@ -115,7 +115,7 @@ export function startOwnBackups(
   // Whoever may read projects can ask for lists, and each costs a container.
   const listings = new Map<string, SerialQueue>()
   const inTurn = (question: RepositoryQuestion, signal: AbortSignal): Promise<unknown> => {
-    const ask = (): Promise<unknown> => resultFor(restic, question, signal)
+    const ask = (): Promise<unknown> => resultFor(own, question, signal)
     return question.kind === 'list'
       ? listings.getOrInsertComputed(question.access.address, () => new SerialQueue()).run(ask)
       : ask()
@@ -143,7 +143,7 @@ export function startOwnBackups(
 }
 
 async function resultFor(
-  restic: Restic,
+  { restic, readManifest }: BackupHost,
   question: RepositoryQuestion,
   signal: AbortSignal,
 ): Promise<unknown> {
@@ -155,6 +155,6 @@ async function resultFor(
     case 'list':
       return backupsIn(await repository.snapshots(signal))
     case 'manifest':
-      return readManifest(repository, question.snapshot, signal)
+      return readManifest(question.access, question.snapshot, signal)
   }
 }

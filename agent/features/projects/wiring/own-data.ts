@@ -18,7 +18,7 @@ import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'
-import type { OwnPools } from './own-pools.ts'
+import { onDemand } from './on-demand.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
 
 const ownPoolsModule = onFirstUse<typeof import('./own-pools.ts')>(import.meta, './own-pools.ts')
@@ -47,31 +47,18 @@ export function setUpOwnData(
   const dataDir = () => host.options().dataDir
   const storage = new Storage(engine, node)
   const own: DataHost = { node, log, dataDir, storage, restores, marks: new DataMarks(storage, dataDir) }
-  let started: OwnPools | null = null
-  const pools = (): OwnPools =>
-    (started ??= ownPoolsModule().startOwnPools(host, {
-      store,
-      engine,
-      data: own,
-      connect: dialerOf(host, ROUNDS_PURPOSE),
-    }))
-  const standbys = () => pools().standbys
-  const startIfNeeded = (): void => {
-    if (started === null && store.projects.values.values().some(hasPools)) pools()
-  }
-  let unsubscribe = (): void => {}
-  host.run('the standby copies', {
-    start: async () => {
-      unsubscribe = store.onChange(startIfNeeded)
-      startIfNeeded()
-    },
-    stop: async () => {
-      unsubscribe()
-      await started?.stop()
-      started = null
-    },
+  const { get: pools, peek } = onDemand(host, store, {
+    name: 'the standby copies',
+    isNeeded: () => store.projects.values.values().some(hasPools),
+    start: () =>
+      ownPoolsModule().startOwnPools(host, {
+        store,
+        engine,
+        data: own,
+        connect: dialerOf(host, ROUNDS_PURPOSE),
+      }),
   })
-
+  const standbys = () => pools().standbys
   const survey = async (question: SurveyQuestion, signal: AbortSignal): Promise<HostSurvey> =>
     pools().withPools(await surveyHost(own, question, signal), question.name, signal)
   host.reports.offer(report, (question, _from, signal) =>
@@ -97,8 +84,8 @@ export function setUpOwnData(
     local: new LocalData(own, standbys),
     ownPools: () =>
       new Map(
-        started?.standbys.keepers
-          .entries()
+        peek()
+          ?.standbys.keepers.entries()
           .flatMap(([name, { status }]) => (status ? [[name, status] as const] : [])),
       ),
   }

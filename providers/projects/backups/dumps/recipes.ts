@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
-import { ProjectError } from '../../errors.ts'
+import { refused } from '../../schedule/placement-change.ts'
 import type { DatabaseDump } from '../policy.ts'
 import { MARIADB, POSTGRES, SQLITE } from './scripts.ts'
 
@@ -40,8 +40,4 @@ function recipeOf(service: string, spec: string): Omit<DatabaseDump, 'service'> 
   const head = `db=${shellQuote(path)}\n`
   const files = ['', '-wal', '-shm', '-journal'].map((suffix) => path + suffix)
   return { recipe: 'sqlite', command: head + SQLITE.command, load: head + SQLITE.load, files }
-}
-
-function refused(message: string): ProjectError {
-  return new ProjectError('PRJ_REFUSED', message)
 }

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import type { PathSwap, SnapshotPart } from '../../../restic/repository.ts'
+import type { PathSwap, ResticPart } from '../../../restic/repository.ts'
 import type { RestoreMark } from '../../data/marks.ts'
 import { type DataLocations, holds, splitKey, usualPlace } from '../../data/places.ts'
 import { demandMounted } from '../../data/presence.ts'
@@ -16,7 +16,7 @@ import type { RestoreAttempt } from './attempt.ts'
 /** Where a restore puts the data on this host. */
 export interface RestoreLayout {
   readonly mark: Omit<RestoreMark, 'state'>
-  readonly parts: readonly SnapshotPart[]
+  readonly parts: readonly ResticPart[]
   /** Where the items are written. Until the switch that is never a place that the project uses. */
   readonly written: DataLocations
 }

@@ -1,12 +1,13 @@
 import { Readable } from 'node:stream'
 import { Garbage } from '../../../../runtime/garbage.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
+import { abridged } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
-import type { PathSwap, SnapshotPart, TransferListener } from '../../../restic/repository.ts'
+import type { PathSwap, ResticPart, TransferListener } from '../../../restic/repository.ts'
 import { demandRest, refusal } from '../../data/move/parts.ts'
 import { demandRoom } from '../../data/move/room.ts'
 import type { MoveProgress, MoveSteps } from '../../data/move/steps.ts'
-import { leftBehindText, volumeLabels } from '../../data/places.ts'
+import { type DataLocations, leftBehindText, placeText, volumeLabels } from '../../data/places.ts'
 import { homeOf } from '../../data/settle.ts'
 import { type PoolMoveAttempt, progressOf } from '../../data/standby/switch-target.ts'
 import { ProjectError } from '../../errors.ts'
@@ -15,7 +16,7 @@ import type { DataPlace } from '../../project.ts'
 import { versionOf } from '../../record.ts'
 import type { Version } from '../../version.ts'
 import { repositoryAccessOf } from '../access.ts'
-import { dumpFilesOf, imageFilesOf, readManifest } from '../manifest.ts'
+import { dumpFilesOf, imageFilesOf } from '../manifest.ts'
 import { transferMeter } from '../progress.ts'
 import type { RestoreAttempt } from './attempt.ts'
 import { offerStaged, stageInPool } from './into-pool.ts'
@@ -46,8 +47,9 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   tell(`opening ${backup.target.address}`)
   if (earlier !== undefined) await pending.discard(earlier, signal)
   await host.refresh(signal)
-  const repository = host.restic.open(repositoryAccessOf(host.store, backup.repository, backup.target))
-  const manifest = await readManifest(repository, backup.snapshot, signal)
+  const access = repositoryAccessOf(host.store, backup.repository, backup.target)
+  const repository = host.restic.open(access)
+  const manifest = await host.readManifest(access, backup.snapshot, signal)
   const version = versionOf(project, backup.version) as Version
   const { mark, parts, written } = await layoutOf(attempt, manifest.items, version.shape)
   await requireNoOtherWriter(attempt, mark.swaps)
@@ -70,7 +72,7 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
     const meter = transferMeter(`restoring from ${backup.target.address}`, tell)
     if (parts.length > 0)
       await whileRoomLasts(attempt, parts, (until) =>
-        repository.restore(backup.snapshot, parts, meter, until),
+        repository.restore(backup.snapshot, parts, (bytes) => meter(bytes, backup.bytes), until),
       )
     // The folders that the backup has left out begin empty.
     await create('path')
@@ -103,9 +105,16 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
     [host.node, kept],
   ])
   const remarks = [...left].flatMap(([node, places]) =>
-    Object.keys(places).length > 0 ? leftBehindText(node, places) : [],
+    Object.keys(places).length > 0
+      ? (backup.hasExclusions ? excludedText : leftBehindText)(node, places)
+      : [],
   )
   return { ...progressOf('equal', [text, ...remarks].join('; '), backup.bytes), places: mark.places }
+}
+
+/** Offers no command for the deletion, because the user must first look at what only these places have. */
+function excludedText(node: string, places: DataLocations): string {
+  return `the old data stay on ${node}, and may hold the only copy of excluded files: ${abridged(Object.values(places).map(placeText), 5)}`
 }
 
 function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): PoolMoveAttempt {
@@ -135,7 +144,7 @@ function requireNoOtherWriter(
 /** Only the size of the whole backup is known, so it has to fit on one of the disks that it goes to. */
 async function requireRoom(
   { host, backup: { bytes }, signal }: RestoreAttempt,
-  parts: readonly SnapshotPart[],
+  parts: readonly ResticPart[],
 ): Promise<void> {
   if (parts.length > 0)
     await Promise.any(parts.map(({ place }) => demandRoom(host, [{ place, bytes }], signal))).catch(
@@ -146,7 +155,7 @@ async function requireRoom(
 /** Aborts `work` before it fills a disk, on which the running project and the Raft log may lie too. */
 async function whileRoomLasts(
   { host, signal }: RestoreAttempt,
-  parts: readonly SnapshotPart[],
+  parts: readonly ResticPart[],
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const full = new AbortController()

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { SnapshotPart } from '../../../restic/repository.ts'
+import type { ResticPart } from '../../../restic/repository.ts'
 import type { TaskOutcome } from '../../../schedules/job.ts'
 import type { RunContext } from '../../../schedules/job-runner.ts'
 import { itemText } from '../../data/changes.ts'
@@ -132,7 +132,7 @@ export class ProjectBackup {
   /** Spools the manifest, and returns all that a pass reads. */
   async #filesOf({ items: selected, excludes }: BackupSelection, places: DataLocations): Promise<PassFiles> {
     const { storage, node } = this.#host
-    const parts: SnapshotPart[] = []
+    const parts: ResticPart[] = []
     for (const { key, path } of outermost(selected).filter(({ isExcluded }) => !isExcluded)) {
       const place = places[key]
       if (place === undefined) throw noData(`${itemText(key)} is missing on ${node}`)

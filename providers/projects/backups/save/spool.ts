@@ -1,7 +1,7 @@
 import { mkdir, open, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Garbage } from '../../../../runtime/garbage.ts'
-import type { SnapshotPart, TransferListener } from '../../../restic/repository.ts'
+import type { ResticPart, TransferListener } from '../../../restic/repository.ts'
 import type { Roots } from '../../runner/folders.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import { isPlainPath } from '../../spec/bounds.ts'
@@ -21,7 +21,7 @@ export class BackupSpool {
     this.#id = id
   }
 
-  get parts(): readonly SnapshotPart[] {
+  get parts(): readonly ResticPart[] {
     return [...this.#folders].map(([path, folder]) => ({ path, place: { path: folder } }))
   }
 

@@ -1,6 +1,7 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
-import type { Repository, ResticSnapshot, SavedSnapshot, SaveOrder } from '../../../restic/repository.ts'
+import type { Repository, SavedSnapshot, SaveOrder } from '../../../restic/repository.ts'
+import type { ResticSnapshot } from '../../../restic/snapshot.ts'
 import { type TaskOutcome, taskStateOf } from '../../../schedules/job.ts'
 import { failureOf, type RunContext } from '../../../schedules/job-runner.ts'
 import { ProjectError } from '../../errors.ts'

@@ -1,9 +1,11 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { manifestReader } from '../../../../providers/projects/backups/manifest.ts'
 import type { RestoreAttempt } from '../../../../providers/projects/backups/restore/attempt.ts'
 import { layoutOf } from '../../../../providers/projects/backups/restore/layout.ts'
 import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
+import { restoreSteps } from '../../../../providers/projects/backups/restore/steps.ts'
 import { localKeysOf, selectionOf } from '../../../../providers/projects/backups/selection.ts'
 import { RESTORE_MARKS } from '../../../../providers/projects/data/marks.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
@@ -82,6 +84,37 @@ t.test('a restore writes to no place that is in use', async (t) => {
     { places: PLACES, replaced: {} },
     'the data of a later version stay',
   )
+})
+
+t.test('the last line offers no deletion of data that have excluded files', async (t) => {
+  const host = { node: 'n1', storage: { call: async () => [] } }
+  const pending = { find: async () => ({ state: 'ready', swaps: [], replaced: PLACES }) }
+  const lastLine = async (hasExclusions) =>
+    (
+      await restoreSteps({
+        host,
+        pending,
+        project: RESTORING,
+        move: MOVE,
+        backup: { hasExclusions },
+        signal,
+      }).copy()
+    ).text
+  t.match(await lastLine(false), /docker volume rm/)
+  t.match(await lastLine(true), /only copy of excluded files: (?!.* rm ).*shop_cache/)
+})
+
+t.test('a manifest is read once, but never without its password', async (t) => {
+  const asked = []
+  const open = ({ password }) => ({
+    async *read(snapshot) {
+      asked.push(`${password} ${snapshot}`)
+      yield Buffer.from('{"format":1}')
+    },
+  })
+  const read = manifestReader({ open })
+  for (const [password, snapshot] of ['a1', 'a1', 'b1', 'b2']) await read({ password }, snapshot, signal)
+  t.same(asked, ['a 1', 'b 1', 'b 2'])
 })
 
 t.test('an agent that dies at any change', async (t) => {

@@ -39,7 +39,7 @@ export function backupCommand(io: CliIo): Command {
     .option('--load <service=command>', 'the command that reads such a dump back; repeatable', servicePairs)
     .option(
       '--exclude <pattern>',
-      'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log; repeatable',
+      'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log; repeatable, and replaces the earlier list',
       (value, earlier?: readonly string[] | false) => repeated(value, earlier || []),
     )
     .option('--no-exclude', 'remove all exclusions')

@@ -1,3 +1,4 @@
+import { withAddress } from '../../../../../providers/projects/wording.ts'
 import { compareText, sizeText } from '../../../../../runtime/text.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { CliIo } from '../../../../cli/io.ts'
@@ -56,7 +57,7 @@ export async function snapshotsOf(api: ApiClient, name: string): Promise<DataSna
 }
 
 export function problemLines({ problems }: BackupList): readonly string[] {
-  return problems.map(({ address, text }) => `warning: cannot read ${address}: ${text}`)
+  return problems.map((problem) => `warning: some backups are not listed: ${withAddress(problem)}`)
 }
 
 function tableOf(

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Retention } from '../../../../../providers/restic/repository.ts'
+import type { Retention } from '../../../../../providers/restic/snapshot.ts'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { YES_OPTION } from '../about.ts'
 import type { AskingOptions } from '../changes.ts'

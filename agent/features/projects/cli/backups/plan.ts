@@ -1,5 +1,6 @@
 import { itemText } from '../../../../../providers/projects/data/changes.ts'
 import { fingerprintOf, parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
+import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import { localTime, section } from '../../../../cli/table.ts'
 import type { BackupPlan } from '../../api/backups/answers.ts'
 import type { NamedTarget } from '../../backups/operations.ts'
@@ -60,8 +61,7 @@ export function passwordLines(subject: BackupSubject, to: NamedTarget): readonly
 }
 
 function fromFlags(address: string, secret: string | undefined): string {
-  const quoted = /^[\w@:/.-]+$/.test(address) ? address : `'${address.replaceAll("'", `'\\''`)}'`
-  return `--from ${quoted}${secret === undefined ? '' : ` --secret ${secret}`}`
+  return `--from ${shellQuote(address)}${secret === undefined ? '' : ` --secret ${secret}`}`
 }
 
 function targetLines(

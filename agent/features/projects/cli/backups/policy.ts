@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
@@ -63,7 +64,8 @@ async function changePolicy(
 ): Promise<BackupPlan> {
   const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
   const plan = await put(api, subject, { ...change, dryRun: true })
-  tell([...backupPlanLines(subject, plan), ''])
+  const replaced = change.excludes?.length ? ['These exclusions replace all earlier ones.'] : []
+  tell([...backupPlanLines(subject, plan), ...replaced, ''])
   if (options.dryRun === true) return plan
   if (options.yes !== true) await confirm(io)
   if (change.to === undefined) return put(api, subject, change)
@@ -89,12 +91,12 @@ async function removeTarget(
   io: CliIo,
   api: ApiClient,
   subject: BackupSubject,
-  { remove, dryRun, json }: BackupPolicyOptions,
+  { remove = '', dryRun, json }: BackupPolicyOptions,
 ): Promise<void> {
   const plan = await put(api, subject, { remove, dryRun })
   if (json === true) return io.writeJson({ plan })
   io.print([
-    `The target ${remove} ${dryRun === true ? 'would be' : 'is'} removed. Its backups stay, and \`${subject.command('backups')} --from TARGET\` lists them.`,
+    `The target ${remove} ${dryRun === true ? 'would be' : 'is'} removed. Its backups stay, and \`${subject.command('backups')} --from ${shellQuote(remove)}\` lists them.`,
     ...(plan.targets.length === 0 ? [`No target is left, so ${subject.name} gets no more backups.`] : []),
   ])
 }

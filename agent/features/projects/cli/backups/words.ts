@@ -1,4 +1,4 @@
-import type { Retention } from '../../../../../providers/restic/repository.ts'
+import type { Retention } from '../../../../../providers/restic/snapshot.ts'
 import { counted, listed } from '../../../../../runtime/words.ts'
 import type { BackupTaskStatus } from '../../api/backups/answers.ts'
 

@@ -1,9 +1,9 @@
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
-import { type BackupTask, backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
+import { areAllOn, type BackupTask, backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
-import { parseTarget } from '../../../../../providers/restic/target.ts'
+import { withAddress } from '../../../../../providers/projects/wording.ts'
 import { type JobState, overdueMs, taskStateOf } from '../../../../../providers/schedules/job.ts'
 import { lasting, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding, hint, type Summary } from '../../../../findings/finding.ts'
@@ -75,7 +75,7 @@ function taskFinding(
       ...about,
       ...explained(
         `${what} has failed${why}, and ${good}`,
-        last.text.includes(target.address) ? last.text : `${target.address}: ${last.text}`,
+        withAddress({ address: target.address, text: last.text }),
       ),
     })
   if (lateMs === null) return null
@@ -89,12 +89,9 @@ function taskFinding(
   })
 }
 
-/** A path without a host is not judged, because it is meant for storage that is mounted from elsewhere. */
 function besideData({ name, homes }: Project, { targets }: BackupPolicy): readonly Finding[] {
   return homes
-    .filter(
-      ({ node }) => targets.length > 0 && targets.every(({ address }) => parseTarget(address).node === node),
-    )
+    .filter(({ node }) => areAllOn(node, targets))
     .map(({ node }) =>
       finding('project-backup-same-host', {
         node: null,

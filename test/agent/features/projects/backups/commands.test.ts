@@ -146,7 +146,7 @@ t.test('backups and snapshots are one list and one restore', async (t) => {
     t.equal(await chosen(flags), id, flags)
   script.isAway = true
   t.equal(await chosen('--at 1m'), SNAPSHOT)
-  t.match(await cli('backups shop'), { code: 1, out: /periodic/, err: /cannot read n3/ })
+  t.match(await cli('backups shop'), { code: 1, out: /periodic/, err: /not listed: n3: it is away/ })
   script.isAway = false
   delete world.pools.n1
   t.equal(await chosen(between), 'aaaaaaaa', 'the holder is away')

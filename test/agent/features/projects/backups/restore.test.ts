@@ -92,3 +92,16 @@ t.test('a project stays on its host, though that has the backups', async (t) => 
   await change({ assignments: [{ ...record().assignments[0], node: 'n3' }] })
   t.has((await restore('shop', { by }, {})).project.move, { from: 'n3', to: 'n3' })
 })
+
+t.test('the preview says what becomes of an excluded volume, and of the only target', async (t) => {
+  const { restore, change, repositories } = await setUp(t)
+  const items = [{ key: 'volume:media', path: 'volumes/media', isFile: false, isExcluded: true }]
+  Object.assign(repositories.get('n3/shop').manifests[0], { items, excludes: ['media'] })
+  await change({ homes: [{ node: 'n1', places: { 'volume:media': { volume: 'shop_media' } } }] })
+  const notes = async (order) => (await restore('shop', { by, dryRun: true, ...order }, {})).notes.join()
+  t.match(await notes({}), /On n1, the volume "media" stays as it is/)
+  t.match(await notes({ on: 'n2' }), /On n2, the volume "media" starts EMPTY/)
+  t.match(await notes({ on: 'n1', as: 'copy' }), /On n1, the volume "media" starts EMPTY/)
+  t.notMatch(await notes({ on: 'n2' }), /all backups/)
+  t.match(await notes({ on: 'n3' }), /n3 will have both the data and all backups/)
+})

@@ -1,0 +1,36 @@
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { Host } from '../../../contract/host.ts'
+
+/** A part of this host that costs nothing until a project needs it. */
+export interface OnDemand<Part> {
+  /** Returns the part, and starts it if it does not run. */
+  readonly get: () => Part
+  /** Returns null unless it runs. */
+  readonly peek: () => Part | null
+}
+
+/** Starts a part at its first use, or as soon as the records need it. It stops with the agent. */
+export function onDemand<Part extends { stop(): Promise<void> }>(
+  host: Pick<Host, 'run'>,
+  store: Pick<ProjectStore, 'onChange'>,
+  { name, isNeeded, start }: { readonly name: string; isNeeded(): boolean; start(): Part },
+): OnDemand<Part> {
+  let started: Part | null = null
+  const get = (): Part => (started ??= start())
+  const startIfNeeded = (): void => {
+    if (started === null && isNeeded()) get()
+  }
+  let unsubscribe = (): void => {}
+  host.run(name, {
+    start: async () => {
+      unsubscribe = store.onChange(startIfNeeded)
+      startIfNeeded()
+    },
+    stop: async () => {
+      unsubscribe()
+      await started?.stop()
+      started = null
+    },
+  })
+  return { get, peek: () => started }
+}

@@ -1,0 +1,13 @@
+export interface ResticSnapshot {
+  /** The eight digits that restic shows. */
+  readonly id: string
+  /** Milliseconds since 1970. */
+  readonly atMs: number
+  readonly host: string
+  readonly tags: readonly string[]
+}
+
+/** For how many periods of each length the last snapshot is kept. */
+export type Retention = Readonly<
+  Partial<Record<'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly', number>>
+>
