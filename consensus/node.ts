@@ -240,7 +240,7 @@ export class ConsensusNode {
   /** The answer to a client for which there is still no place. All clients keep asking, and nothing depends on it, so no quorum is asked. */
   #staysClient(from: string): RpcResponses['join'] | null {
     const { identity, isLeader, members } = this.#replica
-    if (!isLeader || identity === null || members.has(from) || members.hasPlace()) return null
+    if (!isLeader || identity === null || members.has(from) || members.hasPlace(from)) return null
     return { clusterId: identity.clusterId, client: { voters: [], learners: [] } }
   }
 
@@ -296,7 +296,8 @@ export class ConsensusNode {
           retryable: true,
         })
       }
-      if (!this.#replica.members.hasPlace()) return { clusterId: identity.clusterId, client: this.#members() }
+      if (!this.#replica.members.hasPlace(from))
+        return { clusterId: identity.clusterId, client: this.#members() }
       this.#replica.orders.change({ steps: [{ kind: 'addLearner', node: from }] })
     }
     return { clusterId: identity.clusterId, client: null }

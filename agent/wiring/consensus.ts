@@ -5,6 +5,7 @@ import { FeedMetrics } from '../../consensus/metrics/feed-metrics.ts'
 import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
 import { systemClock } from '../../runtime/clock.ts'
+import { zoneIn } from '../../runtime/zones.ts'
 import { ClusterLeases } from '../cluster/lease-eligibility/cluster-leases.ts'
 import { ClusterLevel } from '../cluster/levels/cluster-level.ts'
 import { LevelGate } from '../cluster/levels/gate.ts'
@@ -38,6 +39,7 @@ export function composeConsensus(facts: DiscoveryParts, onFatal: (error: Error) 
       engine: cluster.engine,
       etcd: config.etcd,
       leaseReads: cluster.leaseReads,
+      zoneOf: (id) => zoneOfMember(facts, id),
       limitsIn(state) {
         const { voters, learners, deadVoterGraceMs, deadLearnerGraceMs } = settings.votingIn(state)
         return { votersTarget: voters, learnersMax: learners, deadVoterGraceMs, deadLearnerGraceMs }
@@ -76,4 +78,10 @@ export function composeConsensus(facts: DiscoveryParts, onFatal: (error: Error) 
   )
   const migration = new Migration({ consensus, membership, reports, settings })
   return { ...facts, consensus, client, peerNames, levels, replicaMetrics, migration, leases }
+}
+
+/** Returns the zone of the member with this id; null until the catalog has its `node.meta`. */
+export function zoneOfMember({ membership, catalog }: DiscoveryParts, id: string): string | null {
+  const record = catalog.store.node(membership.get(id)?.name ?? '')?.record
+  return record?.id === id ? zoneIn(record.meta) : null
 }

@@ -12,7 +12,7 @@ interface AdmissionFacts {
 
 /**
  * True if a node that asks to join becomes a learner, false if it becomes a client. The maximum number of learners is
- * exceeded only when voters are missing. Example: the cluster aims for three voters and keeps no learners. The second
+ * exceeded when voters are missing. Example: the cluster aims for three voters and keeps no learners. The second
  * and the third node are admitted all the same, and so is a client when one of the three dies.
  */
 export function hasPlaceForLearner(facts: AdmissionFacts): boolean {

@@ -10,7 +10,14 @@ import { hasPlaceForLearner } from './admission.ts'
 import { AUTOPILOT_DEFAULTS, type AutopilotConfig } from './autopilot.ts'
 import { Reachability } from './reachability.ts'
 import { type AskedEvery, type LeaderReport, ServerHealth } from './server-health.ts'
-import { type Candidate, changeForNewVoter, isCaughtUp, nextVoterChange, VOTERS_MAX } from './voters.ts'
+import {
+  type Candidate,
+  changeForNewVoter,
+  isCaughtUp,
+  lacksVoter,
+  nextVoterChange,
+  VOTERS_MAX,
+} from './voters.ts'
 
 /** How many nodes vote and learn, and how long they may be silent. */
 export interface MemberLimits {
@@ -25,6 +32,7 @@ interface MembersOptions {
   /** For an operator's command, a node is alive if it answered within this time. */
   readonly aliveMs: number
   readonly askedEvery: AskedEvery
+  readonly zoneOf: (id: NodeId) => string | null
 }
 
 /** `raft`: null until this node belongs to a cluster. */
@@ -158,6 +166,7 @@ export class Members {
         cordoned: cordoned.has(id),
         settled: this.#reachability.isSettled(id, now, this.#settleMs),
         flaps: this.#reachability.flaps(id, now),
+        zone: this.#options.zoneOf(id),
       }
     })
   }
@@ -279,9 +288,9 @@ export class Members {
 
   /**
    * `hasPlaceForLearner` for this leader. Nodes that are cordoned, or were silent for the grace period, do not count as
-   * living.
+   * living. There is also a place if the zone of `applicant` lacks a voter, and no learner could fill such a gap.
    */
-  hasPlace(): boolean {
+  hasPlace(applicant: NodeId): boolean {
     const raft = this.#with.raft()
     if (raft === null) return false
     const { votersTarget, learnersMax, deadVoterGraceMs } = this.#with.limits()
@@ -292,6 +301,11 @@ export class Members {
     const cordoned = this.#with.cordoned()
     const living = (ids: readonly NodeId[]) =>
       ids.filter((id) => this.#silentMs(id, now) <= deadVoterGraceMs && !cordoned.includes(id)).length
+    const { zoneOf } = this.#options
+    const zones = voters.map((id) => ({ zone: zoneOf(id) }))
+    const isNeeded = (id: NodeId): boolean => !cordoned.includes(id) && lacksVoter(zoneOf(id), zones)
+    if (!isJoint(raft.configuration) && isNeeded(applicant) && living(learners.filter(isNeeded)) === 0)
+      return true
     return hasPlaceForLearner({
       learners: learners.length,
       livingLearners: living(learners),

@@ -1,3 +1,4 @@
+import { spreadOverZones } from '../../runtime/zones.ts'
 import { isJoint } from '../raft/configuration.ts'
 import type { ConfigChange, ConfigChangeStep, Configuration, NodeId } from '../raft/types.ts'
 
@@ -14,6 +15,8 @@ export interface Candidate {
   readonly settled: boolean
   /** How often it was recently lost and came back. */
   readonly flaps: number
+  /** Nodes of one zone may fail together. Null while the leader does not know the zone. */
+  readonly zone: string | null
 }
 
 interface Pruning {
@@ -53,8 +56,8 @@ export function isCaughtUp(
  * change at a time. There is none during a joint configuration, and none without a living majority, which could not
  * commit it.
  *
- * A learner is *ready* if it has caught up, has settled and is not cordoned. Those that were lost least often come
- * first.
+ * A learner is *ready* if it has caught up, has settled and is not cordoned. Those of the zones with the fewest
+ * voters come first, and then those that were lost least often.
  *
  * 1. Ready learners replace voters that are gone, in one change. Gone voters without a replacement leave if an odd
  *    number of at least three voters remains. Example: one of three voters is gone and there is no learner. Two voters
@@ -68,6 +71,7 @@ export function isCaughtUp(
  * 4. Ready learners become voters, two at a time if that keeps the number odd: an even number tolerates no more
  *    failures than one fewer.
  * 5. Learners that are gone leave.
+ * 6. A voter changes places with a ready learner if that spreads the voters better over the zones.
  *
  * `pruning` can keep the nodes that are gone. Then steps 1 and 5 are skipped, and step 2 makes them learners. The
  * number of voters never falls below its `votersMin`.
@@ -82,11 +86,13 @@ export function nextVoterChange(
   if (isJoint(configuration)) return null
   const { voters, learners } = configuration
   const gone = new Set(candidates.filter((candidate) => candidate.gone).map(({ id }) => id))
-  const ready = candidates
+  const staying = candidates.filter(({ id, gone, cordoned }) => voters.includes(id) && !gone && !cordoned)
+  const able = candidates
     .filter(({ id }) => learners.includes(id))
     .filter(({ caughtUp, gone, cordoned, settled }) => caughtUp && settled && !gone && !cordoned)
     .sort((a, b) => a.flaps - b.flaps)
-    .map(({ id }) => id)
+  const heirs = spread(able, staying)
+  const ready = heirs.map(({ id }) => id)
   const goneVoters = voters.filter((id) => gone.has(id))
   if (2 * goneVoters.length >= voters.length) return null
   const choices = [
@@ -97,6 +103,7 @@ export function nextVoterChange(
     relief(voters, candidates, ready, leader, pruning.votersMin),
     promotion(voters.length, ready, target),
     pruning.enabled ? removal(learners.filter((id) => gone.has(id))) : [],
+    exchange(voters, candidates, heirs, leader),
   ]
   const steps = choices.find(({ length }) => length > 0)
   return steps === undefined ? null : { steps }
@@ -104,7 +111,8 @@ export function nextVoterChange(
 
 /**
  * The change that makes `node` a voter on an operator's order. The number of voters grows up to `target`. Beyond that
- * the node replaces the least useful voter, so that `nextVoterChange` has nothing to undo.
+ * the node replaces the least useful voter, so that `nextVoterChange` has nothing to undo, unless the spread over the
+ * zones would have needed the leader to give up its vote.
  */
 export function changeForNewVoter(
   configuration: Configuration,
@@ -114,9 +122,44 @@ export function changeForNewVoter(
   node: NodeId,
 ): ConfigChange {
   const { voters } = configuration
-  const [leaving] = voters.length < target ? [] : dispensable(voters, candidates, leader)
+  const [leaving] = voters.length < target ? [] : dispensable(voters, candidates, leader, node)
   const place = leaving === undefined ? [] : [dismissal(leaving)]
   return { steps: [...place, ...addition([node])] }
+}
+
+/**
+ * True if moving a vote to `zone` from the zone with the most voters spreads them better. False while a zone is
+ * unknown. Each such move narrows the gap between two zones, so the moves come to an end.
+ */
+export function lacksVoter(zone: string | null, voters: readonly Pick<Candidate, 'zone'>[]): boolean {
+  const zones = Map.groupBy(voters, (voter) => voter.zone)
+  if (zone === null || zones.has(null)) return false
+  const after = (zones.get(zone)?.length ?? 0) + 1
+  // Four voters as 3 + 1 survive the loss of one of their zones, and as 2 + 2 of neither.
+  return 2 * after < voters.length && zones.values().some(({ length }) => length > after)
+}
+
+function spread(nodes: readonly Candidate[], chosen: readonly Candidate[]): Candidate[] {
+  return spreadOverZones(nodes, chosen, ({ zone }) => zone ?? '')
+}
+
+/**
+ * Moves one vote to a zone that lacks one. Both steps are one change, so the number of voters never drops. Nothing
+ * forces it, so it waits until all voters are well, and passes over a learner that was lost lately.
+ */
+function exchange(
+  voters: readonly NodeId[],
+  candidates: readonly Candidate[],
+  ready: readonly Candidate[],
+  leader: NodeId,
+): ConfigChangeStep[] {
+  const voting = candidates.filter(({ id }) => voters.includes(id))
+  const isWell = ({ id, caughtUp, settled, gone, cordoned }: Candidate): boolean =>
+    !cordoned && (id === leader || (caughtUp && settled && !gone))
+  const heir = ready.find(({ zone, flaps }) => flaps === 0 && lacksVoter(zone, voting))
+  if (heir === undefined || !voting.every(isWell)) return []
+  const [leaving] = dispensable(voters, candidates, leader)
+  return leaving === undefined ? [] : [dismissal(leaving), ...addition([heir.id])]
 }
 
 function removal(nodes: readonly NodeId[]): ConfigChangeStep[] {
@@ -132,21 +175,22 @@ function dismissal({ id, gone }: Candidate): ConfigChangeStep {
 }
 
 /**
- * Voters that could stop voting, the least useful first: gone, cordoned, lost most often, last in order. Never the
- * leader.
+ * Voters that could stop voting, the least useful first: gone, cordoned, of the zone with the most voters, lost most
+ * often, last in order. Never the leader. `newcomer` is about to vote, and counts for its zone.
  */
 function dispensable(
   voters: readonly NodeId[],
   candidates: readonly Candidate[],
   leader: NodeId,
+  newcomer?: NodeId,
 ): Candidate[] {
-  return candidates
+  const byFitness = (a: Candidate, b: Candidate): number =>
+    Number(a.gone) - Number(b.gone) || Number(a.cordoned) - Number(b.cordoned)
+  const bestFirst = candidates
     .filter(({ id }) => voters.includes(id) && id !== leader)
-    .sort((a, b) => voters.indexOf(b.id) - voters.indexOf(a.id))
-    .sort(
-      (a, b) =>
-        Number(b.gone) - Number(a.gone) || Number(b.cordoned) - Number(a.cordoned) || b.flaps - a.flaps,
-    )
+    .sort((a, b) => byFitness(a, b) || a.flaps - b.flaps || voters.indexOf(a.id) - voters.indexOf(b.id))
+  const staying = candidates.filter(({ id }) => id === leader || id === newcomer)
+  return spread(bestFirst, staying).sort(byFitness).reverse()
 }
 
 function replacement(

@@ -28,6 +28,8 @@ export interface ReplicaOptions {
   readonly deadLearnerGraceMs?: number
   /** Reads the four limits above from the replicated state instead, whenever the leader needs them. */
   readonly limitsIn?: ((state: StateView) => MemberLimits) | null
+  /** The zone of a node, or null while that is unknown. Voters are spread over zones. Default: one zone for all. */
+  readonly zoneOf?: (id: string) => string | null
   /** Answer `default` reads under a lease of the leader, see `RaftOptions.leaseReads`. Default false. */
   readonly leaseReads?: boolean
   /** Pause before a full disk is tried again. Default 1,000. */
@@ -46,6 +48,7 @@ export const REPLICA_DEFAULTS = {
   deadVoterGraceMs: 60_000,
   deadLearnerGraceMs: 24 * 60 * 60_000,
   limitsIn: null,
+  zoneOf: (): string => '',
   leaseReads: false,
   diskRetryMs: 1000,
 } as const

@@ -127,6 +127,16 @@ export const CLUSTER_CODES = {
     meaning: 'A voter has stopped or is not connected. The cluster bears one failure less.',
     remedy: 'Start its agent. If it is gone for good: `sudo constellation forget NAME`.',
   },
+  'voters-in-one-zone': {
+    check: 'leader',
+    severity: 'warn',
+    afterMs: 60_000,
+    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum', 'host-failed'],
+    meaning:
+      'The loss of one zone would take the quorum, although the cluster has hosts in three zones or more.',
+    remedy:
+      'Give a host of another zone a vote with `sudo constellation raft add NAME`. If all of them vote, add hosts there or lower `cluster.voters`.',
+  },
   'few-voters': {
     check: 'leader',
     severity: 'warn',

@@ -46,6 +46,29 @@ export function raftFindings(
   })
 }
 
+/**
+ * Reports a zone whose loss would take the quorum, if other voters among the present hosts would survive the loss of any zone.
+ * @param voters the zone of each voter; `''` if it has none
+ * @param hosts the same for each host that could vote
+ */
+export function zoneFindings(voters: readonly string[], hosts: readonly string[]): readonly Finding[] {
+  const countIn = (zones: readonly string[], zone: string): number =>
+    zones.filter((each) => each === zone).length
+  const crowded = voters.find((zone) => zone !== '' && 2 * countIn(voters, zone) >= voters.length)
+  if (crowded === undefined) return []
+  const sizes = [...new Set(hosts)].filter((zone) => zone !== '').map((zone) => countIn(hosts, zone))
+  const canSpread = (count: number): boolean =>
+    sizes.reduce((sum, size) => sum + Math.min(size, Math.floor((count - 1) / 2)), 0) >= count
+  const possible = [voters.length, 5, 3].find((count) => count <= voters.length && canSpread(count))
+  if (possible === undefined) return []
+  const seen = `the zone "${crowded}" has ${countIn(voters, crowded)} of the ${voters.length} voters, so its loss would take the quorum`
+  const remedy =
+    possible === voters.length
+      ? 'The leader moves a vote once all voters answer and a host of another zone has stayed connected for ten minutes. To move it now, run `sudo constellation raft add NAME` with such a host.'
+      : `Add hosts to the other zones, or run \`sudo constellation settings set cluster.voters ${possible}\`. Fewer voters then survive the loss of any zone, but of fewer single hosts.`
+  return [finding('voters-in-one-zone', { node: null, seen, remedy })]
+}
+
 /** Adds to a lost quorum what that means for visitors of the floating addresses. Any other finding stays as it is. */
 export function withoutAddress(found: Finding, addresses: readonly string[]): Finding {
   if (found.code !== 'no-quorum' || addresses.length === 0) return found

@@ -12,11 +12,11 @@ import { etcdFindings, etcdSummaries } from '../../findings/rules/etcd.ts'
 import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
 import { natFindings } from '../../findings/rules/nat.ts'
-import { answering, raftFindings, withoutAddress } from '../../findings/rules/raft.ts'
+import { answering, raftFindings, withoutAddress, zoneFindings } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
 import { readinessFindings, strayFinding } from '../../findings/rules/readiness.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import type { ConsensusParts } from '../consensus.ts'
+import { type ConsensusParts, zoneOfMember } from '../consensus.ts'
 
 /** The parts that know how this node stands in the cluster. */
 interface ClusterParts extends ConsensusParts {
@@ -81,6 +81,18 @@ export function clusterSources(parts: ClusterParts): readonly FindingSource[] {
         return leader === null ? [] : [ok('leader', `the leader is ${nameOf(leader)}`)]
       },
       onChange: (listener) => mesh.onPeer(listener),
+    },
+    {
+      isShared: true,
+      find: () => {
+        const { peers, cordoned, joint, etcd } = client.status()
+        if (etcd !== undefined || joint !== null) return []
+        const able = [membership.local(), ...livingOthers(membership)].filter(
+          ({ id }) => !cordoned.includes(id),
+        )
+        const zoneOf = ({ id }: { readonly id: string }): string => zoneOfMember(parts, id) ?? ''
+        return zoneFindings(peers.filter(({ voter }) => voter).map(zoneOf), able.map(zoneOf))
+      },
     },
     {
       isShared: true,

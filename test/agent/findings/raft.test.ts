@@ -1,5 +1,5 @@
 import t from 'tap'
-import { raftFindings, raftProblem } from '../../../agent/findings/rules/raft.ts'
+import { raftFindings, raftProblem, zoneFindings } from '../../../agent/findings/rules/raft.ts'
 import type { ConsensusStatus, RaftPeer } from '../../../consensus/client.ts'
 import { FakeConsensus } from '../http/fake-consensus.ts'
 
@@ -57,4 +57,14 @@ t.test('three hosts are not well while only one votes, unless an operator wants 
   }
   t.same(codes(''), ['few-voters'])
   t.same(codes('c'), [])
+})
+
+t.test('a zone that holds the quorum is reported only if the hosts allow better', async (t) => {
+  const found = (voters: string, others = '') => zoneFindings([...voters], [...voters, ...others])
+  t.match(found('aab', 'c'), [{ seen: /"a" has 2 of the 3 voters/, remedy: /raft add/ }])
+  t.match(found('aaabc', 'a'), [{ remedy: /cluster.voters 3/ }])
+  t.same(found('aabbc'), [])
+  t.same(found('aab', 'bb'), [], 'two zones')
+  t.same(found('a', 'bc'), [], 'a single voter has a finding of its own')
+  t.same(zoneFindings(['', '', ''], ['', '', '']), [], 'no zones')
 })

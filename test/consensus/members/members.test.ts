@@ -224,6 +224,7 @@ t.test('a leader too new to know who votes says nothing of a node that lost its 
     {
       nodeId: 'a',
       aliveMs: 1,
+      zoneOf: () => '',
       askedEvery: { voterMs: 0, learnerMs: 0 },
     },
     {

@@ -23,6 +23,7 @@ function setUp(voters: string, learners: string, caughtUp: string, gone: string,
   const configuration = { ...initialConfiguration([...voters]), learners: [...learners] }
   const candidates = [...voters, ...learners].map((id) => ({
     id,
+    zone: '',
     caughtUp: caughtUp.includes(id),
     gone: gone.includes(id),
     cordoned: cordoned.includes(id),
