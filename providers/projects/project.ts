@@ -268,6 +268,9 @@ export const MOUNTS_SOURCES = 'mounts'
 /** The field of a node's meta that says that its engine has no addresses left for another network. */
 export const LACKS_ADDRESSES = 'pools-full'
 
+/** The field of a node's meta that has the memory of its host, in MiB. */
+export const MEMORY_MIB = 'mem'
+
 /** The remedy for an engine that has no addresses left. */
 export const MORE_ADDRESSES =
   'remove unused networks on that host with `docker network prune`, or add a range to "default-address-pools" in its /etc/docker/daemon.json and restart Docker'

@@ -81,6 +81,8 @@ export interface ServiceShape {
   readonly reliesOn?: readonly string[]
   /** The `uid`, `gid` and `mode` of its secrets and configs are applied. The versions of 0.2.0 go on without. */
   readonly setsOwners?: true
+  /** The memory that its containers on one host reserve together. Absent if they reserve none, and in versions from before 0.5.0. */
+  readonly memoryBytes?: number
 }
 
 /** What the files of a project say, without anything secret. */

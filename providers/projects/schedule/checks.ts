@@ -5,6 +5,7 @@ import { copiesOf, isRemoved, kindOfMove, liveVersions, without } from '../recor
 import { POOL_MOVE_NAMES } from '../standby.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
+import { whyNoMemory } from './memory.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
 
@@ -80,13 +81,15 @@ export function checked(project: Project, cluster: Cluster): Project {
   const { pinnedHosts, hasLocalData } = modeOf(project)
   const isPinned = pinnedHosts !== null
   for (const node of hosts.flatMap((host) => nodeOf(cluster, host) ?? [])) {
-    const reason = whyUnfit(name, liveVersions(project), node, cluster)
+    const reason =
+      whyUnfit(name, liveVersions(project), node, cluster) ?? whyNoMemory(project, node.name, cluster)
     const runsThere = copiesOf(project).some((copy) => copy.node === node.name && copy.version !== null)
     if (reason !== null && (isPinned || runsThere))
       throw refused(
         `${reason}; change that, or choose another host with ${runsThere || hasLocalData ? `\`constellation projects move ${name} NODE\`` : '--on'}`,
       )
   }
+  requireMemoryOnStandby(project, cluster)
   if (isPinned && project.rollout !== null && !hosts.some((host) => statusOf(cluster, host) === 'up'))
     throw refused(
       `"${name}" is tied to ${hosts.join(', ')}, and ${whyDown(cluster, hosts[0] ?? '')}; try again when it is back`,
@@ -98,6 +101,16 @@ export function checked(project: Project, cluster: Cluster): Project {
   if (!isPinned && !hosts.some(isUsable))
     throw refused(`no host can run "${name}": ${whyNoHost(project, cluster)}`)
   return project
+}
+
+function requireMemoryOnStandby(project: Project, cluster: Cluster): void {
+  const { standby, current } = project
+  if (!standby?.isWanted || standby.node === null || current === null) return
+  const reason = whyNoMemory(project, standby.node, cluster)
+  if (reason !== null)
+    throw refused(
+      `the standby ${reason}; change that, or first deploy the running version with --standby-on NODE`,
+    )
 }
 
 /** Why a project without `--once` cannot run two versions side by side; null if that depends only on its services. */

@@ -1,3 +1,4 @@
+import { zoneIn } from '../../../runtime/zones.ts'
 import type { Assignment, Project } from '../project.ts'
 import type { CopyReport, MoveReport } from '../report.ts'
 import type { PoolReport } from '../standby.ts'
@@ -21,6 +22,8 @@ export interface Node {
   readonly mountsSources?: boolean
   /** Its engine has no addresses left for another network. */
   readonly lacksAddresses?: boolean
+  /** All memory of its host. Absent if it runs a release before 0.5.0, which does not tell. */
+  readonly memoryBytes?: number
   /** The node's `node.priority`. Lower values are preferred. */
   readonly priority: number
   /** Its `node.meta`; null until the catalog has that. */
@@ -65,6 +68,11 @@ export interface SchedulerView extends Cluster {
 
 export function nodeOf(cluster: Cluster, name: string): Node | undefined {
   return cluster.nodes.find((node) => node.name === name)
+}
+
+/** Returns the zone of a node; `''` if it has none, or is unknown. */
+export function zoneOf(cluster: Cluster, name: string): string {
+  return zoneIn(nodeOf(cluster, name)?.meta)
 }
 
 /** Returns the status of a node, or `gone` if it is no longer a member. */

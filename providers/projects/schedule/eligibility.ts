@@ -1,8 +1,10 @@
 import { compareText } from '../../../runtime/text.ts'
-import type { HostSelector, Project } from '../project.ts'
-import { liveVersions, mountedBy } from '../record.ts'
+import { spreadOverZones } from '../../../runtime/zones.ts'
+import type { Assignment, HostSelector, Project } from '../project.ts'
+import { copiesOf, liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'
-import { type Cluster, hasDone, type Node, nodeOf, troubleOf } from './cluster.ts'
+import { type Cluster, hasDone, type Node, nodeOf, troubleOf, zoneOf } from './cluster.ts'
+import { whyNoMemory } from './memory.ts'
 
 /** Tells whether `--on` allows a node. */
 export function isAmong(on: HostSelector, node: Node): boolean {
@@ -30,7 +32,7 @@ export function whyNot(project: Project, name: string, cluster: Cluster): string
   if (node?.status !== 'up') return whyDown(cluster, name)
   if (!isAmong(project.placement.on, node)) return `${name} is not among its hosts`
   if (node.isCordoned) return `${name} is cordoned`
-  return whyUnfit(project.name, liveVersions(project), node, cluster)
+  return whyUnfit(project.name, liveVersions(project), node, cluster) ?? whyNoMemory(project, name, cluster)
 }
 
 /** Tells whether a node is up and allowed by `--on`, but cordoned. */
@@ -81,13 +83,35 @@ export function ranked(project: Project, names: readonly string[], cluster: Clus
     .map(({ name }) => name)
 }
 
-/** Returns the nodes that could take one more copy, the best first. */
-export function candidates(project: Project, cluster: Cluster): readonly string[] {
+/**
+ * Reorders ranked nodes so that any number of them from the front is spread over the zones. Nodes on which the project has failed stay
+ * last, because a copy that works matters more than its zone.
+ * @param chosen the nodes that already count for their zones
+ */
+export function spread(
+  project: Project,
+  names: readonly string[],
+  chosen: readonly string[],
+  cluster: Cluster,
+): readonly string[] {
+  const failed = names.filter(
+    (name) => project.setbacks?.nodes.includes(name) || distance(project, name, cluster) === 3,
+  )
+  const sound = names.filter((name) => !failed.includes(name))
+  return [...spreadOverZones(sound, chosen, (name) => zoneOf(cluster, name)), ...failed]
+}
+
+/**
+ * Returns the nodes that could take more copies, in the order in which they should get them.
+ * @param replaced a copy that will leave, and so does not count for its zone
+ */
+export function candidates(project: Project, cluster: Cluster, replaced?: Assignment): readonly string[] {
   const names = cluster.nodes
     .map(({ name }) => name)
     .filter((name) => !project.assignments.some(({ node, role }) => node === name && role === undefined))
     .filter((name) => whyNot(project, name, cluster) === null)
-  return ranked(project, names, cluster)
+  const staying = copiesOf(project).flatMap(({ node }) => (node === replaced?.node ? [] : node))
+  return spread(project, ranked(project, names, cluster), staying, cluster)
 }
 
 /** Rates how far a host is from serving: 0 if it serves, 1 if it has prepared, 2 if it has not prepared yet, 3 if it has failed. */

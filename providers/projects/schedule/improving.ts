@@ -2,7 +2,7 @@ import { modeOf } from '../mode.ts'
 import type { Assignment, Project } from '../project.ts'
 import { copiesOf, without } from '../record.ts'
 import { reissued } from './assigning.ts'
-import { nodeOf, type SchedulerView, serves, statusOf, troubleOf } from './cluster.ts'
+import { nodeOf, type SchedulerView, serves, statusOf, troubleOf, zoneOf } from './cluster.ts'
 import { candidates } from './eligibility.ts'
 import { withCopy, withLeaving } from './placing.ts'
 import { isOverdue } from './rollout.ts'
@@ -37,7 +37,7 @@ export function retry(project: Project, cluster: SchedulerView): Project {
     if (each.role === 'spare') return reissued(project, each, cluster)
     const setbacks = { count: count + 1, nodes: [...nodes.filter((node) => node !== each.node), each.node] }
     const [other] =
-      modeOf(project).isRelocatable && project.wanted === 'running' ? candidates(project, cluster) : []
+      modeOf(project).isRelocatable && project.wanted === 'running' ? candidates(project, cluster, each) : []
     if (other !== undefined)
       return withCopy(withLeaving({ ...project, setbacks }, each), other, cluster.nowMs)
     const state = troubleOf(project, each, cluster)?.state
@@ -46,7 +46,10 @@ export function retry(project: Project, cluster: SchedulerView): Project {
   return project
 }
 
-/** With failback, returns one copy to the host that it came from, or to one with a better `node.priority`. */
+/**
+ * With failback, moves one copy to a zone with fewer copies, to a host with a better `node.priority`, or to the host that it came from.
+ * An earlier one of these aims is never given up for a later one, so no move undoes another.
+ */
 export function failBack(project: Project, cluster: SchedulerView): Project {
   if (!project.placement.failsBack || !modeOf(project).isRelocatable || !isSteady(project, cluster))
     return project
@@ -57,7 +60,12 @@ export function failBack(project: Project, cluster: SchedulerView): Project {
     .toSorted((a, b) => priorityOf(a) - priorityOf(b))
   const movable = copiesOf(project).filter(({ isChosen }) => !isChosen)
   for (const copy of movable.toSorted((a, b) => priorityOf(b.node) - priorityOf(a.node))) {
-    const gain = (name: string): number => priorityOf(copy.node) - priorityOf(name)
+    const othersNear = (name: string): number =>
+      copiesOf(project).filter(
+        ({ node }) => node !== copy.node && zoneOf(cluster, node) === zoneOf(cluster, name),
+      ).length
+    const gain = (name: string): number =>
+      othersNear(copy.node) - othersNear(name) || priorityOf(copy.node) - priorityOf(name)
     const better = steady.find((name) => gain(name) > 0 || (gain(name) === 0 && name === copy.replaces))
     if (better !== undefined) return withCopy(withLeaving(project, copy), better, cluster.nowMs)
   }

@@ -2,7 +2,7 @@ import { modeOf } from '../mode.ts'
 import type { Assignment, Project } from '../project.ts'
 import { copiesOf, copiesWanted, newAssignment, withAssignment, without } from '../record.ts'
 import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
-import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
+import { candidates, isAmong, ranked, spread, whyNot } from './eligibility.ts'
 
 const SPARES_MAX = 2
 
@@ -75,14 +75,13 @@ function placeFreely(project: Project, cluster: Cluster): Project {
   const wanted = copiesWanted(project)
   const isActive = project.wanted === 'running' && (project.current !== null || project.rollout !== null)
   let next = project
-  for (const copy of bestFirst(project, copiesOf(project), cluster).slice(wanted))
-    next = withLeaving(next, copy)
+  for (const copy of surplus(project, wanted, cluster)) next = withLeaving(next, copy)
   if (!isActive) return next
   for (const name of candidates(next, cluster).slice(0, wanted - copiesOf(next).length))
     next = withCopy(next, name, cluster.nowMs)
   // Worst first: if hosts are scarce, replacing a lost copy matters more than relocating a copy that still runs.
   for (const copy of bestFirst(next, copiesOf(next), cluster).toReversed()) {
-    const [name] = isMisplaced(next, copy, cluster) ? candidates(next, cluster) : []
+    const [name] = isMisplaced(next, copy, cluster) ? candidates(next, cluster, copy) : []
     if (name === undefined) continue
     const replaces = copy.replaces ?? copy.node
     next = withCopy(withLeaving(next, copy), name, cluster.nowMs, replaces === name ? {} : { replaces })
@@ -90,12 +89,24 @@ function placeFreely(project: Project, cluster: Cluster): Project {
   return next
 }
 
-function bestFirst(project: Project, some: readonly Assignment[], cluster: Cluster): readonly Assignment[] {
-  const order = ranked(
-    project,
-    some.map(({ node }) => node),
-    cluster,
-  )
+/** Returns the copies beyond the wanted number. Those that remain are the sound ones, spread over the zones. */
+function surplus(project: Project, wanted: number, cluster: Cluster): readonly Assignment[] {
+  const copies = copiesOf(project)
+  if (copies.length <= wanted) return []
+  const order = spread(project, nodesOf(bestFirst(project, copies, cluster)), [], cluster)
+  return bestFirst(project, copies, cluster, order).slice(wanted)
+}
+
+function nodesOf(assignments: readonly Assignment[]): readonly string[] {
+  return assignments.map(({ node }) => node)
+}
+
+function bestFirst(
+  project: Project,
+  some: readonly Assignment[],
+  cluster: Cluster,
+  order: readonly string[] = ranked(project, nodesOf(some), cluster),
+): readonly Assignment[] {
   const flaw = (each: Assignment): number =>
     statusOf(cluster, each.node) !== 'up' ? 2 : Number(isMisplaced(project, each, cluster))
   return some.toSorted((a, b) => flaw(a) - flaw(b) || order.indexOf(a.node) - order.indexOf(b.node))
@@ -137,8 +148,10 @@ function withSpares(project: Project, cluster: Cluster): Project {
     ({ node, role }) => role !== 'spare' || node === project.move?.to || node === standby || isFit(node),
   )
   const free = SPARES_MAX - kept.filter(({ role }) => role === 'spare').length
-  const added = (standby !== null ? [standby] : needsSpares && free > 0 ? candidates(project, cluster) : [])
-    .filter((name) => !kept.some(({ node }) => node === name))
+  const unused = (
+    standby !== null ? [standby] : needsSpares && free > 0 ? candidates(project, cluster) : []
+  ).filter((name) => !kept.some(({ node }) => node === name))
+  const added = spread(project, unused, nodesOf(kept.filter(({ role }) => role !== 'leaving')), cluster)
     .slice(0, Math.max(1, free))
     .map((name): Assignment => ({ ...newAssignment(name, cluster.nowMs), role: 'spare' }))
   return { ...project, assignments: [...kept, ...added] }

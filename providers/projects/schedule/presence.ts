@@ -1,5 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { LACKS_ADDRESSES, MOUNTS_SOURCES, RUNS_PROJECTS } from '../project.ts'
+import { LACKS_ADDRESSES, MEMORY_MIB, MOUNTS_SOURCES, RUNS_PROJECTS } from '../project.ts'
 import type { Node } from './cluster.ts'
 
 /** How long after the first suspicion a silent host counts as lost. */
@@ -60,6 +60,7 @@ export class Presence {
     this.#down = new Map(this.#down.entries().filter(([name]) => byName.has(name)))
     return [...byName.values()].map((member) => {
       this.see(member, now)
+      const memoryBytes = Number(member.meta[MEMORY_MIB]) * 2 ** 20
       return {
         name: member.name,
         status: this.#statusOf(member, now),
@@ -67,6 +68,7 @@ export class Presence {
         platform: member.meta[RUNS_PROJECTS] ?? null,
         mountsSources: member.meta[MOUNTS_SOURCES] !== undefined,
         lacksAddresses: member.meta[LACKS_ADDRESSES] !== undefined,
+        ...(memoryBytes > 0 && { memoryBytes }),
         priority: Number(member.meta.priority ?? '100'),
         ...factsOf(member),
       }

@@ -65,10 +65,13 @@ export function presentSecrets({ secrets, restoredSecrets }: Version, cluster: C
 
 /** Tells whether two versions would run the same containers. The host from which an image originates is ignored. */
 export function isSameContent(a: VersionContent, b: VersionContent): boolean {
-  // `reliesOn` is ignored: 0.2.0 did not store it, and its absence alone must not create a new version.
+  // `reliesOn` and `memoryBytes` are ignored: earlier releases did not store them, and their absence alone must not create a new version.
   const essence = ({ shape, restoredSecrets: _held, ...content }: VersionContent): unknown => ({
     ...content,
-    shape: { ...shape, services: shape.services.map(({ reliesOn: _, ...service }) => service) },
+    shape: {
+      ...shape,
+      services: shape.services.map(({ reliesOn: _, memoryBytes: __, ...service }) => service),
+    },
     images: Object.fromEntries(
       Object.entries(content.images).map(([name, { reference }]) => [name, reference]),
     ),

@@ -6,6 +6,7 @@ import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
+import { reservationOf } from './memory.ts'
 import { pathBelow, tidy } from './mounts.ts'
 import { reliances } from './neighbours.ts'
 import { printable, quoted, type Remarks } from './remark.ts'
@@ -54,7 +55,19 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
     const mounts = mountsOf(service, context)
     const reliesOn = relied.get(name) ?? []
     const owners = grantsWithOwner(service).length > 0 && { setsOwners: true as const }
-    return { name, image, stopsFirst, isRouted, isJob: jobs.has(name), ports, mounts, reliesOn, ...owners }
+    const memoryBytes = reservationOf(service, remarks)
+    return {
+      name,
+      image,
+      stopsFirst,
+      isRouted,
+      isJob: jobs.has(name),
+      ports,
+      mounts,
+      reliesOn,
+      ...owners,
+      ...(memoryBytes > 0 && { memoryBytes }),
+    }
   })
 }
 

@@ -4,7 +4,7 @@ import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { copiesOf, copiesWanted } from '../../../../providers/projects/record.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
-import { candidates, isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
+import { candidates, isAmong, spread } from '../../../../providers/projects/schedule/eligibility.ts'
 import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { DeployPlan, Refusal } from '../api/answers.ts'
@@ -22,8 +22,15 @@ export function withFirstHosts(project: Project, survey: DataSurvey | null, clus
   if (survey === null || project.current !== null || !modeOf(project).isRelocatable) return project
   if (survey.plain.length + survey.lacking.length === 0) return project
   const isPlain = (name: string): number => Number(survey.plain.some(({ node }) => node === name))
-  return candidates(project, cluster)
+  const able = candidates(project, cluster)
     .filter((name) => !survey.lacking.some(({ node }) => node === name))
+    .toSorted((a, b) => isPlain(b) - isPlain(a))
+  return spread(
+    project,
+    able,
+    copiesOf(project).map(({ node }) => node),
+    cluster,
+  )
     .toSorted((a, b) => isPlain(b) - isPlain(a))
     .slice(0, Math.max(0, copiesWanted(project) - copiesOf(project).length))
     .reduce((next, name) => withCopy(next, name, cluster.nowMs), project)

@@ -24,6 +24,7 @@ import { hasHosts, refusalsOf } from './checks.ts'
 import { type DeployChange, dataEffects, serviceEffects } from './effects.ts'
 import { dataRemarks, knownItems } from './image-volumes.ts'
 import { type DeployInquiry, storedBundle } from './inquiry.ts'
+import { memoryNotes } from './memory-notes.ts'
 import type { WriteDecision } from './records.ts'
 import { roomRefusal } from './sealed.ts'
 import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
@@ -136,6 +137,7 @@ function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluste
   const asked = inquiry.request.strategy?.kind ?? 'rolling'
   const messages = [
     missing !== null && `only ${hosts.length} of ${wanted} copies can run for now, with ${missing}`,
+    ...(missing === null ? memoryNotes(next, hosts, cluster) : []),
     asked !== (next.rollout?.strategy.kind ?? 'rolling') &&
       `--${asked} has no effect: it needs a version that runs, and another one to deploy`,
     ...hosts.map(

@@ -59,6 +59,16 @@ export const PROJECT_CODES = {
     remedy:
       'Bring the standby back, or add a host with `sudo constellation setup --projects`. Another host is filled after five minutes, unless you chose the standby with `--standby-on`.',
   },
+  'project-standby-same-zone': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 60_000,
+    dependsOn: STALE,
+    meaning:
+      'A project and its standby are in the same zone, although a host of another zone could be the standby.',
+    remedy:
+      'Deploy the project again with `--standby-on` and a host of another zone. To keep the present standby, name that instead.',
+  },
   'project-standby-lagging': {
     check: 'projects',
     severity: 'warn',

@@ -8,7 +8,7 @@ import type { Finding } from '../../../findings/finding.ts'
 import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
 import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import { undeployedRevision } from './rules/following.ts'
-import { troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
+import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
 import { withNames } from './rules/with-names.ts'
 
@@ -29,7 +29,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
   const hasFiles = whyUnreadable(project, project.current, cluster) === null
   return [
     missingFiles,
-    ...(shouldRun ? [awayHosts, missingCopies, waitingTakeover, unprotected] : []),
+    ...(shouldRun ? [awayHosts, missingCopies, waitingTakeover, unprotected, standbyInSameZone] : []),
     ...(shouldRun && hasFiles ? [troubledCopies] : []),
     ...(isWanted && !isTold ? [failedVersion] : []),
     () => behind,

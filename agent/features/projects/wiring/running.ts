@@ -1,9 +1,11 @@
+import { totalmem } from 'node:os'
 import { join } from 'node:path'
 import { Follower } from '../../../../consensus/records/follower.ts'
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import type { DockerSource } from '../../../../providers/docker/source.ts'
 import {
   LABELS,
+  MEMORY_MIB,
   MOUNTS_SOURCES,
   type Project,
   RUNS_PROJECTS,
@@ -80,11 +82,16 @@ export function setUpRunning(
     log,
   })
   let platform: string | null = null
+  const memoryMib = String(Math.floor(totalmem() / 2 ** 20))
   // Without its engine a host can neither start nor restart a container, so others must take its copies.
   const announce = (): void => {
     const offered = source.standing.connected ? platform : null
     const canMount = offered !== null && optionsOf(host.config(), FILES_SETTINGS).keepsCopies
-    host.meta.set({ [RUNS_PROJECTS]: offered, [MOUNTS_SOURCES]: canMount ? 'yes' : null })
+    host.meta.set({
+      [RUNS_PROJECTS]: offered,
+      [MOUNTS_SOURCES]: canMount ? 'yes' : null,
+      [MEMORY_MIB]: memoryMib,
+    })
   }
   const offer = async (signal: AbortSignal): Promise<number> => {
     const program = await findCompose(signal)

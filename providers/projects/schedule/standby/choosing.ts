@@ -1,7 +1,7 @@
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import type { PoolReport } from '../../standby.ts'
-import { type Cluster, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
+import { type Cluster, type SchedulerView, statusOf, troubleOf, zoneOf } from '../cluster.ts'
 import { ranked, whyNot } from '../eligibility.ts'
 import { withHostReplaced } from '../moving.ts'
 
@@ -48,15 +48,20 @@ export function whyNotStandby(
   return whyNot(withHostReplaced(project, holder, node), node, cluster)
 }
 
-/** Returns the hosts that could be the standby, the best first. If `--on` names several hosts, only those are considered. */
+/**
+ * Returns the hosts that could be the standby, the best first and those in the holder's zone last. If `--on` names several hosts, only
+ * those are considered.
+ */
 export function standbyCandidates(project: Project, holder: string, cluster: Cluster): readonly string[] {
   const { on } = project.placement
   const names = on.kind === 'nodes' && on.nodes.length > 1 ? on.nodes : cluster.nodes.map(({ name }) => name)
-  return ranked(
-    project,
-    names.filter((name) => whyNotStandby(project, holder, name, cluster) === null),
-    cluster,
-  )
+  const able = names.filter((name) => whyNotStandby(project, holder, name, cluster) === null)
+  return otherZonesFirst(ranked(project, able, cluster), holder, cluster)
+}
+
+function otherZonesFirst(names: readonly string[], holder: string, cluster: Cluster): readonly string[] {
+  const isNear = (name: string): boolean => zoneOf(cluster, name) === zoneOf(cluster, holder)
+  return names.toSorted((a, b) => Number(isNear(a)) - Number(isNear(b)))
 }
 
 /** Gives a project a standby if it has none, and replaces a standby that stays away or broken. */
@@ -83,8 +88,10 @@ export function chooseStandby(project: Project, cluster: SchedulerView): Project
   const isGone = statusOf(cluster, node) === 'gone'
   if ((isChosen && !isGone) || !hasFailed(project, node, cluster)) return project
   // Going on by name tries every host in turn, however many of them refuse.
-  const others = candidates.filter((name) => name !== node).toSorted()
-  const next = others.find((name) => name > node) ?? others[0]
+  const turns = otherZonesFirst([...new Set([node, ...candidates])].sort(), holder, cluster)
+  const others = [...turns.slice(turns.indexOf(node) + 1), ...turns.slice(0, turns.indexOf(node))]
+  // A standby that is away gets no further turn, so starting again with the other zones cannot go in circles.
+  const [next] = candidates.includes(node) ? others : otherZonesFirst(others, holder, cluster)
   return next === undefined ? project : withStandby(project, { node: next, isChosen: false })
 }
 

@@ -184,3 +184,17 @@ t.test('notes', async (t) => {
   for (const [line, note] of cases)
     t.match((await accepted(web([line], 'networks: { proxy: { external: true } }'))).notes, [note], line)
 })
+
+t.test('the memory that a service reserves', async (t) => {
+  const cases: readonly (readonly [string, number | undefined])[] = [
+    ['mem_reservation: 512m', 2 ** 29],
+    ['mem_reservation: 0.5 GiB', 2 ** 29],
+    ['mem_reservation: 10000000', 1e7],
+    ['deploy: { replicas: 4, resources: { reservations: { memory: 1GB } } }', 2 ** 32],
+    ['mem_reservation: 0', undefined],
+    ['mem_limit: 1g', undefined],
+  ]
+  for (const [line, bytes] of cases)
+    t.equal((await accepted(web([line]))).services[0]?.memoryBytes, bytes, line)
+  await t.rejects(accepted(web(['mem_reservation: plenty'])), /"plenty" is not an amount of memory/)
+})

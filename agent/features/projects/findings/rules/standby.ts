@@ -1,8 +1,17 @@
 import { dataHolderOf, isPooled } from '../../../../../providers/projects/pooled.ts'
 import { isRemoved } from '../../../../../providers/projects/record.ts'
-import { type Cluster, isLost, nodeOf, statusOf } from '../../../../../providers/projects/schedule/cluster.ts'
+import {
+  type Cluster,
+  isLost,
+  nodeOf,
+  statusOf,
+  zoneOf,
+} from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
-import { poolReportOf } from '../../../../../providers/projects/schedule/standby/choosing.ts'
+import {
+  poolReportOf,
+  standbyCandidates,
+} from '../../../../../providers/projects/schedule/standby/choosing.ts'
 import { copyText, standbyStatusOf } from '../../../../../providers/projects/schedule/standby/status.ts'
 import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { argument } from '../../../../../runtime/words.ts'
@@ -49,6 +58,26 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   if (isTroubled(facts, node) || poolReportOf(project, holder, cluster)?.problem) return []
   const what = `${node} has no current copy of the project "${subject}"`
   return [finding('project-standby-lagging', { node, subject, ...explained(what, text) })]
+}
+
+/** Reports a standby in the zone of its holder while a host of another zone could be the standby, unless a user has named it. */
+export function standbyInSameZone({ project, cluster }: ProjectFacts): readonly Finding[] {
+  if (!isPooled(project) || project.move !== null) return []
+  const [holder, { node, isChosen }] = [dataHolderOf(project), project.standby]
+  const zone = zoneOf(cluster, holder)
+  if (node === null || isChosen || zone === '' || zoneOf(cluster, node) !== zone) return []
+  const other = standbyCandidates(project, holder, cluster).find(
+    (name) => ![zone, ''].includes(zoneOf(cluster, name)),
+  )
+  if (other === undefined) return []
+  return [
+    finding('project-standby-same-zone', {
+      node: null,
+      subject: project.name,
+      seen: `the project "${project.name}" would not survive the loss of the zone "${zone}", which has both its host ${holder} and its standby ${node}`,
+      remedy: `Deploy it again with \`--standby-on ${argument(other, 'OTHER')}\`, which copies its data to another zone. To keep the present standby, name that instead.`,
+    }),
+  ]
 }
 
 /** Reports what the living hosts say about their pools. */

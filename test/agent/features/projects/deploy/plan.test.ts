@@ -119,6 +119,15 @@ t.test('the plan names a host whose engine has no addresses for another network'
   })
 })
 
+t.test('the plan names a host that it skips for lack of memory', async (t) => {
+  const { plan, world } = await projectServer(t)
+  world.nodes = [host('n1', { memoryBytes: 2 ** 29 }), host('n2', { memoryBytes: 2 ** 32 })]
+  t.match(await plan(WEB.replace('    image:', '    mem_reservation: 1g\n    image:')), {
+    hosts: ['n2'],
+    notes: [{ message: 'skipped for lack of memory: n1 has 512 MB of memory but a copy reserves 1.0 GB' }],
+  })
+})
+
 t.test('an update names the services that it touches, and how', async (t) => {
   const { plan, run, report, world } = await projectServer(t)
   const compose = WITH_DB.replace('true]\n', 'true]\n    volumes: [./site:/site:ro]\n').replace(

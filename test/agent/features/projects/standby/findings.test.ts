@@ -74,3 +74,16 @@ t.test('metrics name projects only without access control', async (t) => {
     'constellation_project_pool_used_bytes{project=""} 10',
   ])
 })
+
+t.test('a standby in the zone of its holder is reported if another zone has a host', async (t) => {
+  const { found, world, deploy } = await watched(t)
+  const foundIn = (zones: string) => {
+    world.nodes = world.nodes.map((node, at) => ({ ...node, meta: { zone: zones.charAt(at) } }))
+    return found()
+  }
+  t.same(foundIn('aab'), [], 'a user has named it')
+  t.match(await deploy('--standby-on any --detach'), { code: 0 })
+  t.match(foundIn('aab'), [{ code: 'project-standby-same-zone', remedy: /--standby-on n3/ }])
+  t.same(foundIn('aaa'), [])
+  t.same(foundIn('abc'), [])
+})

@@ -24,6 +24,7 @@ export class StandbyHost {
   condition: HostCondition = 'up'
   conditionSinceMs = -60_000
   isCordoned = false
+  nodeMeta: Readonly<Record<string, string>> = {}
   /** False from a power cut of all hosts until gossip hears of it again. */
   isMember = true
   /** `full`: it cannot receive data. `offline`: it cannot pull. `guardless`: it takes no lease. `sick`: what it runs is unhealthy. */

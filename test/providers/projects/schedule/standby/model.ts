@@ -99,7 +99,7 @@ export class StandbyModel {
       nowMs: this.nowMs,
       nodes: this.#presence.nodes(
         members,
-        ({ host }) => ({ isCordoned: host.isCordoned, meta: {} }),
+        ({ host }) => ({ isCordoned: host.isCordoned, meta: host.nodeMeta }),
         this.nowMs,
       ),
       isSettled: this.#presence.isSettled(this.nowMs),

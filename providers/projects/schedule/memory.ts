@@ -1,0 +1,58 @@
+import { sized } from '../../../runtime/words.ts'
+import { modeOf } from '../mode.ts'
+import type { Project } from '../project.ts'
+import { copiesOf, liveVersions } from '../record.ts'
+import type { Version } from '../version.ts'
+import { type Cluster, nodeOf } from './cluster.ts'
+
+/* Placement by memory compares reservations, never the memory in use, so that its answers do not change with the load. */
+
+/**
+ * Returns why a host has too little memory to be given a project, as a sentence; null if it has enough. A host that already runs the
+ * project, or is its standby, keeps it however full it is, unless a new version reserves more.
+ */
+export function whyNoMemory(project: Project, name: string, cluster: Cluster): string | null {
+  const shortage = memoryShortage(project, name, cluster)
+  if (shortage === null) return null
+  const assigned = project.assignments.find(({ node }) => node === name)?.version ?? null
+  const isStandby = project.standby?.node === name && project.current !== null
+  if (assigned === null && !isStandby) return shortage
+  const granted = bytesOf(
+    project.versions.filter(({ number }) => number === assigned || number === project.current),
+  )
+  // Releases before 0.5.0 recorded no reservations, so a version that shows none may reserve as much as its successor.
+  return granted > 0 && bytesOf(liveVersions(project)) > granted ? shortage : null
+}
+
+/** Says by how much a project's reservation exceeds what other projects leave of a host's memory; null if it fits, or the memory is unknown. */
+export function memoryShortage(project: Project, name: string, cluster: Cluster): string | null {
+  const needed = bytesOf(liveVersions(project))
+  const total = needed === 0 ? undefined : nodeOf(cluster, name)?.memoryBytes
+  if (total === undefined) return null
+  const left = cluster.projects
+    .filter((other) => other.name !== project.name && reservesOn(other, name))
+    .reduce((rest, other) => rest - bytesOf(liveVersions(other)), total)
+  if (needed <= left) return null
+  const has =
+    left === total
+      ? `${sized(total)} of memory`
+      : `${sized(Math.max(0, left))} of its ${sized(total)} of memory unreserved`
+  return `${name} has ${has} but a copy reserves ${sized(needed)}`
+}
+
+/** Tells whether a project runs on a host, or may start there without another look at the memory. A spare reserves nothing. */
+function reservesOn(project: Project, name: string): boolean {
+  const { assignments, wanted, current, rollout, move, standby } = project
+  if (assignments.some(({ node, version }) => node === name && version !== null)) return true
+  if (wanted !== 'running' || (current === null && rollout === null && move === null)) return false
+  const hosts = modeOf(project).pinnedHosts ?? copiesOf(project).map(({ node }) => node)
+  return [...hosts, standby?.node, move?.to].includes(name)
+}
+
+/** Returns what one copy of the largest of these versions reserves. The short-lived verification of a backup reserves nothing. */
+function bytesOf(versions: readonly Version[]): number {
+  const sums = versions
+    .filter(({ shape }) => shape.isolation !== 'verification')
+    .map(({ shape }) => shape.services.reduce((sum, { memoryBytes = 0 }) => sum + memoryBytes, 0))
+  return Math.max(0, ...sums)
+}
