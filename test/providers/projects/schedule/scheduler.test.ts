@@ -115,3 +115,14 @@ t.test('reports go with their project or their host, and a damaged record holds 
   await report('shop', 'n1', leaving.generation ?? 0)
   t.same([await round(), store.reports.values.size], [undefined, 0])
 })
+
+t.test('projects that are placed in the same round do not share memory that suffices for one', async (t) => {
+  const { store, model, put, round } = await setUp(t)
+  for (const host of model.hosts) host.meta.mem = '1024'
+  model.host('n1').meta.priority = '1'
+  const { record } = new Model().deploy(content('a', { memoryBytes: 2 ** 30 }))
+  for (const name of ['shop', 'blog', 'wiki', 'mail']) await put({ ...record, name })
+  await round()
+  const assignments = [...store.projects.values.values()].flatMap((project) => project.assignments)
+  t.same(assignments.map(({ node }) => node).sort(), ['n1', 'n2', 'n3'])
+})
