@@ -9,6 +9,7 @@
  * - The mode (`mode.ts`) says what happens to a lost copy: a floating copy is replaced, a guarded copy is replaced once the project's
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
+ * - A split project (`groups/split.ts`) has a record for each group of its services.
  * - Backups (`backups/policy.ts`) keep the data and the version outside the cluster.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *
@@ -143,6 +144,10 @@ export interface Rollout {
   readonly placementBefore?: Placement
   /** The placement to apply when the rollout has succeeded. It allows several copies, while the old version may have only one. */
   readonly placementAfter?: Placement
+  /** Services change their group, so the groups concerned all stop before any starts the new version, or the old one again. */
+  readonly regrouping?: 'stopping' | 'stopped'
+  /** Of a group: the jobs that have completed, and the host that runs the others. */
+  readonly jobs?: { readonly node: string | null; readonly completed: readonly string[] }
 }
 
 /** The move of a copy to another host, with its local data if it has any. */
@@ -250,6 +255,10 @@ export interface Project {
   readonly scaledTo?: number
   /** How often failed copies were retried or relocated since the project last recovered, and the hosts that failed, the latest last. */
   readonly setbacks?: { readonly count: number; readonly nodes: readonly string[] }
+  /** The project of which this record is a group; absent in the main group. */
+  readonly partOf?: string
+  /** Of a group: the number of each copy, by its host. */
+  readonly copyNumbers?: Readonly<Record<string, number>>
   readonly follows?: FollowedSource
   readonly standby?: Standby
   /** The pools that the project has given up, with their last epochs. A host deletes such a pool unless it has a later epoch. */
@@ -280,6 +289,8 @@ export const LABELS = {
   project: 'constellation.project',
   version: 'constellation.project.version',
   inputs: 'constellation.project.inputs',
+  /** In all groups of a split project, the name of that project. */
+  partOf: 'constellation.project.part-of',
   /** Marks a container of `projects run`, which has none of the others. */
   oneOff: 'io.constellation.one-off',
 } as const

@@ -20,6 +20,8 @@ export interface CopyReport {
   readonly text: string
   /** While it is `working`: the services whose new containers it has awaited for some seconds. */
   readonly awaited?: readonly string[]
+  /** While a group is `working`: how far those of its services are for which other hosts may wait. A job is `ready` once it has completed. */
+  readonly progress?: Readonly<Record<string, 'started' | 'ready'>>
   /** While it is `working`: the time limit of its containers in milliseconds, if a HEALTHCHECK has extended that of the project. */
   readonly healthyWithinMs?: number
   /** The version that all its services run; null if none does. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { brotliDecompressSync } from 'node:zlib'
 import type { Logger } from 'pino'
 import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../consensus/client.ts'
@@ -7,7 +8,8 @@ import { Listeners } from '../../runtime/listeners.ts'
 import { onFirstUse } from '../../runtime/on-first-use.ts'
 import type { JobState } from '../schedules/job.ts'
 import { type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
-import { ProjectError } from './errors.ts'
+import { dataOfGroup, isSplit } from './groups/records.ts'
+import type { GroupData } from './groups/split.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
@@ -44,10 +46,10 @@ interface StoreCollaborators {
   readonly log: Logger
 }
 
-/** What a change makes of a project: its new record or null to delete it, and what must commit with that. */
-export interface RecordChange {
-  readonly project: Project | null
-  readonly operations?: readonly KvOperation[]
+/** A record as a decision has seen it, and what that makes of it: the same object for no change, and null to delete it. */
+export interface RecordSwap {
+  readonly old: Project
+  readonly next: Project | null
 }
 
 /** The sealed names of bundles, of values of secrets and of what a project is given begin with these. Nothing is ever stored twice under one name. */
@@ -100,12 +102,17 @@ export class ProjectStore {
   readonly backups: RecordMap<BackupPolicy>
   /** By the name of the job. */
   readonly jobs: RecordMap<JobState>
+  /** The data that removed groups have left, by the name of the group. */
+  readonly formerGroups: RecordMap<GroupData>
   /**
    * The key prefix of each kind of record. All are replicated and survive a failover; `keys.transient` only means that a restore does
    * not replace the keys.
    */
   readonly prefixes: Readonly<
-    Record<'projects' | 'secrets' | 'reports' | 'moves' | 'pools' | 'backups' | 'jobs', string>
+    Record<
+      'projects' | 'secrets' | 'reports' | 'moves' | 'pools' | 'backups' | 'jobs' | 'formerGroups',
+      string
+    >
   >
   /** Which sealed values the records of projects and secrets refer to. */
   readonly usage = new SealedUsage()
@@ -123,6 +130,7 @@ export class ProjectStore {
       pools: `${keys.transient}pools/`,
       backups: `${keys.backedUp}backups/`,
       jobs: `${keys.transient}jobs/`,
+      formerGroups: `${keys.backedUp}former-groups/`,
     }
     const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
       const onChange = (names: ReadonlySet<string>): void => {
@@ -147,6 +155,7 @@ export class ProjectStore {
     this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
     this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, sealedPasswordsOf)
     this.jobs = records(this.prefixes.jobs, { tasks: {} })
+    this.formerGroups = records(this.prefixes.formerGroups, { name: '', project: '', keys: [''] })
     collaborators.secrets.onChange((names) => {
       for (const name of names) this.#weigh(name)
       this.#listeners.notify()
@@ -229,21 +238,37 @@ export class ProjectStore {
   }
 
   /**
-   * Commits what `change` makes of the current record, by compare-and-set; nothing if it returns undefined. `change` is called again
-   * after each lost race. Returns the record as it is afterwards.
-   * @throws ProjectError `PRJ_BUSY` after ten lost races; ConsensusError as `read` and `propose`; what `change` throws
+   * Commits records and operations in one transaction. Returns false if a record is no longer the old one, or an operation fails.
+   * @throws ConsensusError as `read` and `propose`
    */
-  async change(
-    name: string,
-    change: (old: Project | null) => RecordChange | undefined,
+  async swap(
+    swaps: readonly RecordSwap[],
+    more: readonly KvOperation[],
     call: CallOptions,
-  ): Promise<Project | null> {
-    const project = await this.projects.at(name).transact((old) => {
-      const next = change(old)
-      return next && { value: next.project, operations: next.operations ?? [] }
-    }, call)
-    if (project !== undefined) return project
-    throw new ProjectError('PRJ_BUSY', `others keep changing the project "${name}"; try again`)
+  ): Promise<boolean> {
+    const operations: KvOperation[] = []
+    for (const { old, next } of swaps) {
+      const key = this.prefixes.projects + old.name
+      const { value, index } = await this.projects.at(old.name).read('stale', call)
+      if (!isDeepStrictEqual(value, old)) return false
+      if (next === null) operations.push({ verb: 'delete-cas', key, index })
+      else if (next === old) operations.push({ verb: 'check-index', key, index })
+      else operations.push({ verb: 'cas', key, index, value: Buffer.from(JSON.stringify(next)), flags: 0n })
+    }
+    return (await this.#with.client.propose({ type: 'kv.txn', operations: [...operations, ...more] }, call))
+      .ok
+  }
+
+  /** The operations that note which data a group leaves behind when its record is deleted. */
+  keepingDataOf(record: Project): readonly KvOperation[] {
+    const [key, data, earlier] = [
+      this.prefixes.formerGroups + record.name,
+      dataOfGroup(record),
+      this.formerGroups.values.get(record.name),
+    ]
+    if (record.wanted === 'removed-with-data') return earlier === undefined ? [] : [{ verb: 'delete', key }]
+    if (!isSplit(record) || data.keys.length === 0) return []
+    return [{ verb: 'set', key, value: Buffer.from(JSON.stringify(data)), flags: 0n }]
   }
 
   #weigh(name: string): void {
@@ -262,6 +287,7 @@ export class ProjectStore {
       this.pools,
       this.backups,
       this.jobs,
+      this.formerGroups,
     ] as RecordMap<unknown>[]
   }
 }

@@ -1,3 +1,5 @@
+import type { SplitShape } from './groups/split.ts'
+
 /** A file of a project. */
 export interface ProjectFile {
   /** With `/`, and without `..`: it begins above the folder of the project if the files name something there. */
@@ -99,6 +101,8 @@ export interface ProjectShape {
    * a `verification` also reaches nothing outside itself, and is removed when it has got healthy or has failed.
    */
   readonly isolation?: 'copy' | 'verification'
+  /** The services and data above are those of one group of this project. */
+  readonly split?: SplitShape
 }
 
 /** An image that is the same on every host. */

@@ -12,6 +12,8 @@ export const LEVEL = {
   standby: 4,
   /** It knows backups. An older node would delete their sealed passwords as unused, and take a restore for an ordinary move. */
   backups: 5,
+  /** It knows split projects and networks that span hosts. An older scheduler would update each group by itself. */
+  groups: 5,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

@@ -132,7 +132,8 @@ export function translate(container: Container, options: TranslateOptions): Tran
  * service of a swarm, or the name of the container, with everything but letters and digits replaced by "-".
  */
 export function serviceName({ labels, name }: Pick<Container, 'labels' | 'name'>): string {
-  const project = labels[COMPOSE_LABELS.project]
+  // A service of a split project has the same name in every group.
+  const project = labels['constellation.project.part-of'] ?? labels[COMPOSE_LABELS.project]
   const service = labels[COMPOSE_LABELS.service]
   const swarm = labels['com.docker.swarm.service.name']
   const full = project && service ? `${service}_${project}` : (swarm ?? name)

@@ -116,6 +116,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   project: nonEmpty,
   'project.version': nonEmpty,
   'project.inputs': nonEmpty,
+  'project.part-of': nonEmpty,
   ...DNS_LABELS,
   ...ROLE_LABELS,
   ...REACH_LABELS,

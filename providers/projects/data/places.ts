@@ -16,6 +16,13 @@ export function splitKey(key: string): { readonly kind: string; readonly rest: s
   return { kind: key.slice(0, colon), rest: key.slice(colon + 1) }
 }
 
+/** Tells whether two keys name the same data, or one names a folder within the other. */
+export function areOverlapping(a: string, b: string): boolean {
+  const isWithin = (inner: string, outer: string): boolean =>
+    inner.startsWith(outer) && (inner[outer.length] === '/' || outer.endsWith('/'))
+  return a === b || isWithin(a, b) || isWithin(b, a)
+}
+
 /**
  * Where an item lies unless something else is known. Without a `suffix` a named volume is the one that plain Compose would use.
  * With one the place has never been used, except for an absolute path, which is always itself.

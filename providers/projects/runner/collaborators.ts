@@ -3,6 +3,7 @@ import type { Timers } from '../../../runtime/clock.ts'
 import type { Share } from '../../docker/catalog/shares.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
+import type { DependencyFacts } from '../groups/dependencies.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
 import type { DataItem, FileOwner, RegistryLogin, Version } from '../version.ts'
@@ -106,6 +107,7 @@ export interface RunnerCollaborators {
   readonly fence: Fence
   /** Whether this host has learned that its cluster was recovered without it. */
   readonly isSuperseded: () => boolean
+  readonly dependencyFacts: () => DependencyFacts
   /** Whether a copy on another host can take all requests now. */
   readonly isServedElsewhere: (project: Project) => boolean
   /** Called when `Runner.secretsOf` has learned more secrets of a project's containers. */

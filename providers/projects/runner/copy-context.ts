@@ -1,6 +1,9 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { ProjectError } from '../errors.ts'
+import { unmetDependencies } from '../groups/dependencies.ts'
+import { isSplit } from '../groups/records.ts'
+import type { ServiceDependency } from '../groups/split.ts'
 import { healthLimitMs } from '../health-limit.ts'
 import { isPooled, recoveryLimitMs } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
@@ -35,6 +38,8 @@ export class CopyContext {
   isDrained = false
   /** The services whose new containers are slow to get healthy. */
   readonly awaited = new Set<string>()
+  /** As `CopyReport.progress`, in this task. */
+  readonly progress = new Map<string, 'started' | 'ready'>()
   /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
   extendedLimitMs: number | null = null
   readonly #node: string
@@ -62,6 +67,11 @@ export class CopyContext {
 
   get assignment(): Assignment | undefined {
     return this.project.assignments.find(({ node }) => node === this.#node)
+  }
+
+  /** The number of this copy, if it belongs to a group. */
+  get copyNumber(): number | undefined {
+    return this.project.copyNumbers?.[this.#node]
   }
 
   /** Whether this host is to run the project under its lease. */
@@ -114,6 +124,14 @@ export class CopyContext {
     if (version === undefined)
       throw new ProjectError('PRJ_NOT_FOUND', `there is no version ${number} any more`)
     return version
+  }
+
+  /** Returns an entry of a service's `depends_on` that another group does not meet now. */
+  unmetDependencyOf(service: string, version: number | null): ServiceDependency | undefined {
+    if (!isSplit(this.project)) return undefined
+    return unmetDependencies(this.project, version, this.with.dependencyFacts()).find(
+      (each) => each.service === service,
+    )
   }
 
   tracked({ id }: { readonly id: string }): TrackedContainer | undefined {

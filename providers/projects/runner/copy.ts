@@ -113,6 +113,7 @@ export class Copy {
       this.#failures = 0
       this.#doing = 'preparing'
       this.#context.extendedLimitMs = null
+      this.#context.progress.clear()
       this.#lastFailure = null
       this.#attempt.abort()
       this.#loop.wake()
@@ -260,8 +261,10 @@ export class Copy {
     const isFencedOff =
       this.#context.isLeaseRequired && this.#context.with.fence.standing(name) === 'must-stop'
     const facts = { running: isFencedOff ? null : running, prepared, data, places, downMs }
-    const { awaited, extendedLimitMs } = this.#context
+    const { awaited, progress, extendedLimitMs } = this.#context
     const waits = condition.state === 'working' && {
+      ...(progress.size > 0 &&
+        saved.now.reached !== this.#task && { progress: Object.fromEntries(progress) }),
       ...(awaited.size > 0 && { awaited: [...awaited] }),
       ...(extendedLimitMs !== null && { healthyWithinMs: extendedLimitMs }),
     }

@@ -255,7 +255,11 @@ export class Supervisor {
       log[level]({ project: context.name }, `"${container.name}" ${endOf(container)}, and is started again`)
     }
     const waitedMs = timers.now() - (history.troubledSinceMs ?? timers.now())
-    const isBlocked = waitedMs < context.project.healthyWithinMs && !this.#hasDependencies(tracked, kept)
+    // After a crash, a container does not wait for other groups, whose agent may merely be down.
+    const awaitsGroup =
+      history.attempts === 0 && context.unmetDependencyOf(container.service, tracked.version) !== undefined
+    const isBlocked =
+      waitedMs < context.project.healthyWithinMs && (awaitsGroup || !this.#hasDependencies(tracked, kept))
     if (isBlocked || timers.now() < history.notBeforeMs) return
     try {
       await this.#prepare(tracked, signal)

@@ -148,7 +148,7 @@ async function run(
   await saved.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
-  const update = new CopyUpdate(context, { main, beside: other, isRepair, tell })
+  const update = new CopyUpdate(context, { main, beside: other, isRepair, tell, onChange })
   await update.run(signal).catch((error) => {
     const { fence } = context.with
     // Without the lease, the guard may have killed the container, so the error does not count against the version.

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { isStoppingToRegroup } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
@@ -71,6 +72,7 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
   const isHeld =
     assignment.role === 'spare' ||
     project.wanted === 'stopped' ||
+    isStoppingToRegroup(project) ||
     // A holder that returns before an automatic takeover is recorded goes on.
     (move?.from === assignment.node &&
       move.kind !== 'takeover' &&
@@ -90,6 +92,7 @@ function inRollout(rollout: Rollout, node: string): Runs {
   const old = { version: rollout.wasStopped ? null : from, beside: null }
   const whole = { version: to, beside: null }
   const hadTurn = step === 'waiting' || rollout.updated?.includes(node) === true
+  if (rollout.regrouping && step === 'updating') return hadTurn ? whole : NOTHING
   if (step === 'preparing' || step === 'rolling-back') return old
   if (strategy.kind === 'rolling' || from === null) return hadTurn ? whole : old
   if (phase === 'promoted' && hadTurn) return whole
@@ -109,7 +112,7 @@ function leavingOrders(project: Project, assignment: Assignment, cluster: Cluste
     (copy) => copy.version !== null || hasDone(project, copy, cluster),
   )
   const hasRival = project.assignments.some((each) => each.node !== assignment.node && each.version !== null)
-  if (version === null || project.wanted === 'stopped') return null
+  if (version === null || project.wanted === 'stopped' || isStoppingToRegroup(project)) return null
   if (modeOf(project).isSingle && (hasSuccessor || hasRival)) return null
   if (project.rollout?.step !== 'rolling-back') return { version, beside, prepare, isGuarded }
   const { from } = project.rollout

@@ -1,4 +1,5 @@
 import { ProjectError } from '../errors.ts'
+import { isSplit } from '../groups/records.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, kindOfMove, liveVersions, without } from '../record.ts'
@@ -125,7 +126,9 @@ const WHY_NOT_TWO_VERSIONS: Readonly<Record<ModeKind, string | null>> = {
 
 function requireFitStrategy(project: Project): void {
   const kind = project.rollout?.strategy.kind ?? 'rolling'
-  if (kind === 'rolling') return
+  // A group without routes runs one version at a time, whatever the others do.
+  const hasRoutes = liveVersions(project).some(({ shape }) => shape.services.some(({ isRouted }) => isRouted))
+  if (kind === 'rolling' || (isSplit(project) && !hasRoutes)) return
   const refusal = (reason: string): ProjectError =>
     refused(`--${kind} runs two versions side by side, but ${reason}; deploy without it`)
   if (project.placement.isOnce) throw refusal('this project runs only once')

@@ -58,7 +58,11 @@ export function scaled(project: Project, change: Partial<Placement>, cluster: Cl
   const local = liveVersions(project).flatMap(({ shape }) =>
     shape.data.filter(({ scope }) => scope === 'local'),
   )
-  const conflict = whyNotWithData(placement, [...new Set(local.map(({ key }) => key))])
+  const conflict = whyNotWithData(
+    placement,
+    [...new Set(local.map(({ key }) => key))],
+    liveVersions(project).at(-1)?.shape,
+  )
   if (conflict !== null) throw refused(conflict)
   return next
 }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
+import { projectOf } from '../groups/records.ts'
 import { HEALTHY_WITHIN_MS } from '../health-limit.ts'
 import { modeOf } from '../mode.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
@@ -42,6 +43,8 @@ export interface Deploy {
   /** The data that hosts already have. They count only if the record has no homes. */
   readonly homes?: readonly Home[] | undefined
   readonly standby?: StandbyOrder | undefined
+  /** Of a split project: the number that a new version gets in all groups, and the fields of a new record. */
+  readonly group?: ({ readonly number: number } & Pick<Project, 'partOf' | 'copyNumbers'>) | undefined
 }
 
 /**
@@ -57,16 +60,17 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
 }
 
 function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
-  const base = old === null || isRemoved(old) ? begun(deploy.name, old) : old
+  const { number, ...fields } = deploy.group ?? {}
+  const base = old === null || isRemoved(old) ? { ...fields, ...begun(deploy.name, old) } : old
   requireNoMove(base)
-  if (isolationOf(base) !== deploy.content.shape.isolation)
+  if (base.partOf === undefined && isolationOf(base) !== deploy.content.shape.isolation)
     throw new ProjectError('PRJ_BUSY', `"${base.name}" was restored or removed meanwhile; deploy again`)
   requirePrivatePaths(base.name, deploy.content.shape, base.homes[0]?.places)
   const placement = changedPlacement(base.placement, flagsOf(base, deploy))
   requireKnownHosts(placement, base.placement, cluster)
   if (placement.isOnce && !base.placement.isOnce) requireNoStrayCopy(base, cluster)
   const local = deploy.content.shape.data.filter(({ scope }) => scope === 'local').map(({ key }) => key)
-  const conflict = whyNotWithData(placement, local)
+  const conflict = whyNotWithData(placement, local, deploy.content.shape)
   if (conflict !== null) throw refused(conflict)
   const { healthyWithinMs = base.healthyWithinMs, strategy = ROLLING, by, cause = 'deploy' } = deploy
   const isTurningBack = base.rollout?.step === 'rolling-back'
@@ -78,7 +82,12 @@ function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Clust
   const idle = superseded(base, by, cluster)
   const homes = modeOf(idle).hasLocalData ? idle.homes : (deploy.homes ?? [])
   const next = withPlacement({ ...idle, homes, healthyWithinMs }, placement, cluster)
-  const rolling = withRollout(next, { ...contentOf(deploy.content), by, cause }, strategy, cluster)
+  const rolling = withRollout(
+    next,
+    { ...contentOf(deploy.content), by, cause, ...(number && { number }) },
+    strategy,
+    cluster,
+  )
   return checked(withPlacementsOfRollout(rolling, idle), cluster)
 }
 
@@ -172,8 +181,9 @@ export function begun(name: string, removed: Project | null): Project {
   }
 }
 
-function superseded(project: Project, by: string, cluster: Cluster): Project {
-  const { name, rollout } = project
+/** Gives up a rollout that has changed no host yet. @throws ProjectError `PRJ_BUSY` during any other */
+export function superseded(project: Project, by: string, cluster: Cluster): Project {
+  const [name, { rollout }] = [projectOf(project), project]
   if (rollout === null) return project
   if (rollout.step === 'preparing')
     return abortRollout(project, rollout, `${GIVEN_UP} by ${by} for a newer one`, cluster.nowMs)

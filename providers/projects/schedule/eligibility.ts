@@ -1,5 +1,6 @@
 import { compareText } from '../../../runtime/text.ts'
 import { spreadOverZones } from '../../../runtime/zones.ts'
+import { projectOf } from '../groups/records.ts'
 import type { Assignment, HostSelector, Project } from '../project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'
@@ -57,7 +58,10 @@ export function whyUnfit(
     return `${node.name} cannot mount the source "${source}": it has files.copies off, or an older release`
   const ports = portsOf(versions)
   for (const other of ports.length === 0 ? [] : cluster.projects) {
-    if (other.name === project || !occupies(other, node.name)) continue
+    // A port passes from one group to another only while both are stopped.
+    const isOwn =
+      other.name === project || versions.some(({ shape }) => shape.split?.project === projectOf(other))
+    if (isOwn || !occupies(other, node.name)) continue
     const taken = portsOf(liveVersions(other)).find((port) => ports.includes(port))
     if (taken !== undefined) return `the project "${other.name}" has port ${taken} on ${node.name}`
   }

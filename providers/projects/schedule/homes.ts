@@ -1,8 +1,8 @@
 import { abridged } from '../../../runtime/text.ts'
 import { isPooled } from '../pooled.ts'
 import type { Home, Placement, Project } from '../project.ts'
-import { copiesOf, namedHosts } from '../record.ts'
-import { dataName } from '../version.ts'
+import { copiesOf, liveVersions, namedHosts } from '../record.ts'
+import { dataName, type ProjectShape } from '../version.ts'
 import { type Cluster, currentReport } from './cluster.ts'
 
 const KEYS_SHOWN = 3
@@ -25,12 +25,34 @@ export function recordPlaces(project: Project, cluster: Cluster): Project {
 }
 
 /** Returns why a project with these local data cannot have this placement, with the remedy; null if it can. */
-export function whyNotWithData(placement: Placement, keys: readonly string[]): string | null {
+export function whyNotWithData(
+  placement: Placement,
+  keys: readonly string[],
+  shape?: ProjectShape,
+): string | null {
   if (keys.length === 0 || placement.copies.max === 1 || namedHosts(placement) !== null) return null
+  const advice = shape && splitAdvice(placement, keys, shape)
+  if (advice) return `each of several copies would have its own ${listed(keys, '')}; ${advice}`
   return (
     `each of several copies would have its own ${listed(keys, '')}. Use --copies 1, or name the hosts with --on if that is ` +
     'what you want, or list the data as shared or disposable under x-constellation'
   )
+}
+
+/** Suggests more copies of a service that has none of these data; null if there is no such service. */
+export function splitAdvice(
+  { copies: { min, max } }: Placement,
+  keys: readonly string[],
+  { services, data }: ProjectShape,
+): string | null {
+  const hasData = (name: string): boolean =>
+    keys.some((key) => key.startsWith(`anonymous:${name}:`)) ||
+    data.some((item) => keys.includes(item.key) && item.services.includes(name))
+  const free = services.filter(({ name, isJob }) => !isJob && !hasData(name))
+  const best = free.find(({ isRouted }) => isRouted) ?? free.find(({ ports }) => ports.length > 0) ?? free[0]
+  return best
+    ? `deploy with --copies ${best.name}=${min === max ? min : `${min}..${max}`}, which multiplies only that service and leaves the data on one host`
+    : null
 }
 
 /**
@@ -39,7 +61,7 @@ export function whyNotWithData(placement: Placement, keys: readonly string[]): s
  * @returns the new record, or the reason for a refusal
  */
 export function withHomes(project: Project, keys: readonly string[]): Project | string {
-  const refusal = whyNotWithData(project.placement, keys)
+  const refusal = whyNotWithData(project.placement, keys, liveVersions(project).at(-1)?.shape)
   if (refusal !== null) return refusal
   const nodes = namedHosts(project.placement) ?? copiesOf(project).map(({ node }) => node)
   const former = (project.formerHomes ?? []).filter(({ places }) => keys.some((key) => key in places))

@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { abridged } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
+import { dataOfGroup } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
-import { namedHosts } from '../record.ts'
+import { liveVersions, namedHosts } from '../record.ts'
 import { type Cluster, type Node, nodeOf } from './cluster.ts'
 import { isAmong, whyDown, whyNot } from './eligibility.ts'
-import { homedAt } from './homes.ts'
+import { homedAt, splitAdvice } from './homes.ts'
 
 const REASONS_SHOWN = 4
 
@@ -74,9 +75,11 @@ function withPlacementAtHomes(project: Project, placement: Placement, cluster: C
   const where = `the data of "${project.name}" are on ${homes.join(', ')}`
   if (named === null && modeOf(project).hasDataPerCopy)
     throw refused(`${where}, and each host has its own; name those that should run it with --on`)
+  const shape = liveVersions(project).at(-1)?.shape
+  const advice = shape && splitAdvice(placement, dataOfGroup(project).keys, shape)
   if (named === null && placement.copies.max > 1)
     throw refused(
-      `${where}, and another copy would begin empty; keep --copies 1, or first deploy a version that lists the data as shared or disposable under x-constellation`,
+      `${where}, and another copy would begin empty; ${advice ?? 'keep --copies 1, or first deploy a version that lists the data as shared or disposable under x-constellation'}`,
     )
   const { on } = placement
   const isAllowed = (name: string): boolean => {

@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
+import { lacksUpstream } from '../groups/dependencies.ts'
+import { isSplit } from '../groups/records.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import { assign } from './assigning.ts'
@@ -38,6 +40,9 @@ const DECISIONS_WITH_STANDBY = [
   improve,
 ]
 
+/** `groups/reconcile.ts` takes these decisions for all groups of a split project at once. */
+const SHARED_DECISIONS: readonly (typeof DECISIONS)[number][] = [advanceRollout, secretChanged]
+
 /**
  * Computes the next record of a project. Returns `project` itself if nothing needs to change, and null if the record should be
  * deleted.
@@ -62,11 +67,12 @@ export function awaitedByRemoval(project: Project, cluster: Cluster): readonly s
 }
 
 function decide(project: Project, cluster: SchedulerView): Project {
+  const skipped = isSplit(project) ? SHARED_DECISIONS : []
   let next = project
   for (let pass = 0; pass < PASSES_MAX; pass++) {
     const before = next
     for (const decision of next.standby === undefined ? DECISIONS : DECISIONS_WITH_STANDBY)
-      next = assign(decision(next, cluster), cluster)
+      if (!skipped.includes(decision)) next = assign(decision(next, cluster), cluster)
     if (isDeepStrictEqual(next, before)) break
   }
   return next
@@ -74,7 +80,8 @@ function decide(project: Project, cluster: SchedulerView): Project {
 
 function improve(project: Project, cluster: SchedulerView): Project {
   const { rollout, move, current } = project
-  if (!cluster.isSettled || move !== null || current === null) return project
+  if (!cluster.isSettled || move !== null || current === null || lacksUpstream(project, cluster))
+    return project
   // No other host could start an unreadable version, so the containers that still run must stay.
   if (whyUnreadable(project, current, cluster) !== null) return project
   if (rollout !== null) return rollout.step === 'waiting' ? retry(project, cluster) : project

@@ -56,7 +56,13 @@ export function abortRollout(project: Project, rollout: Rollout, reason: string,
     return endAbortedRollout(project, { ...rollout, reason }, 'nothing has changed', nowMs)
   return {
     ...project,
-    rollout: { ...without(rollout, 'updated'), step: 'rolling-back', sinceMs: nowMs, reason },
+    rollout: {
+      ...without(rollout, 'updated'),
+      step: 'rolling-back',
+      sinceMs: nowMs,
+      reason,
+      ...(rollout.regrouping && { regrouping: 'stopping' }),
+    },
   }
 }
 

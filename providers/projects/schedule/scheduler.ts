@@ -23,7 +23,6 @@
  * the decision was based, so the scheduler never overwrites a user's concurrent command.
  */
 
-import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import {
   type ConsensusClient,
@@ -32,11 +31,12 @@ import {
   textToKey,
 } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
+import { reconcileGroups } from '../groups/reconcile.ts'
+import { groupsOf, projectOf } from '../groups/records.ts'
 import type { Project } from '../project.ts'
-import type { ProjectStore } from '../store.ts'
+import type { ProjectStore, RecordSwap } from '../store.ts'
 import { eventsBetween } from './changes.ts'
 import { type Cluster, statusOf } from './cluster.ts'
-import { reconcile } from './reconcile.ts'
 import { Stopwatch } from './stopwatch.ts'
 
 interface SchedulerCollaborators {
@@ -74,12 +74,12 @@ export class Scheduler {
       cluster.projects.map(({ name }) => [name, before.get(name) ?? new Stopwatch()]),
     )
     let hasFailed = false
-    for (const project of cluster.projects) {
-      await this.#schedule(project, cluster, signal).catch((err: unknown) => {
+    for (const [project, records] of Map.groupBy(cluster.projects, projectOf)) {
+      await this.#schedule(groupsOf(project, records), cluster, signal).catch((err: unknown) => {
         if (isConsensusError(err) || signal.aborted) throw err
         // One record that cannot be handled must not hold up the others.
         hasFailed = true
-        log.warn({ err, project: project.name }, 'a project could not be scheduled')
+        log.warn({ err, project }, 'a project could not be scheduled')
       })
     }
     await this.#sweep(clusterOf(), signal)
@@ -90,26 +90,32 @@ export class Scheduler {
     return isWaiting || hasFailed ? TICK_MS : Number.POSITIVE_INFINITY
   }
 
-  async #schedule(project: Project, seen: Cluster, signal: AbortSignal): Promise<void> {
+  /** @param groups all records of one project */
+  async #schedule(groups: readonly Project[], seen: Cluster, signal: AbortSignal): Promise<void> {
     const { store, lease, now, clusterOf, refresh, cpuOf, log } = this.#with
-    const { name } = project
-    const lasted = this.#stopwatches.get(name)?.lap(now()) ?? (() => 0)
-    const reconcileIn = (cluster: Cluster): Project | null =>
-      reconcile(project, { ...cluster, lasted, cpu: cpuOf(name) })
-    if (reconcileIn(seen) === project) return
+    const laps = new Map(groups.map(({ name }) => [name, this.#stopwatches.get(name)?.lap(now())]))
+    const changesIn = (cluster: Cluster): readonly RecordSwap[] => {
+      const results = reconcileGroups(groups, ({ name }) => ({
+        ...cluster,
+        lasted: laps.get(name) ?? (() => 0),
+        cpu: cpuOf(name),
+      }))
+      return results.every((next, at) => next === groups[at])
+        ? []
+        : groups.map((old, at) => ({ old, next: results[at] ?? null }))
+    }
+    if (changesIn(seen).length === 0) return
     // The first result may rest on stale state. Decide again with reports, secrets and leases that are at least as new as the record.
     await refresh(signal)
-    const next = reconcileIn(clusterOf())
-    if (next === project) return
-    const operations = [lease.guard, ...(next === null ? this.#forgetting(name) : [])]
-    const stored = await store.change(
-      name,
-      (old) => (lease.holds() && isDeepStrictEqual(old, project) ? { project: next, operations } : undefined),
-      { signal },
+    const changes = changesIn(clusterOf())
+    if (changes.length === 0 || !lease.holds()) return
+    const deletions = changes.flatMap(({ old, next }) =>
+      next === null ? [...this.#forgetting(old.name), ...store.keepingDataOf(old)] : [],
     )
-    if (stored !== next) return
-    for (const { text } of eventsBetween(project, next))
-      log.info({ project: name, decision: text }, 'a project was scheduled')
+    if (!(await store.swap(changes, [lease.guard, ...deletions], { signal }))) return
+    for (const { old, next } of changes)
+      for (const { text } of eventsBetween(old, next))
+        log.info({ project: old.name, decision: text }, 'a project was scheduled')
   }
 
   #forgetting(name: string): readonly KvOperation[] {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { groupsOf, nextVersionOf, projectOf } from '../groups/records.ts'
 import type { Project, Rollout, Strategy } from '../project.ts'
 import { versionOf, withVersion } from '../record.ts'
 import type { Version } from '../version.ts'
@@ -14,11 +15,11 @@ export type VersionContent = Pick<Version, 'bundle' | 'shape' | 'images' | 'secr
 /** Adds a version, and begins to roll it out. */
 export function withRollout(
   project: Project,
-  made: Omit<Version, 'number' | 'at'>,
+  made: Omit<Version, 'number' | 'at'> & Partial<Pick<Version, 'number'>>,
   strategy: Strategy,
   cluster: Cluster,
 ): Project {
-  const number = (project.versions.at(-1)?.number ?? 0) + 1
+  const { number = nextVersionOf([project, ...groupsOf(projectOf(project), cluster.projects)]) } = made
   const wasStopped = project.wanted === 'stopped'
   const canRunOld =
     !wasStopped && project.current !== null && whyUnreadable(project, project.current, cluster) === null

@@ -8,6 +8,7 @@ import { type CheckTimes, checkTimesOf } from './health.ts'
 import { checkKeys } from './keys.ts'
 import { checkLabels } from './labels.ts'
 import { load, remarkOf } from './load.ts'
+import { relationsOf, type ServiceRelations } from './relations.ts'
 import { byPlace, type Remark, Remarks } from './remark.ts'
 import { secretsOf } from './secrets.ts'
 import { checkServices } from './services.ts'
@@ -30,15 +31,17 @@ export interface Analysis {
   readonly creatable: readonly string[]
   /** What the health checks of the files say about time. */
   readonly checks: readonly CheckTimes[]
+  readonly relations: ServiceRelations
 }
 
-type Meaning = Pick<Analysis, 'shape' | 'mounted' | 'creatable' | 'checks'>
+type Meaning = Pick<Analysis, 'shape' | 'mounted' | 'creatable' | 'checks' | 'relations'>
 
 const NOTHING: Meaning = {
   shape: { services: [], data: [], secrets: [] },
   mounted: [],
   creatable: [],
   checks: [],
+  relations: { ties: [], dependencies: [], wishes: {} },
 }
 
 /**
@@ -95,7 +98,13 @@ async function meaningOf(
   checkLabels(loaded, remarks, targets)
   const sources = Object.fromEntries(mounted.map(({ volume, source }) => [volume, source]))
   const shape = { services, data: data.items, secrets, ...(mounted.length > 0 && { sources }) }
-  return { shape, mounted, creatable: creatablePaths(volumes), checks: checkTimesOf(loaded) }
+  return {
+    shape,
+    mounted,
+    creatable: creatablePaths(volumes),
+    checks: checkTimesOf(loaded),
+    relations: relationsOf(loaded, others, data.items, remarks),
+  }
 }
 
 function textOf(path: string, bytes: Buffer | null): string | null {

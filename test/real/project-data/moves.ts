@@ -63,7 +63,7 @@ export class Moves {
 
   async set(fields: Partial<Project>): Promise<void> {
     this.#project = { ...this.#project, ...fields }
-    await this.store.change(this.#project.name, () => ({ project: this.#project }), {})
+    await this.store.projects.at(this.#project.name).update(() => this.#project, {})
   }
 
   /** Begins a step, and waits for the answer of the target. */

@@ -97,6 +97,20 @@ const DEPLOY_OPTIONS = {
   placement: Type.Optional(
     Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
   ),
+  services: Type.Optional(
+    Type.Record(
+      Type.String(),
+      Type.Partial(
+        Type.Object({ ...PLACEMENT, standby: Type.Union([Type.Boolean(), text('A host')]) }),
+        exactly,
+      ),
+      {
+        maxProperties: 100,
+        description: 'By service. Each of these services gets a group with its own placement',
+      },
+    ),
+  ),
+  ungroup: Type.Optional(flag('Forget which services earlier deploys have placed')),
   strategy: Type.Optional(StrategySchema),
   standby: Type.Optional(StandbyRequest),
   healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
@@ -184,6 +198,20 @@ export const DeployPlan = Type.Object({
   ),
   survival: Type.Optional(SurvivalPlan),
   backup: Type.Optional(Type.String({ description: 'What the backups of its local data lack' })),
+  groups: Type.Optional(
+    Type.Array(
+      Type.Object({
+        name: Type.String(),
+        services: Names,
+        reasons: Type.Array(text('Why its services stay together')),
+        placement: PlacementSchema,
+        hosts: Names,
+        survival: Type.Optional(SurvivalPlan),
+        backup: Type.Optional(Type.String()),
+      }),
+      { description: 'Of a split project. The fields of the same names above are those of the first group' },
+    ),
+  ),
   adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
   secrets: Names,
   sources: Type.Optional(

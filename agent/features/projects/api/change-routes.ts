@@ -3,8 +3,10 @@ import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { type Static, type TSchema, Type } from 'typebox'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { liveVersions, mountedBy, versionOf } from '../../../../providers/projects/record.ts'
+import { isRemoved, liveVersions, mountedBy, versionOf } from '../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { MoveOrder } from '../../../../providers/projects/schedule/move-command.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
@@ -41,7 +43,11 @@ const changesModule = onFirstUse<typeof import('../../../../providers/projects/d
   import.meta,
   '../../../../providers/projects/data/changes.ts',
 )
+const groupCommands = () => import('../../../../providers/projects/groups/commands.ts')
 const standbyChanges = () => import('./standby-changes.ts')
+
+/** Returns the new record, or those of several groups of its project. */
+type GroupsCommand = (project: Project, cluster: Cluster) => Project | readonly Project[]
 
 const NOTHING = Type.Object({}, { additionalProperties: false })
 const RESPONSES = {
@@ -61,7 +67,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     verb: string,
     summary: string,
     body: Schema,
-    commandFor: (body: Static<Schema>, reply: FastifyReply) => ProjectCommand | Promise<ProjectCommand>,
+    commandFor: (body: Static<Schema>, reply: FastifyReply) => GroupsCommand | Promise<GroupsCommand>,
   ): void =>
     routes.add({
       method: ['POST'],
@@ -84,13 +90,14 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
         ? await (await standbyChanges()).rollbackWithData(context, body, reply)
         : (project, cluster) =>
             deployModule().rolledBack(project, { to: body.to, by: authorOf(reply.request) }, cluster)
-      return (project, cluster) => {
-        const next = requireRunnable(context, project, rolledBack(project, cluster))
-        return followingModule().heldAt(
-          next,
-          next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),
+      const { rolledBackTogether } = await groupCommands()
+      return (project, cluster) =>
+        rolledBackTogether(rolledBack(project, cluster), cluster).map((next) =>
+          followingModule().heldAt(
+            requireRunnable(context, projectAt(context, next.name), next),
+            next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),
+          ),
         )
-      }
     },
   )
   add(
@@ -105,11 +112,8 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     DataRestoreRequest,
     async (body, reply) => (await standbyChanges()).restore(context, body, reply),
   )
-  add(
-    'promote',
-    'Give all requests to the version that waits, and remove the old one.',
-    NOTHING,
-    () => commandsModule().promoted,
+  add('promote', 'Give all requests to the version that waits, and remove the old one.', NOTHING, () =>
+    forAllGroups(commandsModule().promoted, ({ rollout }) => rollout !== null),
   )
   add(
     'scale',
@@ -126,12 +130,11 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     }
     return (project, cluster) => moveCommandModule().moved(project, order, cluster)
   })
-  add('stop', 'Stop all copies, and keep their data.', NOTHING, () => commandsModule().stopped)
-  add(
-    'start',
-    'Start a stopped project, or have copies that have failed try again.',
-    NOTHING,
-    () => commandsModule().started,
+  add('stop', 'Stop all copies, and keep their data.', NOTHING, () =>
+    ofWholeProject(forAllGroups(commandsModule().stopped)),
+  )
+  add('start', 'Start a stopped project, or have copies that have failed try again.', NOTHING, () =>
+    forAllGroups(commandsModule().started),
   )
   routes.add({
     method: 'DELETE',
@@ -142,9 +145,9 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     responses: RESPONSES,
     answer: answering((request, reply) => {
       const withData = deletesVolumes(request)
-      return change(context, reply, (project, cluster) =>
-        commandsModule().removed(project, { withData }, cluster),
-      )
+      const remove: ProjectCommand = (project, cluster) =>
+        commandsModule().removed(project, { withData }, cluster)
+      return change(context, reply, ofWholeProject(forAllGroups(remove, () => true)))
     }),
   })
 }
@@ -153,16 +156,43 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
 export async function change(
   context: ProjectsContext,
   reply: FastifyReply,
-  command: ProjectCommand,
+  command: GroupsCommand,
   isDryRun = false,
 ): Promise<ProjectDetail> {
   const name = nameIn(reply.request)
   const decide = () => {
     const old = projectAt(context, name)
-    const project = command(old, context.clusterOf())
-    return isDryRun || isDeepStrictEqual(project, old) ? { answer: project } : { answer: project, project }
+    const records = [command(old, context.clusterOf())].flat()
+    const groups = isDryRun
+      ? []
+      : records.filter((each) => !isDeepStrictEqual(each, projectAt(context, each.name)))
+    return { answer: records.find((each) => each.name === name) ?? old, groups }
   }
   return detailOf(context, await commit(context, name, decide, operationCall(reply)))
+}
+
+/** Applies a command to the record, and to those other groups of its project that it concerns. */
+function forAllGroups(
+  command: ProjectCommand,
+  concerns = (group: Project): boolean => !isRemoved(group),
+): GroupsCommand {
+  return (project, cluster) =>
+    groupsOf(projectOf(project), cluster.projects)
+      .filter((each) => each.name === project.name || concerns(each))
+      .map((each) => command(each, cluster))
+}
+
+/** Refuses the name of a group, whose user would not expect the others to stop too. */
+function ofWholeProject(command: GroupsCommand): GroupsCommand {
+  return (project, cluster) => {
+    const { name, partOf } = project
+    if (partOf === undefined || !cluster.projects.some((each) => each.name === partOf))
+      return command(project, cluster)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `"${name}" is a group, and this command is for the whole project; name "${partOf}"`,
+    )
+  }
 }
 
 /** Elsewhere a parameter counts by its presence. Here `?volumes=false` must not delete them. */

@@ -165,7 +165,7 @@ export async function deploy(
   // The readers of Compose files are of no use to an agent that never gets a deploy.
   const [{ inquire }, { planOf }, { requireLevel }] = await Promise.all([
     import('../deploy/inquiry.ts'),
-    import('../deploy/plan.ts'),
+    import('../deploy/groups/plan.ts'),
     import('../deploy/checks.ts'),
   ])
   await refresh(context, leaderCall(reply))

@@ -12,7 +12,7 @@ const SERVICES = new Collector(
   perPart(({ contributions }) => {
     const all = contributions.map(({ instance: { service } }) => ({
       service: service.name,
-      project: service.labels?.[LABELS.project],
+      project: service.labels?.[LABELS.partOf] ?? service.labels?.[LABELS.project],
     }))
     const named = all.filter(({ project }) => project !== undefined)
     return [...new Map(named.map((each) => [`${each.project} ${each.service}`, each])).values()]

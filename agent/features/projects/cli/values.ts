@@ -1,31 +1,16 @@
 import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
+import { parseCopies, parseHosts } from '../../../../providers/projects/placement-text.ts'
 import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
 
-const COPIES_MAX = 100
-
-/** `any`, `n1,n2` or `meta.zone=attic,meta.disk=ssd`. @throws InvalidArgumentError, like all functions here */
+/** As `parseHosts`. @throws InvalidArgumentError, like all functions here */
 export function hosts(value: string): HostSelector {
-  if (value === 'any') return { kind: 'any' }
-  const parts = value.split(',').map((part) => part.trim())
-  if (parts.every((part) => /^[^=\s]+$/.test(part) && part !== 'any'))
-    return { kind: 'nodes', nodes: [...new Set(parts)] }
-  const pairs = parts.map((part) => /^meta\.([^=]+)=(.+)$/.exec(part) ?? [])
-  const meta = Object.fromEntries(pairs.map(([, key, text]) => [key, text]))
-  if (pairs.some((pair) => pair.length === 0))
-    throw new InvalidArgumentError('It must be any, names such as n1,n2, or pairs such as meta.zone=attic.')
-  if (Object.keys(meta).length < pairs.length)
-    throw new InvalidArgumentError('A host must have all these pairs, so each key may occur once.')
-  return { kind: 'meta', meta }
+  return valid(parseHosts(value))
 }
 
-/** `3` or `2..5`. */
+/** As `parseCopies`. */
 export function copies(value: string): Placement['copies'] {
-  const [, least, most = least] = /^(\d+)(?:\.\.(\d+))?$/.exec(value) ?? []
-  const [min, max] = [Number(least), Number(most)]
-  if (min >= 1 && min <= max && max <= COPIES_MAX) return { min, max }
-  const instead = max === 0 ? ' For none, use `constellation projects stop`.' : ''
-  throw new InvalidArgumentError(`It must be a number 1-${COPIES_MAX}, or a range such as 2..5.${instead}`)
+  return valid(parseCopies(value))
 }
 
 /** A whole number within bounds. */
@@ -53,4 +38,9 @@ export function absolutePaths(value: string, earlier: readonly string[] = []): s
   throw new InvalidArgumentError(
     'It must be an absolute path. Volumes and relative folders are always copied.',
   )
+}
+
+function valid<T extends object>(parsed: T | string): T {
+  if (typeof parsed === 'string') throw new InvalidArgumentError(parsed)
+  return parsed
 }

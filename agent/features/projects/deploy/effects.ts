@@ -1,5 +1,6 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { serviceOf } from '../../../../providers/projects/data/changes.ts'
+import { restartsWithOtherGroup } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
@@ -40,7 +41,7 @@ export function serviceEffects(
   const effectOf = ({ name, isJob, stopsFirst, reliesOn = [] }: ServiceShape): Effect => {
     const before = running?.shape.services.find((each) => each.name === name)
     if (running?.number === version.number) return effect('unchanged', 'keeps running')
-    if (isJob) return effect('run', 'runs to its end on each host')
+    if (isJob) return effect('run', version.shape.split ? 'runs to its end' : 'runs to its end on each host')
     if (before === undefined && !isAdopted) return effect('start', 'starts')
     const why = before === undefined ? 'plain Compose runs it now' : changed?.get(name)
     if (why === undefined) {
@@ -93,6 +94,8 @@ function changedServices(
     else if (shapeOf(running, name)?.setsOwners !== shapeOf(next, name)?.setsOwners)
       changed.set(name, 'its secrets and configs get their owners and modes')
     else if (secret !== undefined) changed.set(name, `the secret "${secret}" has changed`)
+    else if (restartsWithOtherGroup(next.shape, name))
+      changed.set(name, 'it is tied to a service of another group')
   }
   // The loop also meets the entries that it adds.
   for (const other of changed.keys()) {

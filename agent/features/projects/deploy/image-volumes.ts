@@ -41,7 +41,7 @@ export function dataRemarks(
   })
   const changes = old && before && dataChanges(layoutOf(before), layoutOf(version), old.homes)
   const local = knownItems(inquiry, version).flatMap(({ key, scope }) => (scope === 'local' ? [key] : []))
-  const conflict = whyNotWithData(next.rollout?.placementAfter ?? next.placement, local)
+  const conflict = whyNotWithData(next.rollout?.placementAfter ?? next.placement, local, version.shape)
   const unseen = version.shape.services
     .filter(({ name, image }) => image in version.images && !declaredVolumes(inquiry, version, name))
     .map(({ name }) => `"${name}"`)

@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
+import type { FormedGroup } from '../../../../providers/projects/groups/forming.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, versionOf } from '../../../../providers/projects/record.ts'
+import { versionOf } from '../../../../providers/projects/record.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
 import { isolated, isolationOf } from '../../../../providers/projects/spec/isolation.ts'
@@ -13,8 +15,10 @@ import { badRequest } from '../../../http/base/errors.ts'
 import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { FromSource } from './from-source.ts'
+import { inquireGroups, mayBeSplit } from './groups/inquiry.ts'
 import { outlinesOf, type ServiceOutline } from './outline.ts'
 import { inquireStandby, type StandbyInquiry } from './standby-inquiry.ts'
+import { surveyFor } from './survey.ts'
 
 /** What files, registries and hosts say about a deploy. Asking takes long, so it is done once, however often the write is tried. */
 export interface DeployInquiry {
@@ -34,6 +38,10 @@ export interface DeployInquiry {
   /** Null if the record says where the data are, or nothing is to be found. */
   readonly survey: DataSurvey | null
   readonly standby: StandbyInquiry
+  /** If the project is or was split: the same for each of its records, the main one first. The plan then goes by those. */
+  readonly groups?: readonly DeployInquiry[]
+  /** Of one such record: its group in the new version. */
+  readonly group?: FormedGroup | undefined
 }
 
 /** Changes nothing. @throws HttpError 400 for a confirmation of other images; the reason of the signal */
@@ -48,26 +56,28 @@ export async function inquire(
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
   const running = current && context.store.bundle(current.bundle)
-  const where = { signal, ...(request.folder !== undefined && { folder: request.folder }) }
+
+  const maySplit = mayBeSplit(context, name, request, analysis)
   const [pinned, survey] = await Promise.all([
-    pin(context, old, request, shape, signal),
-    shape.services.length > 0 && mayFindData(old, shape) ? context.survey(name, shape, where) : null,
+    pin(context, old, maySplit ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, signal),
+    surveyFor(context, name, shape, request, signal),
   ])
-  const images = [pinned.images, current?.images ?? {}].flatMap((each) => Object.entries(each))
+  const images = [
+    pinned.images,
+    ...groupsOf(name, context.store.projects.values.values()).map(
+      (each) => versionOf(each, each.current)?.images ?? {},
+    ),
+  ].flatMap((each) => Object.entries(each))
   const volumes = await context.volumesOf(images, signal)
-  // Gossip does not say that a host runs projects while its engine is down, nor once the host is forgotten.
-  const { nodes } = context.clusterOf()
-  const unasked = context
-    .projectHosts()
-    .filter((host) => !nodes.some((node) => node.name === host && node.platform !== null))
-  return {
-    ...{ name, request, from, analysis, pinned, volumes },
-    survey: survey && { ...survey, silent: [...new Set([...survey.silent, ...unasked])].sort() },
-    standby: await inquireStandby(context, name, request, survey, signal),
+  const inquiry = {
+    ...{ name, request, from, analysis, pinned, volumes, survey },
+
     bundle: randomUUID(),
     outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name) : new Map(),
     before: running ? { bundle: current.bundle, outlines: await outlinesOf(running, name) } : null,
   }
+  if (maySplit) return inquireGroups(context, inquiry, signal)
+  return { ...inquiry, standby: await inquireStandby(context, name, request, survey, signal) }
 }
 
 /** The name of the stored bundle of a project that equals that of the request; null if there is none. */
@@ -91,11 +101,6 @@ function withIsolationOf(old: Project | undefined, analysis: Analysis): Analysis
     remedy: 'for an ordinary project, deploy under a new name',
   }
   return { ...analysis, shape: isolated(analysis.shape, isolation), notes: [...analysis.notes, note] }
-}
-
-function mayFindData(old: Project | undefined, shape: ProjectShape): boolean {
-  if (old === undefined || isRemoved(old) || old.current === null) return true
-  return !modeOf(old).hasLocalData && shape.data.some(({ scope }) => scope === 'local')
 }
 
 async function pin(

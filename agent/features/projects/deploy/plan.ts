@@ -4,7 +4,7 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { MORE_ADDRESSES, type Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
-import { deployed } from '../../../../providers/projects/schedule/deploy.ts'
+import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
 import { DEFAULT_PLACEMENT } from '../../../../providers/projects/schedule/placement-change.ts'
 import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { packed } from '../../../../providers/projects/spec/bounds.ts'
@@ -34,18 +34,24 @@ import { standbyTermsOf, survivalOf } from './survival.ts'
 /** Each node watches all records, and the scheduler looks at each in every step. */
 export const PROJECTS_MAX = 256
 
-/** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
-export function planOf(
+/** As `planOf`, for one record. */
+export function planOfRecord(
   context: ProjectsContext,
   inquiry: DeployInquiry,
   by: string,
+  group?: Deploy['group'],
 ): WriteDecision<DeployPlan> {
   const { name, request, analysis } = inquiry
   const cluster = context.clusterOf()
   const old = context.store.projects.values.get(name) ?? null
-  const stored = storedBundle(context, old, request)
+  // The main group stores the bundle for all.
+  const stored =
+    group?.partOf === undefined
+      ? storedBundle(context, old, request)
+      : (storedBundle(context, context.store.projects.values.get(group.partOf) ?? null, request) ??
+        inquiry.bundle)
   const bundle = stored ?? inquiry.bundle
-  const made = changeOf(context, inquiry, { old, bundle, by }, cluster)
+  const made = changeOf(context, inquiry, { old, bundle, by, group }, cluster)
   const change = 'next' in made ? made : null
   const remarks = change && remarksOf(inquiry, change, cluster)
   const bytes =
@@ -82,7 +88,12 @@ export function planOf(
 function changeOf(
   context: ProjectsContext,
   inquiry: DeployInquiry,
-  { old, bundle, by }: { readonly old: Project | null; readonly bundle: string; readonly by: string },
+  {
+    old,
+    bundle,
+    by,
+    group,
+  }: { readonly old: Project | null; readonly bundle: string } & Pick<Deploy, 'by' | 'group'>,
   cluster: Cluster,
 ): DeployChange | { readonly refusals: readonly Refusal[] } {
   const {
@@ -95,7 +106,7 @@ function changeOf(
   } = inquiry
   const refusal = (message: string, remedy = '') => ({ refusals: [{ where: null, message, remedy }] })
   // Both have a refusal already.
-  if (shape.services.length === 0 || !hasHosts(context)) return { refusals: [] }
+  if ((shape.services.length === 0 && group === undefined) || !hasHosts(context)) return { refusals: [] }
   if (context.store.projects.unreadable.has(name))
     return refusal(`this release cannot read the record of "${name}"`, 'upgrade this node')
   if (old === null && cluster.projects.length >= PROJECTS_MAX)
@@ -108,6 +119,7 @@ function changeOf(
     name,
     content: { bundle, shape, images, secrets },
     by,
+    group,
     cause: causeOf(inquiry),
     placement,
     strategy,

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -21,6 +22,8 @@ export interface WriteDecision<Answer> {
   readonly answer: Answer
   /** The new record of the project that the write is about. */
   readonly project?: Project
+  /** The new records of other groups of that project. */
+  readonly groups?: readonly Project[]
   readonly operations?: readonly KvOperation[]
 }
 
@@ -29,7 +32,7 @@ export interface WriteDecision<Answer> {
  * lost race.
  *
  * These writes follow one another, because each changes one shared key by compare-and-set. So a deploy never names a secret or a
- * bundle that is being removed, and two deploys cannot pass a bound together. The scheduler only competes for the key of `project`.
+ * bundle that is being removed, and two deploys cannot pass a bound together. The scheduler only competes for the keys of `project` and its groups.
  * @param sources must not change between the decision and the write
  * @throws ProjectError `PRJ_BUSY`; ConsensusError as `read` and `propose`; what `decide` throws
  */
@@ -41,22 +44,28 @@ export async function commit<Answer>(
   sources: readonly string[] = [],
 ): Promise<Answer> {
   const { client, store, keys } = records
-  const [revisionKey, projectKey] = [`${keys.backedUp}revision`, store.prefixes.projects + project]
+  const revisionKey = `${keys.backedUp}revision`
+  const keyOf = (name: string): string => store.prefixes.projects + name
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { view } = await client.read('consistent', call)
-    const [revisionIndex = 0, projectIndex = 0] = [revisionKey, projectKey].map(
-      (key) => view.kvGet(key)?.modifyIndex,
+    const revisionIndex = view.kvGet(revisionKey)?.modifyIndex ?? 0
+    // A group that this node does not know yet gets the index 0, which fails the attempt.
+    const indexes = new Map(
+      recordNamesOf(store, project).map((name) => [name, view.kvGet(keyOf(name))?.modifyIndex]),
     )
     const checks = sources
       .map(records.sources.keyOf)
       .map((key) => unchanged(key, view.kvGet(key)?.modifyIndex))
     await refresh(records, call)
     const decision = decide()
+    const written = [decision.project ?? [], decision.groups ?? []].flat()
     const operations = [
-      ...(decision.project ? [swap(projectKey, projectIndex, JSON.stringify(decision.project))] : []),
+      ...written.map((each) => swap(keyOf(each.name), indexes.get(each.name) ?? 0, JSON.stringify(each))),
       ...(decision.operations ?? []),
     ]
     if (operations.length === 0) return decision.answer
+    for (const [name, index] of written.length > 0 ? indexes : [])
+      if (!written.some((each) => each.name === name)) checks.push(unchanged(keyOf(name), index))
     operations.unshift(swap(revisionKey, revisionIndex, randomUUID()), ...checks)
     if (!(await client.propose({ type: 'kv.txn', operations }, call)).ok) continue
     await refresh(records, call).catch(() => {
@@ -96,6 +105,14 @@ export async function isCurrent(records: ProjectRecords, call: CallOptions): Pro
       () => true,
       () => false,
     )
+}
+
+function recordNamesOf({ projects }: ProjectStore, name: string | null): readonly string[] {
+  if (name === null) return []
+  return [
+    name,
+    ...groupsOf(projects.values.get(name)?.partOf ?? name, projects.values.values()).map((each) => each.name),
+  ]
 }
 
 function unchanged(key: string, index = 0): KvOperation {

@@ -13,8 +13,8 @@ import type { ProjectsContext } from '../api/context.ts'
 import { refusalText } from '../api/requests.ts'
 import { requireLevel } from '../deploy/checks.ts'
 import { type FromSource, requestFrom } from '../deploy/from-source.ts'
+import { planOf } from '../deploy/groups/plan.ts'
 import { type DeployInquiry, inquire, storedBundle } from '../deploy/inquiry.ts'
-import { planOf } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 
 /** They lie in the record of the project. */
@@ -53,8 +53,12 @@ export async function attempt(
     const now = dueOf(context, name)
     if (now?.revision.id !== revision.id || !isDeepStrictEqual(now.project.follows, project.follows))
       return { answer: null }
-    const { project: next, operations = [] } = outcomeOf(context, now.project, revision.id, examined)
-    return { answer: next, project: next, operations: [guard, ...operations] }
+    const {
+      project: next,
+      groups = [],
+      operations = [],
+    } = outcomeOf(context, now.project, revision.id, examined)
+    return { answer: next, project: next, groups, operations: [guard, ...operations] }
   }
   return commit(context, name, decide, { signal }, [source.name])
 }
@@ -92,7 +96,7 @@ function outcomeOf(
   project: Followed,
   revision: string,
   examined: DeployInquiry | ProjectError | SourceError,
-): { readonly project: Project; readonly operations?: readonly KvOperation[] } {
+): { readonly project: Project } & Pick<WriteDecision<null>, 'groups' | 'operations'> {
   const { nowMs } = context.clusterOf()
   const { follows } = project
   const refused = (refusals: readonly string[], isFinal: boolean) => ({
@@ -103,12 +107,17 @@ function outcomeOf(
     const taken = { revision, refusals: [examined.message], retryAtMs: nowMs + UNREAD_RETRY_MS }
     return { project: { ...project, follows: { ...follows, taken } } }
   }
-  const { request, analysis, pinned, from } = examined
+  const { request, analysis, pinned, from } = examined.groups?.[0] ?? examined
   const bundle = storedBundle(context, project, request) ?? ''
   if (isRepeated(project, { bundle, shape: analysis.shape, images: pinned.images, secrets: {} }))
     return { project: withTaken(project, follows, revision, follows.version) }
   const by = from?.revision.cause === 'fetch' ? `source ${follows.source}` : (from?.revision.by ?? '')
-  const { answer: plan, project: next = project, operations = [] } = planOf(context, examined, by)
-  if (plan.refusals.length === 0) return { project: next, operations }
+  const {
+    answer: plan,
+    project: next = project,
+    groups = [],
+    operations = [],
+  } = planOf(context, examined, by)
+  if (plan.refusals.length === 0) return { project: next, groups, operations }
   return refused(plan.refusals.map(refusalText), analysis.refusals.length > 0)
 }

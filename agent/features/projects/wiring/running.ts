@@ -66,6 +66,11 @@ export function setUpRunning(
       isSuperseded: () => client.status().supersededBy !== null,
       traffic: createTraffic(host),
       onSecretsKnown: (project) => source.remask(project),
+      dependencyFacts: () => ({
+        projects: [...store.projects.values.values()],
+        reportsOf: (name) => store.reportsOf(name),
+        nodes: host.membership.members().map(({ name, status }) => ({ name, isAlive: status === 'alive' })),
+      }),
       isServedElsewhere: (project) => isServedElsewhere(host, store, project),
     },
     () => {

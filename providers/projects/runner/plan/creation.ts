@@ -14,13 +14,15 @@ export interface HostBindings {
   readonly labels: Readonly<Record<string, string>>
   /** For each service whose namespaces or mounts the container shares, the id of a container of that service. */
   readonly joined: ReadonlyMap<string, string>
+  /** The number of the copy, if it belongs to a group. */
+  readonly copyNumber?: number | undefined
 }
 
 /**
  * Returns the value of `LABELS.inputs`: a digest of everything that a service's container is created from. A container with the same
  * digest can be reused.
  */
-export function inputsOf(service: ServicePlan, { places, labels, joined }: HostBindings): string {
+export function inputsOf(service: ServicePlan, { places, labels, joined, copyNumber }: HostBindings): string {
   const data = [...service.data, ...imageVolumes(service, places)]
   return digestOf(
     service.inputs,
@@ -28,6 +30,7 @@ export function inputsOf(service: ServicePlan, { places, labels, joined }: HostB
     data.map(({ key, volume }) => places[key] ?? { volume: volume?.name }),
     labels,
     service.joins.map((name) => joined.get(name)),
+    ...ownNamesOf(service, copyNumber),
   )
 }
 
@@ -88,7 +91,7 @@ export function creationOf(
   }
   const whole = {
     ...withContainers(definition, joined),
-    ...withUsualNames(project, service),
+    ...withUsualNames(plan.version.shape.split?.project ?? project, service, bindings.copyNumber),
     scale,
     volumes: [...(definition.volumes ?? []), ...data],
     labels: { ...definition.labels, ...labels, ...ours },
@@ -100,14 +103,28 @@ export function creationOf(
  * Adds network aliases such as PROJECT-SERVICE-1. Other containers may use that name, but the number in the real name grows with each
  * update.
  */
-function withUsualNames(project: string, { name, replicas, definition }: ServicePlan): Partial<ModelService> {
+function withUsualNames(
+  project: string,
+  service: ServicePlan,
+  copyNumber: number | undefined,
+): Partial<ModelService> {
+  const { name, replicas, definition } = service
   if (definition.networks === undefined) return {}
   const usual = Array.from({ length: replicas }, (_, at) => `${project}-${name}-${at + 1}`)
+  const own = ownNamesOf(service, copyNumber)
+  const hostname = replicas === 1 && !definition.hostname && !definition.uts && own[0]
   const entries = Object.entries(definition.networks).map(([key, network]) => [
     key,
-    { ...network, aliases: [...(network?.aliases ?? []), ...usual] },
+    { ...network, aliases: [...(network?.aliases ?? []), ...usual, ...own] },
   ])
-  return { networks: Object.fromEntries(entries) }
+  return { networks: Object.fromEntries(entries), ...(hostname && { hostname }) }
+}
+
+/** Returns the name that tells this copy of a service from the others. Only the services of a split version have one. */
+function ownNamesOf({ name, definition }: ServicePlan, copyNumber: number | undefined): readonly string[] {
+  return copyNumber !== undefined && definition.labels?.[LABELS.partOf]
+    ? [`${name.slice(0, 59)}-${copyNumber}`]
+    : []
 }
 
 /** Returns mounts for the `VOLUME`s of a service's image that have a known location and that the Compose file does not mount. */

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { byKey } from '../../../../runtime/text.ts'
 import { ProjectError } from '../../errors.ts'
+import { restartsWithOtherGroup } from '../../groups/records.ts'
+import { LABELS } from '../../project.ts'
 import type { Version } from '../../version.ts'
 import { digestOf, type PlacedFiles } from '../folders.ts'
 import type { Model, ModelNetwork, ModelService } from './model.ts'
@@ -71,7 +73,8 @@ export function planOf(model: Model, version: Version, sources: MountSources): V
   const planned = new Map<string, ServicePlan>()
   const visit = (name: string, path: readonly string[]): void => {
     const service = model.services[name]
-    if (service === undefined || planned.has(name)) return
+    const isOfOtherGroup = version.shape.split && !version.shape.services.some((each) => each.name === name)
+    if (service === undefined || planned.has(name) || isOfOtherGroup) return
     if (path.includes(name)) throw refusal(name, 'depends on itself')
     for (const other of [...Object.keys(service.depends_on ?? {}), ...joinsOf(service)])
       visit(other, [...path, name])
@@ -107,6 +110,9 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
   const definition: ModelService = {
     ...Object.fromEntries(passed),
     ...linked(name, service, model),
+    ...(version.shape.split && {
+      labels: { ...service.labels, [LABELS.partOf]: version.shape.split.project },
+    }),
     ...(Object.keys(deploy).length > 0 && { deploy }),
     image,
     pull_policy: 'never',
@@ -132,7 +138,7 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
       service.container_name,
       Object.keys(service.networks ?? {}).map((key) => model.networks?.[key]),
       needed.filter(({ restart }) => restart).map(({ plan }) => plan.inputs),
-      shape.isJob ? version.number : null,
+      shape.isJob || restartsWithOtherGroup(version.shape, name) ? version.number : null,
     ),
     replicas: service.scale ?? replicas ?? 1,
     containerName: service.container_name ?? null,

@@ -124,11 +124,11 @@ export class Versions {
         store.secretValue(revision) ?? unreadable(`the secret "${name}"`),
       ]),
     )
-    this.#secrets.add(id, await secretsInBundle(bundle, this.#project))
+    this.#secrets.add(id, await secretsInBundle(bundle, this.#nameIn(version)))
     const model = await this.#config(version, bundle, signal)
     const variables = await this.#variablesOf(model, version, bundle, signal)
     const folderOf = (source: string): string => this.#with.mounts.folderOf(source)
-    const plan = planOf(isolatedModel(model, this.#project, version.shape, folders.source), version, {
+    const plan = planOf(isolatedModel(model, this.#nameIn(version), version.shape, folders.source), version, {
       bundle,
       folders,
       folderOf,
@@ -161,6 +161,11 @@ export class Versions {
     return fieldsOf(filled['x-constellation-values']) as Readonly<Record<string, string>>
   }
 
+  /** All groups read the files under the name of their project, which is in the names of networks and in `COMPOSE_PROJECT_NAME`. */
+  #nameIn({ shape }: Version): string {
+    return shape.split?.project ?? this.#project
+  }
+
   #config(version: Version, bundle: Bundle, signal: AbortSignal, override?: string): Promise<Model> {
     const { folders } = this.#with
     const files = [
@@ -168,7 +173,14 @@ export class Versions {
       ...(override ? ['-'] : []),
     ]
     const call = {
-      args: ['-p', this.#project, ...files.flatMap((path) => ['--file', path]), 'config', '--format', 'json'],
+      args: [
+        '-p',
+        this.#nameIn(version),
+        ...files.flatMap((path) => ['--file', path]),
+        'config',
+        '--format',
+        'json',
+      ],
       cwd: folders.source,
       variables: bundle.variables,
       input: override ?? '',

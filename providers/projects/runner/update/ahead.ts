@@ -39,7 +39,13 @@ export async function createContainersAhead(
   await ifPossible(context, plan, signal, async () => {
     const places = await context.openData(plan.version, signal)
     await renewNetworks(context, plan, UNATTENDED, signal)
-    const bindings = { project: name, places, labels: context.fenceLabels, joined: new Map() }
+    const bindings = {
+      project: name,
+      places,
+      labels: context.fenceLabels,
+      joined: new Map(),
+      copyNumber: context.copyNumber,
+    }
     const scales = new Map(services.map((each) => [each, each.replicas]))
     await createContainers(context, { plan, bindings }, scales, signal)
     const created = (await containers.list(signal)).filter(({ inputs }) => inputs !== null)

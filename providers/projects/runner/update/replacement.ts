@@ -8,6 +8,7 @@ import type { StopNotices } from '../networks/networks.ts'
 import { type HostBindings, inputsOf } from '../plan/creation.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { createContainers } from './creating.ts'
+import { hasJobCompleted } from './other-hosts.ts'
 import { awaitKept, prove } from './trial.ts'
 
 /** The containers that one service of one version is to have. */
@@ -64,6 +65,10 @@ export class Replacement {
     this.containers = this.#among(all)
     const isJoined = plan.services.some(({ joins }) => joins.includes(service.name))
     if (context.saved.now.done.includes(this.inputs) && (this.containers.length > 0 || !isJoined)) return
+    if (await hasJobCompleted(context, this.#goal, tell, signal)) {
+      this.containers = []
+      return
+    }
     if (this.containers.length < service.replicas) {
       const scale = this.#othersIn(all).length + service.replicas
       await createContainers(context, this.#goal, new Map([[service, scale]]), signal)

@@ -9,6 +9,7 @@ import { stopsFirst } from '../decisions.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
+import { awaitOtherGroups } from './other-hosts.ts'
 import { Replacement, type UpdateProgress } from './replacement.ts'
 import { awaitKept } from './trial.ts'
 
@@ -25,6 +26,8 @@ export interface UpdateTarget {
   readonly beside: (OpenedVersion & { readonly percent: number }) | null
   readonly isRepair: boolean
   readonly tell: (text: string) => void
+  /** Called when `CopyContext.progress` has changed. */
+  readonly onChange: () => void
 }
 
 interface Milestones {
@@ -160,6 +163,16 @@ export class CopyUpdate {
     await this.#retire(old, signal)
     // Only now can a dependent be sure that the name of the service leads to the new version.
     this.#milestones.get(name)?.serving.resolve()
+    this.#announce(service, 'ready', signal)
+  }
+
+  /** Reports how far a service is, if other hosts may wait for it. */
+  #announce({ name, isJob }: ServicePlan, state: 'started' | 'ready', signal: AbortSignal): void {
+    const { split } = this.#target.main.plan.version.shape
+    if (split === undefined || signal.aborted || !(isJob || split.dependencies.some(({ on }) => on === name)))
+      return
+    this.#context.progress.set(name, state)
+    this.#target.onChange()
   }
 
   async #main(service: ServicePlan, isRunning: boolean, trials: AbortSignal, signal: AbortSignal) {
@@ -176,10 +189,13 @@ export class CopyUpdate {
       // become healthy, as when it answers on that service's port.
       if (mustBeReady || (isRunning && !isJoined)) await abortable(serving.promise, trials)
     }
+    if (!this.#target.isRepair)
+      await awaitOtherGroups(this.#context, this.#target, service.name, isRunning, trials)
     if (isRunning) await this.#awaitAddresses(service, trials)
     const replacement = this.#replacement(service, this.#target.main, null, joined)
     await replacement.start(trials)
     this.#milestones.get(service.name)?.started.resolve(replacement.containers)
+    this.#announce(service, 'started', signal)
     await replacement.prove(trials)
     for (const { serving } of needs) await abortable(serving.promise, trials)
     this.hasSwitched ||= this.#progress.started.has(service.name) && !service.isJob
@@ -190,6 +206,8 @@ export class CopyUpdate {
   /** Containers start one at a time, so a service for which others wait, such as a database, goes first and gets ready meanwhile. */
   async #awaitUrgentStarts(service: ServicePlan, trials: AbortSignal): Promise<void> {
     const { plan } = this.#target.main
+    // A service of a group may be waiting for another host, which in turn waits for this one.
+    if (plan.version.shape.split !== undefined) return
     const urgent = plan.services.filter((each) => each.after.length === 0 && isAwaited(plan, each))
     if (urgent.includes(service)) return
     await abortable(
@@ -222,7 +240,13 @@ export class CopyUpdate {
   ) {
     const context = this.#context
     const labels = context.fenceLabels
-    const bindings = { project: context.name, places: opened.places, labels, joined }
+    const bindings = {
+      project: context.name,
+      places: opened.places,
+      labels,
+      joined,
+      copyNumber: context.copyNumber,
+    }
     const goal = {
       plan: opened.plan,
       service,

@@ -1,0 +1,179 @@
+import { ProjectError } from '../../../../../providers/projects/errors.ts'
+import { formGroups, type GroupingFacts } from '../../../../../providers/projects/groups/forming.ts'
+import { dataOfGroup, groupsOf, isSplit, splitOf } from '../../../../../providers/projects/groups/records.ts'
+import { emptyShapeOf, shapeOfGroup, splitShapeOf } from '../../../../../providers/projects/groups/shapes.ts'
+import {
+  flagsOfGroups,
+  type GroupFlags,
+  newWishes,
+  type PlannedGroup,
+} from '../../../../../providers/projects/groups/wishes.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
+import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
+import type { Analysis } from '../../../../../providers/projects/spec/analyse.ts'
+import type { ProjectShape } from '../../../../../providers/projects/version.ts'
+import { abridged } from '../../../../../runtime/text.ts'
+import type { DeployRequest } from '../../api/answers.ts'
+import type { ProjectsContext } from '../../api/context.ts'
+import type { DeployInquiry } from '../inquiry.ts'
+import { inquireStandby } from '../standby-inquiry.ts'
+import { surveyFor } from '../survey.ts'
+
+type WholeInquiry = Omit<DeployInquiry, 'standby'>
+
+/** Tells whether a deploy has to deal with groups, even if only to join them. */
+export function mayBeSplit(
+  { store }: ProjectsContext,
+  name: string,
+  request: DeployRequest,
+  { relations, shape }: Analysis,
+): boolean {
+  if (shape.services.length === 0) return false
+  return (
+    Object.keys({ ...relations.wishes, ...request.services }).length > 0 ||
+    groupsOf(name, store.projects.values.values()).some(isSplit) ||
+    store.formerGroups.values.values().some(({ project }) => project === name)
+  )
+}
+
+/** Divides a project, and asks the hosts about each group. What keeps it from being divided becomes a refusal. */
+export async function inquireGroups(
+  context: ProjectsContext,
+  whole: WholeInquiry,
+  signal: AbortSignal,
+): Promise<DeployInquiry> {
+  const { analysis } = whole
+  const base = { ...whole, standby: { id: '' } }
+  try {
+    const groups = partsOf(context, whole).map(async (part): Promise<DeployInquiry> => {
+      const survey = await surveyFor(context, part.name, part.analysis.shape, part.request, signal)
+      return {
+        ...part,
+        survey,
+        standby: await inquireStandby(context, part.name, part.request, survey, signal),
+      }
+    })
+    return { ...base, groups: await Promise.all(groups) }
+  } catch (error) {
+    if (!(error instanceof ProjectError)) throw error
+    // Without services the plan has only its refusals.
+    const shape = { ...analysis.shape, services: [] }
+    return {
+      ...base,
+      analysis: {
+        ...analysis,
+        shape,
+        refusals: [...analysis.refusals, { where: '', message: error.message, remedy: '' }],
+      },
+    }
+  }
+}
+
+function partsOf(context: ProjectsContext, whole: WholeInquiry): readonly WholeInquiry[] {
+  const { name: project, request, analysis, pinned } = whole
+  const records = groupsOf(project, context.store.projects.values.values())
+  const living = records.filter((each) => !isRemoved(each))
+  const before = living[0] && splitOf(living[0])
+  const wishes = newWishes(before?.declared ?? {}, analysis.relations.wishes, request.services ?? {})
+  requireServices(analysis.shape, wishes.keys())
+  const earlier = request.ungroup ? [] : (before?.groups.flatMap(({ placed }) => placed) ?? [])
+  const groups = formGroups({
+    project,
+    shape: analysis.shape,
+    ties: analysis.relations.ties,
+    placed: [...wishes.keys(), ...earlier],
+    stored: storedData(context, whole, records),
+    before: before?.groups ?? [],
+  })
+  const split = splitShapeOf(project, groups, analysis.relations, pinned.images)
+  const planned = groups.map(
+    (group): PlannedGroup => ({
+      ...group,
+      shape: shapeOfGroup(analysis.shape, split, group.name),
+      old: records.find(({ name }) => name === group.name),
+      origin: living.find((each) =>
+        liveVersions(each)[0]?.shape.services.some(({ name }) => group.services.includes(name)),
+      ),
+    }),
+  )
+  const general = { placement: request.placement ?? {}, standby: request.standby ?? {} }
+  const flags = planned.length === 0 ? new Map([[project, general]]) : flagsOfGroups(planned, wishes, general)
+  const shapes = new Map([
+    [project, analysis.shape],
+    ...living
+      .filter(({ partOf }) => partOf)
+      .map(({ name }) => [name, emptyShapeOf(project, analysis.shape)] as const),
+    ...planned.map(({ name, shape }) => [name, shape] as const),
+  ])
+  const healthyWithinMs = request.healthyWithinMs ?? living[0]?.healthyWithinMs
+  const shared = { ...whole, request: { ...request, ...(healthyWithinMs && { healthyWithinMs }) } }
+  return [...shapes].map(([name, shape]) => ({
+    ...partOf(shared, name, shape, flags.get(name)),
+    group: groups.find((each) => each.name === name),
+  }))
+}
+
+/** Returns what concerns one record. Only the main one follows a source, and has the remarks about the files. */
+function partOf(
+  whole: WholeInquiry,
+  name: string,
+  shape: ProjectShape,
+  flags: GroupFlags | undefined,
+): WholeInquiry {
+  const { request, analysis, pinned, outlines } = whole
+  const isUsed = (image: string): boolean => shape.services.some((each) => each.image === image)
+  const filledFolders = (request.filledFolders ?? []).filter(({ key }) =>
+    shape.data.some((item) => item.key === key),
+  )
+  return {
+    ...whole,
+    name,
+    from: name === whole.name ? whole.from : null,
+    request: { ...request, placement: {}, standby: {}, ...flags, filledFolders } as DeployRequest,
+    analysis: { ...analysis, shape, ...(name !== whole.name && { refusals: [], notes: [], checks: [] }) },
+    outlines: new Map(
+      [...outlines].filter(([service]) => shape.services.some((each) => each.name === service)),
+    ),
+    pinned: {
+      ...pinned,
+      images: Object.fromEntries(Object.entries(pinned.images).filter(([image]) => isUsed(image))),
+      refusals: pinned.refusals.filter(({ image }) => isUsed(image)),
+    },
+  }
+}
+
+/** Lists the data that exist. Those of plain Compose, or of a removed project that was not split, belong to the main group. */
+function storedData(
+  { store }: ProjectsContext,
+  { name, survey, analysis }: WholeInquiry,
+  records: readonly Project[],
+): GroupingFacts['stored'] {
+  const known = [
+    ...records.map(dataOfGroup),
+    ...store.formerGroups.values.values().filter(({ project }) => project === name),
+  ]
+  // Any group finds a path of the host or an external volume, unless a pool has taken it in.
+  const isFixed = (key: string): boolean =>
+    key.startsWith('path:') || analysis.shape.data.some((item) => item.key === key && item.volume?.isExternal)
+  const outside = [...(survey?.homes ?? []), ...(survey?.outdated ?? [])].flatMap(({ places }) =>
+    Object.keys(places),
+  )
+  const found = [
+    ...outside.filter((key) => !isFixed(key) || survey?.plain.length),
+    ...Object.keys(survey?.pool?.places ?? {}),
+  ]
+  const all = [...known, { name, keys: found.filter((key) => !known.some(({ keys }) => keys.includes(key))) }]
+  return [...Map.groupBy(all, (each) => each.name)]
+    .map(([group, same]) => ({ name: group, keys: same.flatMap(({ keys }) => keys) }))
+    .filter(({ keys }) => keys.length > 0)
+}
+
+function requireServices({ services }: ProjectShape, asked: Iterable<string>): void {
+  const names = services.map(({ name }) => name)
+  for (const name of asked)
+    if (!names.includes(name))
+      throw refused(
+        `there is no service ${JSON.stringify(name)} to place; the files have ${abridged(names, 10)}`,
+      )
+}

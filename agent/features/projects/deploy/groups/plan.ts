@@ -1,0 +1,180 @@
+import { hash } from 'node:crypto'
+import { ProjectError } from '../../../../../providers/projects/errors.ts'
+import { asOneRollout } from '../../../../../providers/projects/groups/commands.ts'
+import type { FormedGroup } from '../../../../../providers/projects/groups/forming.ts'
+import {
+  groupsOf,
+  isSplit,
+  nextVersionOf,
+  projectOf,
+} from '../../../../../providers/projects/groups/records.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { isRemoved, versionOf } from '../../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import { place } from '../../../../../providers/projects/schedule/placing.ts'
+import type { DeployPlan } from '../../api/answers.ts'
+import type { ProjectsContext } from '../../api/context.ts'
+import type { DeployInquiry } from '../inquiry.ts'
+import { planOfRecord } from '../plan.ts'
+import type { WriteDecision } from '../records.ts'
+
+/** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
+export function planOf(
+  context: ProjectsContext,
+  inquiry: DeployInquiry,
+  by: string,
+): WriteDecision<DeployPlan> {
+  const cluster = context.clusterOf()
+  const decision = inquiry.groups
+    ? planOfGroups(context, inquiry, inquiry.groups, by)
+    : planOfRecord(context, inquiry, by)
+  if (decision.answer.refusals.length > 0) return withRefusals(decision.answer, clashesOf(inquiry, cluster))
+  const known = (inquiry.groups ?? [inquiry]).map(({ name }) => name)
+  const isOutdated = groupsOf(inquiry.name, cluster.projects).some(
+    (each) => !isRemoved(each) && (inquiry.groups ? !known.includes(each.name) : isSplit(each)),
+  )
+  const problems = [
+    ...clashesOf(inquiry, cluster),
+    ...(isOutdated ? ['the groups have changed meanwhile; deploy again'] : []),
+  ]
+  return problems.length > 0 ? withRefusals(decision.answer, problems) : decision
+}
+
+function planOfGroups(
+  context: ProjectsContext,
+  whole: DeployInquiry,
+  groups: readonly DeployInquiry[],
+  by: string,
+): WriteDecision<DeployPlan> {
+  const { store } = context
+  let cluster = context.clusterOf()
+  const number = nextVersionOf(groupsOf(whole.name, cluster.projects))
+  const decisions = groups.map((inquiry) => {
+    const { name } = inquiry
+    const { copyNumbers } = (inquiry.analysis.shape.split && store.formerGroups.values.get(name)) ?? {}
+    const group = {
+      number,
+      ...(name !== whole.name && { partOf: whole.name }),
+      ...(copyNumbers && { copyNumbers }),
+    }
+    const decision = planOfRecord({ ...context, clusterOf: () => cluster }, inquiry, by, group)
+    // The scheduler also places one group after the other.
+    if (decision.project)
+      cluster = {
+        ...cluster,
+        projects: [
+          ...cluster.projects.filter((each) => each.name !== name),
+          place(decision.project, cluster),
+        ],
+      }
+    return { ...decision, record: decision.project ?? store.projects.values.get(name) }
+  })
+  const plan = joined(
+    whole,
+    decisions.map(({ answer }) => answer),
+    groups.flatMap(({ group }) => group ?? []),
+  )
+  if (plan.refusals.length > 0 || plan.changesNothing) return { answer: plan }
+  try {
+    const records = asOneRollout(decisions.flatMap(({ record }) => record ?? []))
+    const [project, ...others] = records as [Project, ...Project[]]
+    return {
+      answer: withRegrouping(plan, records),
+      project,
+      groups: others,
+      operations: decisions.flatMap(({ operations = [] }) => operations),
+    }
+  } catch (error) {
+    if (error instanceof ProjectError) return withRefusals(plan, [error.message])
+    throw error
+  }
+}
+
+/** Joins the plans of the groups. Placement, hosts and survival of the result are those of the main group. */
+function joined(
+  whole: DeployInquiry,
+  plans: readonly DeployPlan[],
+  formed: readonly FormedGroup[],
+): DeployPlan {
+  const all = <Item>(of: (plan: DeployPlan) => readonly Item[]): Item[] => [
+    ...new Map(plans.flatMap(of).map((each) => [JSON.stringify(each), each])).values(),
+  ]
+  const refusals = all((plan) => plan.refusals)
+  const digest = hash('sha256', plans.map(({ confirmation }) => confirmation?.digest).join(), 'base64url')
+  const groups = formed.map(({ name, services, reasons }) => {
+    const { placement, hosts, survival, backup } = plans.find(({ project }) => project === name) as DeployPlan
+    return {
+      name,
+      services: [...services],
+      reasons: [...reasons],
+      placement,
+      hosts,
+      ...(survival && { survival }),
+      ...(backup && { backup }),
+    }
+  })
+  return {
+    ...(plans[0] as DeployPlan),
+    version: Math.max(...plans.map(({ version }) => version)),
+    changesNothing: plans.every(({ changesNothing }) => changesNothing),
+    services: all((plan) => plan.services).filter(
+      ({ name, action }) => action !== 'remove' || !whole.outlines.has(name),
+    ),
+    images: all((plan) => plan.images),
+    data: all((plan) => plan.data),
+    adopts: all((plan) => plan.adopts),
+    notes: all((plan) => plan.notes),
+    ...(groups.length > 0 && { groups }),
+    refusals,
+    confirmation:
+      refusals.length > 0
+        ? null
+        : ({ digest, images: structuredClone(whole.pinned.images) } as DeployPlan['confirmation']),
+  }
+}
+
+/** Corrects what the plan of each group has said without knowing that services change their groups. */
+function withRegrouping(plan: DeployPlan, records: readonly Project[]): DeployPlan {
+  const stopping = records
+    .filter(({ rollout }) => rollout?.regrouping && !rollout.wasStopped)
+    .flatMap((each) => versionOf(each, each.current)?.shape.services ?? [])
+  const { strategy = plan.strategy } = records[0]?.rollout ?? {}
+  const services = plan.services.map((each) =>
+    each.action !== 'remove' && stopping.some(({ name, isJob }) => name === each.name && !isJob)
+      ? {
+          ...each,
+          action: 'stop-first' as const,
+          text: 'the groups change; it stops first, on all its hosts at once',
+        }
+      : each,
+  )
+  const notes =
+    strategy.kind === plan.strategy.kind
+      ? []
+      : [{ where: null, message: `--${plan.strategy.kind} has no effect while the groups change` }]
+  return { ...plan, strategy, services, notes: [...plan.notes, ...notes] }
+}
+
+/** Says which names belong to other projects. */
+function clashesOf(inquiry: DeployInquiry, { projects }: Cluster): readonly string[] {
+  return projects
+    .filter(
+      (each) =>
+        projectOf(each) !== inquiry.name &&
+        (inquiry.groups ?? [inquiry]).some(({ name }) => name === each.name),
+    )
+    .map(
+      (each) =>
+        `the name "${each.name}" belongs to the project "${projectOf(each)}"; choose another with --name`,
+    )
+}
+
+function withRefusals(plan: DeployPlan, messages: readonly string[]): WriteDecision<DeployPlan> {
+  return {
+    answer: {
+      ...plan,
+      refusals: [...messages.map((message) => ({ where: null, message, remedy: '' })), ...plan.refusals],
+      confirmation: null,
+    },
+  }
+}

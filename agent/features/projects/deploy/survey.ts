@@ -1,0 +1,30 @@
+import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { isRemoved } from '../../../../providers/projects/record.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import type { DeployRequest } from '../api/answers.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+/** Asks the hosts which data they have for a record. Returns null if the record says that itself, or nothing is to be found. */
+export async function surveyFor(
+  context: ProjectsContext,
+  name: string,
+  shape: ProjectShape,
+  { folder }: DeployRequest,
+  signal: AbortSignal,
+): Promise<DataSurvey | null> {
+  if (shape.services.length === 0 || !mayFindData(context.store.projects.values.get(name), shape)) return null
+  const survey = await context.survey(name, shape, { signal, ...(folder !== undefined && { folder }) })
+  // Gossip does not say that a host runs projects while its engine is down, nor once the host is forgotten.
+  const { nodes } = context.clusterOf()
+  const unasked = context
+    .projectHosts()
+    .filter((host) => !nodes.some((node) => node.name === host && node.platform !== null))
+  return { ...survey, silent: [...new Set([...survey.silent, ...unasked])].sort() }
+}
+
+function mayFindData(old: Project | undefined, shape: ProjectShape): boolean {
+  if (old === undefined || isRemoved(old) || old.current === null) return true
+  return !modeOf(old).hasLocalData && shape.data.some(({ scope }) => scope === 'local')
+}

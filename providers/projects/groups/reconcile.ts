@@ -1,0 +1,61 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Project } from '../project.ts'
+import { isRemoved } from '../record.ts'
+import { assign } from '../schedule/assigning.ts'
+import type { Cluster } from '../schedule/cluster.ts'
+import { removed } from '../schedule/commands.ts'
+import { reconcile } from '../schedule/reconcile.ts'
+import { secretChanged } from '../schedule/versions.ts'
+import { withCopyNumbers } from './copy-numbers.ts'
+import { isSplit, splitOf } from './records.ts'
+import { advanceTogether, type ViewOfGroup, withFailureShared, withJobs } from './rollout.ts'
+
+/** As `reconcile`, for all records of one project, the main one first. The results have the same order. */
+export function reconcileGroups(
+  groups: readonly Project[],
+  viewOf: ViewOfGroup,
+): readonly (Project | null)[] {
+  if (!groups.some(isSplit)) return groups.map((each) => reconcile(each, viewOf(each)))
+  // Each group sees where the others have just been placed.
+  const alone = new Map<string, Project | null>()
+  for (const record of groups) {
+    const view = viewOf(record)
+    const projects = view.projects.map((each) => alone.get(each.name) ?? each)
+    alone.set(record.name, reconcile(withJobs(record, view), { ...view, projects }))
+  }
+  const remaining = [...alone.values()].filter((each) => each !== null)
+  const decided = decideTogether(
+    remaining.filter((each) => !isRemoved(each)),
+    viewOf,
+  )
+  return groups.map((record) => {
+    const next = [...decided, ...remaining].find(({ name }) => name === record.name)
+    // Users follow a removal by the main record, so that goes last.
+    if (next === undefined) return record.partOf === undefined && remaining.length > 0 ? record : null
+    return isDeepStrictEqual(next, record) ? record : next
+  })
+}
+
+function decideTogether(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+  const [first] = groups
+  if (first === undefined) return []
+  const cluster = viewOf(first)
+  const assigned = (records: readonly Project[]): readonly Project[] =>
+    records.map((each) => assign(each, cluster))
+  const advanced = advanceTogether(assigned(withFailureShared(groups, cluster.nowMs)), viewOf)
+  const kept = withoutEmptyGroups(advanced, cluster)
+  const isIdle = kept.every(({ rollout, move }) => rollout === null && move === null)
+  return assigned(isIdle ? kept.map((each) => secretChanged(each, cluster)) : kept).map((each) =>
+    isRemoved(each) ? each : withCopyNumbers(withJobs(each, cluster)),
+  )
+}
+
+/** Removes the groups that the current version lacks, and those that a failed update has added. Their data stay. */
+function withoutEmptyGroups(groups: readonly Project[], cluster: Cluster): readonly Project[] {
+  const main = groups.find(({ partOf }) => partOf === undefined)
+  if (main === undefined || groups.some(({ rollout, move }) => rollout !== null || move?.backup))
+    return groups
+  const isNeeded = (record: Project): boolean =>
+    record === main || splitOf(main)?.groups.some(({ name }) => name === record.name) === true
+  return groups.map((each) => (isNeeded(each) ? each : removed(each, { withData: false }, cluster)))
+}

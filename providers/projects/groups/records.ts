@@ -1,0 +1,63 @@
+import { byName } from '../../../runtime/text.ts'
+import type { Project } from '../project.ts'
+import { liveVersions } from '../record.ts'
+import type { ProjectShape } from '../version.ts'
+import type { GroupData, SplitShape } from './split.ts'
+
+/* Pure functions that find the records of a split project. */
+
+/** Returns the name by which users know the project of a record. */
+export function projectOf({ name, partOf }: Pick<Project, 'name' | 'partOf'>): string {
+  return partOf ?? name
+}
+
+/** Returns all records of a project, the main one first. */
+export function groupsOf(project: string, records: Iterable<Project>): readonly Project[] {
+  return [...records].filter((each) => projectOf(each) === project).sort(byName)
+}
+
+/** Returns how the newest live version divides the project; undefined if it does not. */
+export function splitOf(record: Project): SplitShape | undefined {
+  return liveVersions(record).at(-1)?.shape.split
+}
+
+/** Tells whether a record is a group, or is on its way to or from being one. */
+export function isSplit(record: Project): boolean {
+  return liveVersions(record).some(({ shape }) => shape.split !== undefined)
+}
+
+/** Returns the name of the record that has a service. */
+export function groupWith({ groups }: Pick<SplitShape, 'groups'>, service: string): string | undefined {
+  return groups.find(({ services }) => services.includes(service))?.name
+}
+
+/** Returns the number for the next version of a project, which is the same in all its groups. */
+export function nextVersionOf(groups: readonly Project[]): number {
+  return Math.max(0, ...groups.map(({ versions }) => versions.at(-1)?.number ?? 0)) + 1
+}
+
+/** Returns the local data that a record has or has had. Those of a container that is still starting have no recorded place yet. */
+export function dataOfGroup(record: Project): GroupData {
+  const { name, homes, formerHomes = [], copyNumbers = {} } = record
+  const declared = homes.length === 0 ? [] : liveVersions(record).flatMap(({ shape }) => shape.data)
+  const keys = [
+    ...[...homes, ...formerHomes].flatMap(({ places }) => Object.keys(places)),
+    ...declared.flatMap(({ key, scope }) => (scope === 'local' ? key : [])),
+  ]
+  return { name, project: projectOf(record), keys: [...new Set(keys)], copyNumbers }
+}
+
+/** Tells whether a group must run nothing now, because it exchanges services with another. */
+export function isStoppingToRegroup({ rollout }: Project): boolean {
+  return rollout?.regrouping === 'stopping' && rollout.step !== 'preparing'
+}
+
+/** Tells whether a service has `restart: true` on one of another group. Its host cannot see whether that changes, so each version replaces it. */
+export function restartsWithOtherGroup({ split }: ProjectShape, name: string): boolean {
+  return (
+    split?.dependencies.some(
+      ({ service, on, restarts }) =>
+        restarts && service === name && groupWith(split, on) !== groupWith(split, name),
+    ) === true
+  )
+}

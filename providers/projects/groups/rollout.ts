@@ -1,0 +1,100 @@
+import type { Project } from '../project.ts'
+import { copiesOf, versionOf } from '../record.ts'
+import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
+import { abortRollout, advanceRollout } from '../schedule/rollout.ts'
+import { GIVEN_UP } from '../wording.ts'
+import { upstreamOf } from './dependencies.ts'
+import { isStoppingToRegroup } from './records.ts'
+
+/** Returns the scheduler's view for a record, with that record's timers. */
+export type ViewOfGroup = (record: Project) => SchedulerView
+
+/**
+ * Takes the rollout of a split project one step further. Each group decides as a project does, but leaves a step only together
+ * with all others, and updates a host only when the groups that it needs are done.
+ */
+export function advanceTogether(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+  if (groups.some(isStoppingToRegroup)) return advanceStop(groups, viewOf)
+  const tried = new Map(groups.map((each) => [each, advanceRollout(each, viewOf(each))]))
+  const nextOf = (record: Project): Project => tried.get(record) ?? record
+  const isDone = (record: Project): boolean =>
+    record.rollout === null || stageOf(nextOf(record)) !== stageOf(record)
+  const failing = groups.find(
+    (each) =>
+      each.rollout && each.rollout.step !== 'rolling-back' && hasFailed(nextOf(each), each.rollout.to),
+  )
+  if (failing !== undefined)
+    return withFailureShared(
+      groups.map((each) => (each === failing ? nextOf(each) : each)),
+      viewOf(failing).nowMs,
+    )
+  if (groups.every(isDone)) return groups.map(nextOf)
+  return groups.map((each) =>
+    isDone(each) || !upstreamOf(each, groups).every(isDone) ? each : withAllStarting(nextOf(each)),
+  )
+}
+
+/** Aborts a rollout in all groups if it was aborted in one. */
+export function withFailureShared(groups: readonly Project[], nowMs: number): readonly Project[] {
+  return groups.map((record) => {
+    const { rollout } = record
+    const failed =
+      rollout && rollout.step !== 'rolling-back' && groups.find((each) => hasFailed(each, rollout.to))
+    if (!failed) return record
+    const next = abortRollout(record, rollout, failed.rollout?.reason ?? GIVEN_UP, nowMs)
+    const outcome = failed.outcomes.findLast(({ of }) => of === rollout.to)
+    return next.rollout === null && outcome ? { ...next, outcomes: next.outcomes.with(-1, outcome) } : next
+  })
+}
+
+/** Records which jobs of the new version have completed, and chooses the one host that runs the others. */
+export function withJobs(record: Project, cluster: Cluster): Project {
+  const { rollout } = record
+  const shape = rollout && versionOf(record, rollout.to)?.shape
+  const names = shape?.split ? shape.services.flatMap(({ name, isJob }) => (isJob ? name : [])) : []
+  if (rollout === null || names.length === 0) return record
+  const hosts = record.assignments.filter(({ version }) => version === rollout.to)
+  const reports = hosts.flatMap((each) => currentReport(record, each, cluster) ?? [])
+  const completed = names.filter(
+    (name) =>
+      rollout.jobs?.completed.includes(name) ||
+      reports.some(({ state, progress }) => state === 'ready' || progress?.[name] === 'ready'),
+  )
+  const present = hosts.map(({ node }) => node).filter((node) => !isLost(cluster, node))
+  const node = present.find((each) => each === rollout.jobs?.node) ?? present[0] ?? null
+  return { ...record, rollout: { ...rollout, jobs: { node, completed } } }
+}
+
+/** Lets the groups that exchange services start again once all their hosts have stopped them. */
+function advanceStop(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+  const hasStopped = (record: Project, cluster = viewOf(record)): boolean =>
+    cluster.holderOf(record.name) === null &&
+    record.assignments.every((each) => {
+      const report = currentReport(record, each, cluster)
+      return (
+        each.role === 'spare' ||
+        isLost(cluster, each.node) ||
+        (report?.running === null && report.state !== 'working')
+      )
+    })
+  if (!groups.filter(isStoppingToRegroup).every((each) => hasStopped(each))) return groups
+  return groups.map((each) =>
+    each.rollout?.regrouping ? { ...each, rollout: { ...each.rollout, regrouping: 'stopped' } } : each,
+  )
+}
+
+/** Where nothing runs yet, all copies start at once, since those that form a cluster may not get healthy alone. */
+function withAllStarting(record: Project): Project {
+  const { rollout } = record
+  if (rollout?.step !== 'updating' || !(rollout.from === null || rollout.wasStopped || rollout.regrouping))
+    return record
+  return { ...record, rollout: { ...rollout, updated: copiesOf(record).map(({ node }) => node) } }
+}
+
+function hasFailed({ rollout, failed = [] }: Project, version: number): boolean {
+  return failed.includes(version) || (rollout?.to === version && rollout.step === 'rolling-back')
+}
+
+function stageOf({ rollout }: Project): string {
+  return `${rollout?.step} ${rollout?.phase}`
+}

@@ -1,0 +1,41 @@
+import { hash } from 'node:crypto'
+import type { ServiceRelations } from '../spec/relations.ts'
+import type { ProjectShape, Version } from '../version.ts'
+import { groupWith } from './records.ts'
+import type { GroupShape, SplitShape } from './split.ts'
+
+/** Describes a split project for the versions of all its groups. */
+export function splitShapeOf(
+  project: string,
+  groups: readonly GroupShape[],
+  { dependencies, wishes }: ServiceRelations,
+  images: Version['images'],
+): SplitShape {
+  const references = Object.entries(images).map(([name, { reference }]) => `${name} ${reference}`)
+  return {
+    project,
+    groups: groups.map(({ name, services, placed }) => ({ name, services, placed })),
+    dependencies,
+
+    declared: wishes,
+    images: hash('sha256', references.sort().join(), 'base64url'),
+  }
+}
+
+/** Returns the part of a project's shape that one group runs. It names all secrets, so that a changed one rolls out in all groups. */
+export function shapeOfGroup(whole: ProjectShape, split: SplitShape, group: string): ProjectShape {
+  const isOwn = (service: string): boolean => groupWith(split, service) === group
+  const data = whole.data.map((item) => ({ ...item, services: item.services.filter(isOwn) }))
+  return {
+    ...whole,
+    services: whole.services.filter(({ name }) => isOwn(name)),
+    data: data.filter(({ services }) => services.length > 0),
+    split,
+  }
+}
+
+/** Returns the last shape of a group that a version no longer has. The group takes part in the rollout, so a failure brings it back. */
+export function emptyShapeOf(project: string, { secrets, isolation }: ProjectShape): ProjectShape {
+  const split = { project, groups: [], dependencies: [], declared: {}, images: '' }
+  return { services: [], data: [], secrets, split, ...(isolation && { isolation }) }
+}

@@ -1,0 +1,139 @@
+import { isDeepStrictEqual } from 'node:util'
+import { fieldsOf } from '../../../runtime/json.ts'
+import type { Placement, Project } from '../project.ts'
+import { without } from '../record.ts'
+import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
+import type { StandbyWish } from '../schedule/standby/wish.ts'
+import type { ProjectShape } from '../version.ts'
+import type { FormedGroup } from './forming.ts'
+import type { ServiceWish, ServiceWishes } from './split.ts'
+
+/** The flags of a deploy that say where a project or one of its groups runs. */
+export interface GroupFlags {
+  readonly placement: Partial<Placement>
+  readonly standby: StandbyWish
+}
+
+/** A group of the version that is being deployed. */
+export interface PlannedGroup extends FormedGroup {
+  readonly shape: ProjectShape
+  readonly old: Project | undefined
+  /** The record in which its first service has run so far. */
+  readonly origin: Project | undefined
+}
+
+/** Returns the wishes that a deploy applies: what has changed under `x-constellation`, and over that the flags. */
+export function newWishes(
+  before: ServiceWishes,
+  declared: ServiceWishes,
+  flags: ServiceWishes,
+): ReadonlyMap<string, ServiceWish> {
+  const changedOf = (service: string): ServiceWish =>
+    Object.fromEntries(
+      Object.entries(declared[service] ?? {}).filter(
+        ([field, value]) => !isDeepStrictEqual(value, fieldsOf(before[service])[field]),
+      ),
+    )
+  return new Map(
+    Object.keys({ ...declared, ...flags }).map((service) => [
+      service,
+      { ...changedOf(service), ...flags[service] },
+    ]),
+  )
+}
+
+/**
+ * Returns the flags of each group by its name. Of the flags that name no service, `--on` and `--copies` apply to the group of the
+ * remaining services, and each other flag to the groups that it can apply to.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function flagsOfGroups(
+  groups: readonly PlannedGroup[],
+  wishes: ReadonlyMap<string, ServiceWish>,
+  general: GroupFlags,
+): ReadonlyMap<string, GroupFlags> {
+  const { on, copies, ...shared } = general.placement
+  const rest = groups.length === 1 ? groups[0] : groups.find(({ placed }) => placed.length === 0)
+  if (rest === undefined && (on ?? copies) !== undefined)
+    throw refused(
+      `each service has its own hosts, so --on and --copies need its name, as in --on ${groups[0]?.services[0]}=HOST`,
+    )
+  const drafts = groups.map((group) => {
+    const { standby, ...wish } = wishOf(group, wishes)
+    const own = { ...(group === rest && { ...(on && { on }), ...(copies && { copies }) }), ...wish }
+    return { group, standby, ...placementOf(group, own, shared) }
+  })
+  if (shared.cpu != null && drafts.every(({ placement }) => placement.cpu == null))
+    throw refused('--cpu needs a range of copies, such as --copies SERVICE=2..5')
+  if (shared.isOnce && !drafts.some(({ hasOneCopy }) => hasOneCopy))
+    throw refused('--once needs a group with one copy')
+  const isAdding = general.standby.isWanted ?? general.standby.on !== undefined
+  const fit = drafts.filter(
+    ({ group: { old, shape }, hasOneCopy, standby }) =>
+      standby ||
+      old?.standby ||
+      (isAdding && hasOneCopy && (old?.homes.length || shape.data.some(({ scope }) => scope === 'local'))),
+  )
+  // If no group fits, the main one says why.
+  const takers = fit.length > 0 ? fit : drafts.slice(0, 1)
+  const mounts = ({ shape }: PlannedGroup, path: string): boolean =>
+    shape.data.some(({ key }) => key === `path:${path}`)
+  return new Map(
+    drafts.map((draft) => {
+      const { group, placement, standby } = draft
+      const includes = general.standby.includes?.filter(
+        (path) => mounts(group, path) || !takers.some((each) => mounts(each.group, path)),
+      )
+      const given =
+        takers.includes(draft) && standby !== false
+          ? { ...general.standby, ...(includes && { includes }) }
+          : {}
+      const own =
+        typeof standby === 'string'
+          ? { isWanted: true, on: standby }
+          : standby === undefined
+            ? {}
+            : { isWanted: standby }
+      return [group.name, { placement, standby: { ...given, ...own } }]
+    }),
+  )
+}
+
+function wishOf({ services, reasons }: FormedGroup, wishes: ReadonlyMap<string, ServiceWish>): ServiceWish {
+  const given = services.flatMap((service) =>
+    Object.entries(wishes.get(service) ?? {}).map(([field, value]) => ({ service, field, value })),
+  )
+  for (const { service, field, value } of given) {
+    const other = given.find((each) => each.field === field && !isDeepStrictEqual(each.value, value))
+    if (other !== undefined)
+      throw refused(
+        `"${service}" and "${other.service}" cannot be placed differently, since ${reasons.join(', and ')}; place only one of them`,
+      )
+  }
+  return Object.fromEntries(given.map(({ field, value }) => [field, value]))
+}
+
+function placementOf(
+  group: PlannedGroup,
+  own: Partial<Placement>,
+  shared: Partial<Placement>,
+): { readonly placement: Partial<Placement>; readonly hasOneCopy: boolean } {
+  const kept = group.old === undefined ? inherited(group, own) : {}
+  const had = { ...DEFAULT_PLACEMENT, ...group.old?.placement, ...kept }
+  const count =
+    own.on?.kind === 'nodes' && !own.isOnce && !isDeepStrictEqual(own.on, had.on) ? own.on.nodes.length : null
+  const { min, max } = own.copies ?? (count === null ? had.copies : { min: count, max: count })
+  const unfit = [
+    ...(min === max ? (['cpu'] as const) : []),
+    ...(max > 1 && shared.isOnce ? (['isOnce'] as const) : []),
+  ]
+  return { placement: { ...kept, ...without(shared, ...unfit), ...own }, hasOneCopy: max === 1 }
+}
+
+/** Services that get a new record keep what was chosen for them, as far as their own wish leaves that open. */
+function inherited({ origin }: PlannedGroup, own: Partial<Placement>): Partial<Placement> {
+  if (origin === undefined) return {}
+  const { on, isOnce, failsBack } = origin.placement
+  if ((own.on ?? own.copies) === undefined) return origin.placement
+  return { isOnce, failsBack, ...(on.kind === 'meta' && { on }) }
+}

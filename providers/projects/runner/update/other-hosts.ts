@@ -1,0 +1,72 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { waitingText } from '../../groups/dependencies.ts'
+import { modeOf } from '../../mode.ts'
+import type { Project } from '../../project.ts'
+import type { CopyContext } from '../copy-context.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import type { ServiceGoal } from './replacement.ts'
+import type { UpdateTarget } from './update.ts'
+
+/* What an update of a group waits for on other hosts. The facts are in memory, so looking at them is cheap. */
+
+const LOOK_MS = 100
+
+/**
+ * Waits until the dependencies of a service in other groups are met. Outside of a rollout the wait is bounded, because the
+ * dependency may run although its host cannot say so.
+ */
+export async function awaitOtherGroups(
+  context: CopyContext,
+  { main, tell }: UpdateTarget,
+  service: string,
+  isRunning: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const { timers } = context.with
+  const { number } = main.plan.version
+  const endMs = timers.now() + (isRunning ? 0 : context.project.healthyWithinMs)
+  while (context.project.rollout?.to === number || timers.now() < endMs) {
+    const unmet = context.unmetDependencyOf(service, number)
+    if (unmet === undefined) return
+    tell(waitingText(unmet))
+    await sleep(LOOK_MS, null, { signal })
+  }
+}
+
+/** Tells whether a job of a group has completed for this version, so that this host skips it. It waits while another host runs the job. */
+export async function hasJobCompleted(
+  context: CopyContext,
+  { plan, service }: ServiceGoal,
+  tell: (text: string) => void,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (
+    !service.isJob ||
+    plan.version.shape.split === undefined ||
+    preparesItsHost(context.project, plan, service)
+  )
+    return false
+  for (; ; await sleep(LOOK_MS, null, { signal })) {
+    const { rollout } = context.project
+    if (rollout?.to !== plan.version.number || rollout.jobs?.completed.includes(service.name)) return true
+    if (rollout.jobs?.node === context.assignment?.node) return false
+    tell(`waiting for the job "${service.name}" on ${rollout.jobs?.node ?? 'another host'}`)
+  }
+}
+
+/** A job that fills a volume or a namespace which each copy has for itself must run in each copy. */
+function preparesItsHost(
+  project: Project,
+  { version, services }: VersionPlan,
+  { name, joins }: ServicePlan,
+): boolean {
+  const mayBeFresh =
+    modeOf(project).hasDataPerCopy ||
+    project.homes.some(({ acceptedAt, restoredBy }) => acceptedAt && !restoredBy)
+  const items = version.shape.data.filter((item) => item.services.includes(name) && item.services.length > 1)
+  return (
+    joins.length > 0 ||
+    services.some((each) => each.joins.includes(name)) ||
+    items.some(({ scope }) => scope === 'disposable' || (scope === 'local' && mayBeFresh))
+  )
+}
