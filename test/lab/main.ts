@@ -130,8 +130,12 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
   const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
   const verdicts = [
-    ...judged.flatMap(({ problems }) => Object.values(problems)),
-    ...[...certificates, ...rented, ...projects].map(({ error }) => (error === null ? [] : [error])),
+    ...judged.flatMap(({ name, problems }) =>
+      Object.values(problems).map((all) => all.map((each) => `${name}: ${each}`)),
+    ),
+    ...[...certificates, ...rented, ...projects].map(({ what, error }) =>
+      error === null ? [] : [`${what}: ${error}`],
+    ),
   ]
   const failed = verdicts.filter((problems) => problems.length > 0).length
   const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
@@ -148,6 +152,12 @@ async function main(names: readonly string[], options: Options): Promise<void> {
     print(
       `\nmedian of ${rounds}; ${machine.cores} cores, load ${machine.load?.toFixed(1)}; ${machine.seconds} s`,
     )
+    if (failed > 0)
+      print(
+        ['failed:', ...verdicts.flat().map((each) => `  ${each.replace(/\s+/g, ' ').slice(0, 500)}`)].join(
+          '\n',
+        ),
+      )
     print(`${verdicts.length - failed} passed, ${failed} failed`)
   }
   process.exitCode = failed === 0 ? 0 : 1
