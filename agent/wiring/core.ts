@@ -124,7 +124,12 @@ export function composeCore(below: ConsensusParts): Core {
     requestLimits: new RequestLimits(config.limits, shared),
     hosts: new KnownHosts(config, isMachineName),
     dns: new DnsServer(
-      { ...config.dns, datacenter: 'dc1', maxConnections: below.descriptors.dnsClients },
+      {
+        ...config.dns,
+        datacenter: 'dc1',
+        nodeZone: config.node.meta.zone,
+        maxConnections: below.descriptors.dnsClients,
+      },
       {
         catalog,
         complete: () => readiness.complete && !access.lacksRules,

@@ -31,6 +31,8 @@ export interface Zone extends Domains {
   readonly onlyPassing: boolean
   /** Most addresses of a service in one answer, chosen at random each time; 0: all. */
   readonly addressesMax: number
+  /** `node.meta.zone` of this node, which is a place and no DNS zone. Instances of a service that run there come first. */
+  readonly nodeZone?: string | undefined
 }
 
 interface Question {
@@ -236,12 +238,28 @@ export class DnsView {
       const above = on === null && (found.aboveTag || (tag === '' && this.#names.isAboveService(service)))
       return above ? NOTHING : null
     }
-    return this.#records(shuffle(healthy, this.#random), scope, this.#ttlOf(service))
+    const [shuffled, ttl] = [shuffle(healthy, this.#random), this.#ttlOf(service)]
+    const { nodeZone } = this.#zone
+    const isFar = ({ node }: CatalogInstance): boolean => node.record.meta.zone !== nodeZone
+    if (!nodeZone || healthy.every(isFar)) return this.#records(shuffled, scope, ttl)
+    // The others stay in the answer, because software that forms a cluster finds its peers by this name.
+    const priorityOf = (instance: CatalogInstance): number => (isFar(instance) ? 2 : 1)
+    return this.#records(
+      shuffled.toSorted((a, b) => priorityOf(a) - priorityOf(b)),
+      scope,
+      ttl,
+      priorityOf,
+    )
   }
 
-  #records(instances: readonly CatalogInstance[], scope: RecordScope, ttl: number): Sections {
+  #records(
+    instances: readonly CatalogInstance[],
+    scope: RecordScope,
+    ttl: number,
+    priorityOf?: (instance: CatalogInstance) => number,
+  ): Sections {
     if (scope.type === 'SRV') {
-      const { answers, additionals, named } = srvRecords(instances, scope, ttl)
+      const { answers, additionals, named } = srvRecords(instances, scope, ttl, priorityOf)
       if (named.length === 0) return { answers, additionals }
       return { answers, additionals: [...additionals, ...this.#addressesOf(named)] }
     }

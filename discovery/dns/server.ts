@@ -43,6 +43,8 @@ export interface DnsServerOptions extends DnsSettings {
   /** Domain of the cluster; names under `consul` are answered too. */
   readonly domain: string
   readonly datacenter: string
+  /** `node.meta.zone` of this node. */
+  readonly nodeZone?: string | undefined
   /** Most concurrent TCP connections. Further ones are closed at once. Default 256. */
   readonly maxConnections?: number
   /** A TCP connection without a query for this long is closed. Default 10,000. */
@@ -163,6 +165,7 @@ export class DnsServer {
     const zone: Zone = {
       domains: this.#domains,
       datacenter: this.#options.datacenter,
+      nodeZone: this.#options.nodeZone,
       ttls: settings.ttls ?? { node: 0, service: {}, negative: 0 },
       onlyPassing: settings.onlyPassing ?? false,
       addressesMax: settings.addressesMax ?? 0,

@@ -50,6 +50,7 @@ export function srvRecords(
   instances: readonly CatalogInstance[],
   scope: RecordScope,
   ttl: number,
+  priorityOf: (instance: CatalogInstance) => number = () => 1,
 ): Sections & { readonly named: readonly string[] } {
   const named = new Set<string>()
   const answers = new Map<string, ResourceRecord>()
@@ -62,7 +63,12 @@ export function srvRecords(
     if (answers.has(key)) continue
     // A prepared query can ignore a critical check.
     const weight = instance.status === 'critical' ? 0 : weights[instance.status]
-    const data = { priority: 1, weight: Math.min(Math.max(weight, 0), WEIGHT_MAX), port, target }
+    const data = {
+      priority: priorityOf(instance),
+      weight: Math.min(Math.max(weight, 0), WEIGHT_MAX),
+      port,
+      target,
+    }
     answers.set(key, { name: scope.name, type: 'SRV', ttl, data })
     const targetTtl = target === nodeName(instance.node, scope) ? scope.nodeTtl : ttl
     const records: ResourceRecord[] = []

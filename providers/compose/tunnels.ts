@@ -13,7 +13,7 @@ export function withTunnels(
 ): ServiceInstance {
   return new OwnTunnels({
     owner: () => ({ name: node, address, isBehindNat: false }),
-    options: () => ({ tunnels, range: parseRange(LOOPBACK_RANGE), port: 8513 }),
+    options: () => ({ tunnels, tunnelsOnly: false, range: parseRange(LOOPBACK_RANGE), port: 8513 }),
     claims: { isTaken: () => false, hasLost: () => false },
   }).amend(instance)
 }

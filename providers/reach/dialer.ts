@@ -108,6 +108,8 @@ export class CopyDialer {
       if (owner.id === this.#self.id) return await tunnelServer.connect(request, owner.id, signal)
       return traffic.upstream(await carriers.open(owner.id, request, signal))
     }
+    if (this.#with.options().tunnelsOnly)
+      throw new ReachError('RCH_FORBIDDEN', 'it has no tunnel, and providers.reach.tunnels_only is on')
     if (!mayConnect(service, this.#self.name, owner.name))
       throw new ReachError('RCH_FORBIDDEN', 'constellation.reach.nodes does not name this node')
     return await connector.connect(

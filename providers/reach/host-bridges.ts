@@ -5,6 +5,8 @@ import type { Clock } from '../../runtime/clock.ts'
 import { readOrEmpty } from '../../runtime/read.ts'
 
 const FRESH_MS = 1000
+/** It takes longer than this to create a network and to start a container in it. */
+const FRESH_FOR_STRANGERS_MS = 50
 /** The names that Docker and Podman give to the ports of containers. */
 const CONTAINER_PORT = /^veth[\da-f]+$/
 
@@ -78,9 +80,16 @@ export class HostBridges {
     return this.bridgeTo(address) !== null || this.#addresses.has(address)
   }
 
-  #read(): void {
+  /** Where a client with this address runs; null if it is not on this host. */
+  originOf(address: string): 'host' | 'container' | null {
+    if (!this.isHere(address)) this.#read(FRESH_FOR_STRANGERS_MS)
+    if (this.#addresses.has(address)) return 'host'
+    return this.bridgeTo(address) === null ? null : 'container'
+  }
+
+  #read(freshMs = FRESH_MS): void {
     const now = this.#clock.now()
-    if (now - this.#readAt < FRESH_MS) return
+    if (now - this.#readAt < freshMs) return
     this.#readAt = now
     const [four, six] = this.#network.routes()
     const subnets = [...subnetsOf4(four), ...subnetsOf6(six)].map((each) => ({

@@ -8,8 +8,16 @@ import type { HostBridges } from './host-bridges.ts'
 import type { ReachMetrics } from './metrics.ts'
 import type { CarriedTraffic } from './traffic.ts'
 
-/** Takes the connection of a client, which is paused. The handler must join it to an upstream, or end it. */
-export type ClientHandler = (client: Socket) => void
+/** What is behind a local address. */
+export interface ClientHandler {
+  /** The name of the service to which the address leads. */
+  readonly service: string
+  /** Takes the connection of a client, which is paused. It must join it to an upstream, or end it. */
+  receive(client: Socket): void
+}
+
+/** Answers within seconds whether the container at an address may connect to a service. Never rejects. */
+export type ContainerCheck = (address: string, service: string) => Promise<boolean>
 
 /** A local address at which the agent cannot listen. */
 export interface ListenProblem {
@@ -25,14 +33,15 @@ interface ListenersCollaborators {
   /** Lowers {@link LISTENERS_MAX}. */
   readonly listenersMax?: number
   readonly traffic: CarriedTraffic
-  readonly bridges: Pick<HostBridges, 'isHere'>
+  readonly bridges: Pick<HostBridges, 'originOf'>
+  readonly admitsContainer: ContainerCheck
   readonly clock: Timers
   readonly metrics: ReachMetrics
   readonly log: Logger
 }
 
 interface Listener {
-  receive: ClientHandler
+  handler: ClientHandler
   server: Server | null
   problem: string | null
 }
@@ -41,7 +50,7 @@ interface Listener {
 export const LISTENERS_MAX = 6_000
 const RETRY_MS = 2_000
 
-/** The local addresses at which this agent listens. It admits only this host and the containers in its bridges. */
+/** The local addresses at which this agent listens. It admits only this host, and those containers in its bridges that pass the check. */
 export class LocalListeners {
   /** Most listeners of one user. */
   readonly max: number
@@ -67,14 +76,20 @@ export class LocalListeners {
       server?.close()
       own.delete(address)
     }
-    for (const [address, receive] of wanted)
-      own.getOrInsertComputed(address, () => ({ receive, server: null, problem: null })).receive = receive
+    for (const [address, handler] of wanted)
+      own.getOrInsertComputed(address, () => ({ handler, server: null, problem: null })).handler = handler
     this.#open(own, false)
   }
 
   /** Whether a client that connects to this address reaches this user. */
   isListening(user: string, address: string): boolean {
     return this.#all.get(user)?.get(address)?.server?.listening === true
+  }
+
+  /** The names of the services to which an open listener leads. */
+  services(): readonly string[] {
+    const open = this.#all.values().flatMap((own) => own.values().filter(({ server }) => server?.listening))
+    return [...new Set(open.map(({ handler }) => handler.service))]
   }
 
   /** The addresses at which it cannot listen. It tries them again every two seconds. */
@@ -106,7 +121,7 @@ export class LocalListeners {
   #listen(address: string, listener: Listener): void {
     const [host, port] = address.split(':')
     const options = { allowHalfOpen: true, pauseOnConnect: true, noDelay: true, ...KEEP_ALIVE }
-    const server = createServer(options, (client) => this.#accept(client, listener))
+    const server = createServer(options, (client) => void this.#accept(client, listener))
     listener.server = server
     server.on('error', ({ code = 'unknown' }: NodeJS.ErrnoException) => {
       // A listener that is open reports here that it could not accept one connection.
@@ -129,21 +144,31 @@ export class LocalListeners {
     })
   }
 
-  #accept(client: Socket, listener: Listener): void {
+  async #accept(client: Socket, listener: Listener): Promise<void> {
     const { traffic, bridges, metrics } = this.#with
     // Until the client is joined to an upstream, the close that follows an error says enough.
     client.on('error', () => {})
     try {
       const from = client.remoteAddress ?? ''
+      const origin = from.startsWith('127.') || from === client.localAddress ? 'host' : bridges.originOf(from)
       // With a local route the host also answers a neighbour that sends the range to it.
-      if (!from.startsWith('127.') && from !== client.localAddress && !bridges.isHere(from))
-        throw new ReachError('RCH_FORBIDDEN', 'the client is not on this host')
+      if (origin === null) throw new ReachError('RCH_FORBIDDEN', 'the client is not on this host')
+      if (origin === 'container') await this.#checkContainer(client, from, listener)
       traffic.admit(client)
     } catch (error) {
       metrics.failed('caller', error)
       resetStream(client)
       return
     }
-    listener.receive(client)
+    listener.handler.receive(client)
+  }
+
+  /** @throws ReachError if the container is not admitted, or if its connection or the listener has ended during the check */
+  async #checkContainer(client: Socket, from: string, listener: Listener): Promise<void> {
+    const { service } = listener.handler
+    if (!(await this.#with.admitsContainer(from, service)))
+      throw new ReachError('RCH_FORBIDDEN', 'the container is not admitted')
+    if (client.destroyed || !listener.server?.listening || listener.handler.service !== service)
+      throw new ReachError('RCH_UNKNOWN', 'the connection or its listener has ended')
   }
 }

@@ -12,7 +12,8 @@
  * - The owner alone chooses the address of a tunnel and publishes it in its record, so the address is the same on every host. No
  *   agent listens at an address that two live tunnels claim.
  * - A caller names a tunnel, never a target address. The owner connects only to ports that its own record announces.
- * - The local listeners accept only this host and the containers on its bridges (`listeners.ts`, `host-bridges.ts`).
+ * - The local listeners accept only this host and the admitted containers on its bridges (`listeners.ts`, `host-bridges.ts`).
+ * - With `tunnelsOnly`, a port that others could reach gets a tunnel too, and the dialer never connects without one.
  * - Another copy is tried only while no byte of the client has been forwarded, so the agent never repeats a request.
  * - A FIN is forwarded after its data, and any other end resets the other side, so a truncated download never looks complete.
  * - The `primary` address leads nowhere while two copies claim that role, or while a partition may hide a promotion.
@@ -51,7 +52,7 @@ import type { Timers } from '../../runtime/clock.ts'
 import { Connector } from './connector.ts'
 import { CopyDialer } from './dialer.ts'
 import { HostBridges } from './host-bridges.ts'
-import { LocalListeners } from './listeners.ts'
+import { type ContainerCheck, LocalListeners } from './listeners.ts'
 import { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
 import { CarriedTraffic } from './traffic.ts'
@@ -74,6 +75,7 @@ export interface ReachCollaborators {
   readonly local: Pick<LocalRecord, 'record' | 'amend' | 'onChange'>
   /** Where this host reaches a port of a running container; else null. */
   readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
+  readonly admitsContainer: ContainerCheck
   readonly agentListeners: () => readonly AgentListener[]
   readonly clock: Timers
   readonly log: Logger

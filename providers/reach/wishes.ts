@@ -50,6 +50,11 @@ export const REACH_LABELS = {
     if (value.length <= LIMITS.labelValueChars) return words(value.toLowerCase())
     throw new Error(`may have ${LIMITS.labelValueChars} characters, so use * in the names`)
   },
+  'reach.services'(value: string): readonly string[] {
+    const names = words(value.toLowerCase())
+    if (switchOf(value) === undefined && names.every((name) => /^[\w.*-]+$/.test(name))) return names
+    throw new Error('must be names of services with commas between them, or * for all')
+  },
   'reach.connections': (value: string): number => whole(value, 1, 1_000_000, 'a whole number from 1 on'),
   'reach.rate'(value: string): number {
     const [, number, unit = ''] = /^(\d{1,12}(?:\.\d{1,3})?) ?(?:([kKmMgG]i?)?B)?(?:\/s)?$/.exec(value) ?? []
@@ -93,6 +98,16 @@ export function reachWishes(service: Wisher): ReachWishes {
 export function mayConnect(service: Wisher, node: string, owner: string): boolean {
   const { nodes } = reachWishes(service)
   return nodes === null || node === owner || nodes.some((pattern) => matches(pattern, node.toLowerCase()))
+}
+
+/** Whether the label `constellation.reach.services` of a client's container names a service. A wrong label names none. */
+export function namesService(labels: Readonly<Record<string, string>>, service: string): boolean {
+  const value = wishesOf({ labels, tags: [] }).get('constellation.reach.services') ?? ''
+  try {
+    return REACH_LABELS['reach.services'](value).some((pattern) => matches(pattern, service.toLowerCase()))
+  } catch {
+    return false
+  }
 }
 
 function matches(pattern: string, name: string): boolean {

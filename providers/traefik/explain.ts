@@ -72,6 +72,7 @@ const FATES: Readonly<Record<TraefikProblem['code'], ExplainedLabel['fate']>> = 
   reference: 'used',
   doubt: 'used',
   forbidden: 'left out',
+  unencrypted: 'left out',
   loopback: 'used',
 }
 

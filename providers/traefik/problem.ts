@@ -9,6 +9,7 @@ import { suggest } from '../../runtime/suggest.ts'
  * `refused`: the object is in the document, and Traefik disables it. `doubt`: Traefik takes it, but it hardly does what is meant.
  * `hidden`: the router of a project is in the document, and that of another service gets its requests.
  * `forbidden`: a label leads to an agent, or to loopback without consent. `loopback`: it leads to loopback, and no consent is asked.
+ * `unencrypted`: Traefik would send clear text to another host, which `providers.reach.tunnels_only` forbids.
  */
 type TraefikProblemCode =
   | 'label'
@@ -24,6 +25,7 @@ type TraefikProblemCode =
   | 'unreachable'
   | 'forbidden'
   | 'loopback'
+  | 'unencrypted'
 
 /** A problem with the labels of one instance. */
 export interface TraefikProblem {

@@ -11,7 +11,7 @@ import type { CliIo } from '../../cli/io.ts'
 import { paragraphs, renderTable } from '../../cli/table.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import { DOCKER_SETTINGS } from '../docker/settings.ts'
-import { REACH_SETTINGS } from '../reach/settings.ts'
+import { hasTunnels } from '../reach/settings.ts'
 import { TRAEFIK_SETTINGS } from '../traefik/settings.ts'
 
 interface ComposeOptions {
@@ -147,7 +147,7 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
       address: options.address ?? docker?.address ?? config?.mesh.advertise?.host ?? HOST,
       exposeByDefault: options.exposeByDefault ?? docker?.exposeByDefault ?? false,
       routableNetworks: new Set(docker?.routableNetworks),
-      tunnels: options.tunnels ?? (config !== null && optionsOf(config, REACH_SETTINGS).tunnels),
+      tunnels: options.tunnels ?? (config !== null && hasTunnels(config)),
       mayRestart: docker?.restart ?? true,
       mayRunOnce: docker?.runOnce ?? true,
       traefik: config === null ? { entryPoints: [] } : render,

@@ -7,10 +7,9 @@ import { DockerRestarter } from '../../../providers/docker/restarts/restarter.ts
 import { DockerRunOnce } from '../../../providers/docker/run-once/run-once.ts'
 import { DockerSource } from '../../../providers/docker/source.ts'
 import { withoutCopy } from '../../../providers/projects/runner/known-secrets.ts'
-import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
-import { REACH_SETTINGS } from '../reach/settings.ts'
+import { hasTunnels } from '../reach/settings.ts'
 import { engineSource } from './findings.ts'
 import { setUpGuard } from './guard/part.ts'
 import { ProjectFence } from './guard/project-fence.ts'
@@ -35,7 +34,7 @@ export function followEngine(host: Host, settings: DockerConfig): () => DockerRe
       mayRunOnce: settings.runOnce,
       routableNetworks: settings.routableNetworks,
       address: settings.address,
-      tunnels: () => optionsOf(host.config(), REACH_SETTINGS).tunnels,
+      tunnels: () => hasTunnels(host.config()),
       shareOf: (container) => shares.of(container),
     },
     { engine, local: host.catalog.local, health, timers: clock, random: Math.random, log, metrics },

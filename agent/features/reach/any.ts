@@ -42,6 +42,7 @@ export function anyProxy(host: Host, { listeners, dialer }: Reach, options: () =
     ...host,
     ...{ options, catalog, guard, listeners, dialer },
     self: { id: mesh.id, name: host.node },
+    zone: host.config().node.meta.zone,
     isBeyondNat: (id) => isBeyondNat(host, id),
     isComplete: completeness(progress, clock),
     file: new KeptFile({ path: join(host.config().dataDir, 'any.json'), throttleMs: 50 }, host),

@@ -24,6 +24,7 @@ export const REACH: Feature<ReachConfig> = {
           'let containers in bridge networks reach tunnels, by a local route; this moves the members of tunnelled Redis and MongoDB sets',
       },
     ],
+    defaults: { 'providers.reach.containers': 'labelled' },
     load: () => import('./setup.ts'),
   },
   load: () => import('./part.ts'),

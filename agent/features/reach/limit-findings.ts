@@ -51,10 +51,11 @@ function busy(node: string, service: string | null): Finding {
 function idleLimits({ node: { record }, service, status }: CatalogInstance): readonly Finding[] {
   const { any, nodes, connectionsMax, bytesPerSecond } = reachWishes(service)
   const hasLimit = (nodes ?? connectionsMax ?? bytesPerSecond) !== null
-  if (!hasLimit || any !== null || service.tunnels !== undefined || status === 'critical') return []
+  const isHidden = service.tunnels?.some(({ why }) => why !== 'encryption')
+  if (!hasLimit || any !== null || isHidden || status === 'critical') return []
   const texts = explained(
     `constellation.reach.* of "${service.name}" on ${record.name} has no effect`,
-    'it has no tunnel, and clients connect directly',
+    service.tunnels ? 'clients can bypass its tunnel' : 'it has no tunnel, and clients connect directly',
   )
   const remedy =
     'Stop publishing the port, so that it gets a tunnel; or use a firewall, and remove the label.'

@@ -5,6 +5,7 @@ import { Reach } from '../../../providers/reach/reach.ts'
 import type { Host } from '../../contract/host.ts'
 import { anyProxy } from './any.ts'
 import { nameSource, serviceSource } from './any-findings.ts'
+import { ContainerAdmission } from './bridge/admission.ts'
 import { localRouteSource } from './bridge/findings.ts'
 import { addBridgeRoute, bridgeSurvey } from './bridge/survey.ts'
 import { listenerSource } from './findings.ts'
@@ -24,10 +25,12 @@ export function setUp(host: Host<ReachConfig>): void {
     connectionsMax: Math.min(host.options().connectionsMax, carried.connections),
   })
   let options = read()
+  const admission = new ContainerAdmission(host)
   const reach = new Reach({
     ...host,
     owner: () => ({ name: node, address: hostOf(mesh.advertise), isBehindNat: mesh.behindNat }),
     options: () => options,
+    admitsContainer: (address, service) => admission.admits(address, service),
     listenersMax: carried.listeners,
     catalog: catalog.store,
     local: catalog.local,
@@ -47,6 +50,7 @@ export function setUp(host: Host<ReachConfig>): void {
   host.findings.add(limitSource(node, { catalog: catalog.store, traffic: reach.traffic, hasVisitors }))
   const range = (): string => host.options().range
   host.findings.add(localRouteSource(node, range))
+  host.findings.add({ find: () => admission.findings(() => reach.listeners.services()) })
   addBridgeRoute(host.routes, bridgeSurvey(host, range))
   host.findings.add(serviceSource(catalog.store))
   host.findings.add(nameSource(node, proxy, reach.listeners))

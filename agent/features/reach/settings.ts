@@ -1,11 +1,16 @@
 import { BRIDGE_RANGE, LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
 import type { ReachOptions } from '../../../providers/reach/options.ts'
-import type { FeatureSettings } from '../../config/feature-settings.ts'
-import { settingsOf } from '../../config/setting.ts'
-import { flag, integer, text } from '../../config/values.ts'
+import { type FeatureSettings, optionsOf } from '../../config/feature-settings.ts'
+import { settingsOf, unset } from '../../config/setting.ts'
+import type { Config } from '../../config/types.ts'
+import { flag, integer, oneOf, text } from '../../config/values.ts'
 
 /** {@link ReachOptions} with the range as text, as settings are shown and compared. */
-export type ReachConfig = Omit<ReachOptions, 'range'> & { readonly range: string }
+export type ReachConfig = Omit<ReachOptions, 'range'> & {
+  readonly range: string
+  /** Which containers in bridge networks may connect. Null admits all, as a cluster did before it had this setting. */
+  readonly containers: 'labelled' | 'all' | null
+}
 
 const cluster = settingsOf((options: ReachConfig) => options, { class: 'cluster', reloadable: true })
 const node = settingsOf((options: ReachConfig) => options, { reloadable: true })
@@ -16,6 +21,18 @@ const TABLE = {
     'false',
     'Whether routed ports that other hosts cannot reach get a tunnel. The label constellation.tunnel overrides it.',
     'tunnels',
+  ),
+  'providers.reach.tunnels_only': cluster(
+    flag(),
+    'false',
+    'Whether Traefik and the addresses of services use tunnels for published ports too, and never send clear text to another host. It turns tunnels on.',
+    'tunnelsOnly',
+  ),
+  'providers.reach.containers': cluster(
+    oneOf(['labelled', 'all']),
+    unset('all, which is a finding'),
+    'Which containers in bridge networks may use tunnels and the addresses of services. `labelled` admits Traefik, the members of a replica set, and containers with the label constellation.reach.services. `init` sets it.',
+    'containers',
   ),
   'providers.reach.range': cluster(
     text(`a private range of IPv4 addresses such as ${BRIDGE_RANGE}`, (value) => parseRange(value).text),
@@ -41,4 +58,10 @@ const TABLE = {
 export const REACH_SETTINGS: FeatureSettings<ReachConfig> = {
   table: TABLE,
   read: (given) => given.fields(TABLE),
+}
+
+/** Whether ports that other hosts cannot reach get a tunnel, by either of the two settings. */
+export function hasTunnels(config: Config): boolean {
+  const { tunnels, tunnelsOnly } = optionsOf(config, REACH_SETTINGS)
+  return tunnels || tunnelsOnly
 }

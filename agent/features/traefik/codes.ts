@@ -35,6 +35,15 @@ export const TRAEFIK_CODES = {
     remedy:
       'List the ports that you want with `constellation settings set providers.traefik.loopback_ports PORT,PORT`, or none with `""`. All others are then refused.',
   },
+  'route-unencrypted': {
+    check: 'traefik',
+    severity: 'fail',
+    dependsOn: ['host-failed'],
+    meaning:
+      '`providers.reach.tunnels_only` is on, and a server or a middleware has neither a tunnel nor TLS. Traefik does not use it.',
+    remedy:
+      'Remove `constellation.tunnel=false` and `constellation.address`, and upgrade the agent of that host. In a URL, use HTTPS or the `any` name of a service. UDP has no tunnels.',
+  },
   'ui-needs-access': {
     check: 'traefik',
     severity: 'fail',

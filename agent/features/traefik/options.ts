@@ -1,13 +1,16 @@
+import type { CatalogNode } from '../../../discovery/catalog/types.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { parseRange } from '../../../providers/reach/addresses.ts'
 import { OWN_RESOLVER } from '../../../providers/traefik/document/resolvers.ts'
 import { DEFAULT_PRIORITY } from '../../../providers/traefik/document/traffic-split.ts'
 import { hasFlaw, RETRY_FLAW } from '../../../providers/traefik/releases.ts'
-import type { TargetRules } from '../../../providers/traefik/targets/allowed.ts'
+import type { TargetRules, TunnelEntrances } from '../../../providers/traefik/targets/allowed.ts'
 import type { TraefikViewOptions } from '../../../providers/traefik/view/view.ts'
 import { byKey } from '../../../runtime/text.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
 import { CERTIFICATES_SETTINGS } from '../certificates/settings.ts'
+import { REACH_SETTINGS } from '../reach/settings.ts'
 import type { TraefikConfig } from './settings.ts'
 
 /** The settings in the form that the view takes. `resolvers`: what `resolversOf` answers. */
@@ -15,6 +18,7 @@ export function traefikOptions(
   settings: TraefikConfig,
   resolvers: readonly string[] = [],
   targets?: TargetRules,
+  tunnelsOnly?: TunnelEntrances,
 ): TraefikViewOptions {
   const { version, domain, nodeHosts, entryPoints, certResolver, guardPercent, holdMs, settleMs } = settings
   const retries = addsRetries(settings)
@@ -28,6 +32,7 @@ export function traefikOptions(
       retries,
       resolvers,
       ...(targets && { targets }),
+      ...(tunnelsOnly && { tunnelsOnly }),
     },
     guard: { percent: guardPercent, holdMs },
     settleMs,
@@ -43,6 +48,19 @@ export function addsRetries({ retries, version }: TraefikConfig): boolean {
 export function resolversOf(config: Config): readonly string[] {
   const { email, resolvers } = optionsOf(config, CERTIFICATES_SETTINGS)
   return email === null ? [] : [OWN_RESOLVER, ...resolvers]
+}
+
+/** Where Traefik enters tunnels, if `providers.reach.tunnels_only` confines it to them; else undefined. */
+export function tunnelsOnlyOf(config: Config): TunnelEntrances | undefined {
+  const { tunnelsOnly, range } = optionsOf(config, REACH_SETTINGS)
+  return tunnelsOnly ? { range: parseRange(range), suffix: `.any.${config.dns.domain}` } : undefined
+}
+
+/** `node.meta.zone` by the name of the node, for the nodes that have one. */
+export function zonesOf(nodes: readonly CatalogNode[]): ReadonlyMap<string, string> {
+  return new Map(
+    nodes.flatMap(({ record: { name, meta } }) => (meta.zone ? [[name, meta.zone] as const] : [])),
+  )
 }
 
 /** `node.priority` by the name of the node, for nodes with another priority than the default. */

@@ -4,7 +4,7 @@ import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
 import { Handover } from './handover.ts'
 import { hiddenSource } from './hidden-findings.ts'
-import { resolversOf } from './options.ts'
+import { resolversOf, tunnelsOnlyOf } from './options.ts'
 import { watchOwnTraefik } from './own-watch.ts'
 import { addPollersRoute, Pollers } from './pollers.ts'
 import { watchReleases } from './release-watch.ts'
@@ -23,7 +23,17 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   const resolvers = resolversOf(host.config())
   const catalog = host.catalog.store
   const traefik =
-    options && new ReloadableTraefik(options, { ...host, catalog, synced, isStopping, place, resolvers })
+    options &&
+    new ReloadableTraefik(options, {
+      ...host,
+      catalog,
+      synced,
+      isStopping,
+      place,
+      resolvers,
+      tunnelsOnly: () => tunnelsOnlyOf(host.config()),
+      zone: host.config().node.meta.zone,
+    })
   addTraefikRoutes(host.routes, host.node, traefik, host.views)
   const pollers = new Pollers(host, traefik)
   addPollersRoute(host.routes, pollers)

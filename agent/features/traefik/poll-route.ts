@@ -22,7 +22,10 @@ import type { ReloadableTraefik } from './reloadable-traefik.ts'
 import { uiRouteFor } from './ui-route.ts'
 
 /** What answers polls. */
-export type Polled = Pick<ReloadableTraefik, 'document' | 'latest' | 'reason' | 'polls' | 'settings'> & {
+export type Polled = Pick<
+  ReloadableTraefik,
+  'document' | 'latest' | 'reason' | 'polls' | 'settings' | 'hasZone'
+> & {
   readonly held: Pick<HeldPolls, 'hold'>
   readonly own: OwnTraefik
 }
@@ -121,8 +124,10 @@ export class PollRoute {
     return this.#views.traefikAdditions?.keys(request) ?? 'none'
   }
 
-  #variant({ query }: FastifyRequest): string | undefined {
-    const local = firstParam(query, 'local')
+  #variant(request: FastifyRequest): string | undefined {
+    const local = firstParam(request.query, 'local')
+    // The Traefik of this host prefers its zone without a change of its static configuration.
+    if (local === undefined && this.#traefik.hasZone && isLocal(request)) return this.#node
     return local === '1' ? this.#node : local
   }
 

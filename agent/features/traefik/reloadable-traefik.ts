@@ -8,7 +8,7 @@ import { HostBridges } from '../../../providers/reach/host-bridges.ts'
 import type { HiddenRouter } from '../../../providers/traefik/document/hidden.ts'
 import { HeldPolls } from '../../../providers/traefik/polls/held-polls.ts'
 import { type Poll, PollLog } from '../../../providers/traefik/polls/polls.ts'
-import type { TargetRules } from '../../../providers/traefik/targets/allowed.ts'
+import type { TargetRules, TunnelEntrances } from '../../../providers/traefik/targets/allowed.ts'
 import { LoopbackNames } from '../../../providers/traefik/targets/loopback-names.ts'
 import type { TraefikDocument } from '../../../providers/traefik/view/served.ts'
 import { TraefikView } from '../../../providers/traefik/view/view.ts'
@@ -16,7 +16,7 @@ import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import { takesConnections } from '../../../runtime/takes-connections.ts'
-import { prioritiesOf, traefikOptions } from './options.ts'
+import { prioritiesOf, traefikOptions, zonesOf } from './options.ts'
 import { OwnTraefik } from './own-traefik.ts'
 import { isTraefik } from './poller.ts'
 import { RECENT_MS } from './pollers.ts'
@@ -45,6 +45,10 @@ interface TraefikCollaborators {
   readonly isStopping: () => boolean
   /** The certificate resolvers that the cluster stands in for, at the start. */
   readonly resolvers?: readonly string[]
+  /** What `tunnelsOnlyOf` answers. It is asked again after `configure`. */
+  readonly tunnelsOnly?: () => TunnelEntrances | undefined
+  /** `node.meta.zone` of this node. */
+  readonly zone?: string | undefined
   /** Where this agent keeps its files, and in which boot of its host it runs. */
   readonly place: { readonly dataDir: string; readonly bootId: string | null }
   readonly clock: Clock & Timers
@@ -62,6 +66,8 @@ export class ReloadableTraefik {
   readonly held: HeldPolls
   readonly silent: SilentHosts
   readonly own: OwnTraefik
+  readonly hasZone: boolean
+  readonly #tunnelsOnly: TraefikCollaborators['tunnelsOnly']
   readonly #synced: () => boolean
   readonly #isStopping: () => boolean
   readonly #clock: Clock
@@ -76,6 +82,8 @@ export class ReloadableTraefik {
 
   constructor(settings: TraefikConfig, collaborators: TraefikCollaborators) {
     const { catalog, membership, client, leases, synced, clock, log } = collaborators
+    this.hasZone = Boolean(collaborators.zone)
+    this.#tunnelsOnly = collaborators.tunnelsOnly
     this.#synced = synced
     this.#isStopping = collaborators.isStopping
     this.held = new HeldPolls(clock)
@@ -104,6 +112,7 @@ export class ReloadableTraefik {
       catalog: withoutWrongBridges(catalog, { node: collaborators.node, bridges: new HostBridges(clock) }),
       log,
       priorities,
+      zones: () => zonesOf(catalog.nodes()),
       silent: () => this.silent.names(),
       clock,
       probe: takesConnections,
@@ -128,7 +137,7 @@ export class ReloadableTraefik {
     const rules = this.targetRules()
     if (rules.agents !== this.#given?.agents || rules.loopbackNames !== this.#given.loopbackNames) {
       this.#given = rules
-      this.#rawView.configure(traefikOptions(this.#settings, this.#resolvers, rules))
+      this.#rawView.configure(traefikOptions(this.#settings, this.#resolvers, rules, this.#tunnelsOnly?.()))
     }
     return this.#rawView
   }

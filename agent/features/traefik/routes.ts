@@ -87,7 +87,7 @@ export function addTraefikRoutes(
     query: Type.Object({
       local: Type.Optional(
         Type.String({
-          description: 'Node the poller runs on, for services with constellation.local-first; 1 = this one',
+          description: 'Node the poller runs on, for zones and constellation.local-first; 1 = this one',
         }),
       ),
       wait: Type.Optional(

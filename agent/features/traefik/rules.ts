@@ -17,7 +17,7 @@ export function routeFindings(
 ): readonly Finding[] {
   const instanceOf = ({ node, instance }: TraefikProblem) => `${node} ${instance}`
   const misspelt = new Set(
-    problems.filter(({ code }) => code === 'label' || code === 'forbidden').map(instanceOf),
+    problems.filter(({ code }) => ['label', 'forbidden', 'unencrypted'].includes(code)).map(instanceOf),
   )
   return problems.flatMap((problem) => {
     const { code, node, service, instance, label, message: seen } = problem
@@ -39,6 +39,7 @@ export function routeFindings(
         detail,
       })
     if (code === 'forbidden') return finding('route-forbidden', about)
+    if (code === 'unencrypted') return finding('route-unencrypted', about)
     if (code === 'loopback') return finding('route-to-loopback', about)
     const severity = ['unused', 'doubt', 'version'].includes(code) ? 'warn' : 'fail'
     const remedy = `Correct the label; \`constellation traefik explain ${argument(service, 'SERVICE')}\` shows what became of each.`

@@ -111,6 +111,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
     return value
   },
   'local-first': flag,
+  'zone-first': flag,
   'run-once': flag,
   // The agent sets these on the containers of a project.
   project: nonEmpty,

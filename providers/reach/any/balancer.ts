@@ -20,6 +20,8 @@ export interface BalancerCollaborators {
   readonly dialer: Pick<CopyDialer, 'dial'>
   /** The round trip to a host in milliseconds: -Infinity for this one, Infinity if unknown. */
   distanceMs(host: PeerId): number
+  /** `node.meta.zone` of this node. */
+  readonly zone: string | undefined
   readonly clock: Timers
   readonly metrics: AnyMetrics
   readonly log: Logger
@@ -134,11 +136,12 @@ export class Balancer {
   }
 
   #candidates(tag: string): readonly CopyCandidate[] {
-    const { clock, distanceMs } = this.#with
+    const { clock, distanceMs, zone } = this.#with
     return this.route(tag).copies.map((copy) => ({
       copy,
       load: this.#loads.getOrInsertComputed(copyKey(copy), () => new CopyLoad(clock)),
       distanceMs: this.#input.isNearest ? distanceMs(copy.node.record.id) : 0,
+      isInZone: Boolean(zone) && copy.node.record.meta.zone === zone,
     }))
   }
 }

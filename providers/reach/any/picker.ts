@@ -45,15 +45,18 @@ export interface CopyCandidate {
   readonly load: CopyLoad
   /** The round trip to its host: -Infinity for this host, Infinity if unknown. The same for all unless the nearest is wanted. */
   readonly distanceMs: number
+  /** This node has a zone, and the copy is in it. */
+  readonly isInZone: boolean
 }
 
 /**
- * Picks among the candidates whose breaker admits them, or else among all. Of the nearest it takes the one with the lowest product
- * of connections and connect time; equal ones take turns. Undefined without candidates.
+ * Picks among the candidates whose breaker admits them, or else among all. Those in the own zone come first. Of the nearest it
+ * takes the one with the lowest product of connections and connect time; equal ones take turns. Undefined without candidates.
  */
 export function pick(candidates: readonly CopyCandidate[]): CopyCandidate | undefined {
   const admitted = candidates.filter(({ load }) => load.breaker.admits)
-  const usable = admitted.length > 0 ? admitted : candidates
+  const inZone = admitted.filter(({ isInZone }) => isInZone)
+  const usable = [inZone, admitted].find(({ length }) => length > 0) ?? candidates
   const nearestMs = Math.min(...usable.map(({ distanceMs }) => distanceMs))
   const [best] = usable
     .filter(({ distanceMs }) => distanceMs <= nearestMs + NOISE_MS)

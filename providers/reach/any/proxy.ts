@@ -25,7 +25,8 @@ const balancerModule = onFirstUse<typeof import('./balancer.ts')>(import.meta, '
 /** What {@link AnyProxy} works with. */
 export interface AnyCollaborators {
   readonly self: { readonly id: PeerId; readonly name: string }
-  readonly options: () => Pick<ReachOptions, 'range' | 'port'>
+  readonly zone: BalancerCollaborators['zone']
+  readonly options: () => Pick<ReachOptions, 'range' | 'port' | 'tunnelsOnly'>
   readonly catalog: ServiceCatalog & Pick<Catalog, 'nodes' | 'onChange' | 'indexOf'>
   readonly membership: Pick<Membership, 'rttMs' | 'onChange'>
   /** Whether this node has heard of all copies since its start. */
@@ -155,7 +156,10 @@ export class AnyProxy implements ProxyNames {
     for (const name of this.names.all.values()) {
       const balancer = this.#balancerFor(name)
       if (name.address !== null)
-        wanted.set(`${name.address}:${name.port}`, (client) => balancer.accept(client, name.tag))
+        wanted.set(`${name.address}:${name.port}`, {
+          service: name.wish.service,
+          receive: (client) => balancer.accept(client, name.tag),
+        })
     }
     listeners.set(ANY_LISTENERS, wanted)
   }
@@ -181,7 +185,7 @@ export class AnyProxy implements ProxyNames {
         guard.mayBeStale(record.id),
         guard.isJustLost(record.id),
       ])
-      const seen = [context.isComplete, ...copies, ...verdicts]
+      const seen = [context.isComplete, context.tunnelsOnly, ...copies, ...verdicts]
       // Most looks find nothing new, and a service may have thousands of connections to go through.
       if (seen.length === entry.seen.length && seen.every((each, at) => each === entry.seen[at])) continue
       entry.seen = seen
@@ -190,8 +194,8 @@ export class AnyProxy implements ProxyNames {
   }
 
   #context(isComplete: boolean): RoutingContext {
-    const { self, guard, isBeyondNat } = this.#with
-    return { node: self.name, isComplete, guard, isBeyondNat }
+    const { self, guard, isBeyondNat, options } = this.#with
+    return { node: self.name, isComplete, guard, isBeyondNat, tunnelsOnly: options().tunnelsOnly }
   }
 
   /** A declared node has no agent to ask. */

@@ -23,6 +23,8 @@ export interface RoutingContext {
   readonly node: string
   /** Whether it has heard of all copies since its start. */
   readonly isComplete: boolean
+  /** The setting `providers.reach.tunnels_only`. */
+  readonly tunnelsOnly: boolean
   readonly guard: Pick<PartitionGuard, 'mayBeStale' | 'isJustLost'>
   /** Whether another host is behind NAT, and not in the network of this one. */
   isBeyondNat(host: PeerId): boolean
@@ -41,7 +43,7 @@ export function routeOf(copies: readonly CatalogInstance[], tag: string, context
 /** Why a copy gets no new connection from this node, whatever its tags are; null if it may. It completes "the copy …". */
 export function whyUnusable(
   copy: CatalogInstance,
-  { node, isBeyondNat }: Pick<RoutingContext, 'node' | 'isBeyondNat'>,
+  { node, isBeyondNat, tunnelsOnly }: Pick<RoutingContext, 'node' | 'tunnelsOnly' | 'isBeyondNat'>,
 ): string | null {
   if (!asks(copy)) return 'lacks constellation.any'
   if (!copy.node.alive) return 'is on a failed node'
@@ -51,6 +53,8 @@ export function whyUnusable(
     return 'does not name this node in constellation.reach.nodes'
   const way = wayTo(copy)
   if (way.kind === 'none') return 'has no port that can be reached'
+  if (way.kind === 'direct' && tunnelsOnly)
+    return 'has no tunnel, which providers.reach.tunnels_only requires'
   const { id, name, address } = copy.node.record
   if (way.kind === 'tunnel' || name === node) return null
   if (isLoopback(way.host) && !isLoopback(address)) return 'has an address for its own host only'

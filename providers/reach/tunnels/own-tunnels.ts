@@ -15,7 +15,7 @@ export interface TunnelOwner {
 
 interface OwnTunnelsCollaborators {
   readonly owner: () => TunnelOwner
-  readonly options: () => Pick<ReachOptions, 'tunnels' | 'range' | 'port'>
+  readonly options: () => Pick<ReachOptions, 'tunnels' | 'tunnelsOnly' | 'range' | 'port'>
   readonly claims: Pick<TunnelClaims, 'isTaken' | 'hasLost'>
 }
 
@@ -36,8 +36,8 @@ export class OwnTunnels {
 
   /** The instance with the tunnels that it needs now; the same object if it has them. */
   amend(service: ServiceInstance): ServiceInstance {
-    const { port, tunnels: isOn } = this.#with.options()
-    const tunnels = needsOf(service, this.#with.owner(), isOn).flatMap(
+    const { port, ...switches } = this.#with.options()
+    const tunnels = needsOf(service, this.#with.owner(), switches).flatMap(
       ({ containerPort, why, isHttp }): Tunnel[] => {
         const address = this.#address(service, containerPort)
         return address === null
@@ -85,21 +85,28 @@ export class OwnTunnels {
   }
 }
 
-/** The ports that may have a tunnel, and that others cannot reach. */
-function needsOf(service: ServiceInstance, owner: TunnelOwner, isOn: boolean): readonly Need[] {
+/** The ports that may have a tunnel, and that others cannot or must not reach directly. */
+function needsOf(
+  service: ServiceInstance,
+  owner: TunnelOwner,
+  { tunnels, tunnelsOnly }: Pick<ReachOptions, 'tunnels' | 'tunnelsOnly'>,
+): readonly Need[] {
   const { endpoints } = service
   const [first] = endpoints ?? []
   const main =
     endpoints === undefined ? service.port || null : first?.protocol === 'tcp' ? first.containerPort : null
-  const needs = openPorts(service, main, isOn).flatMap(({ port, isHttp }): Need[] => {
+  const whyAt = (address: string): Need['why'] | null =>
+    whyHidden(service, address, owner) ??
+    (tunnelsOnly && isOnOwner(service, address, owner) ? 'encryption' : null)
+  const needs = openPorts(service, main, tunnels || tunnelsOnly).flatMap(({ port, isHttp }): Need[] => {
     if (endpoints === undefined) {
-      const why = whyHidden(service, service.address, owner)
+      const why = whyAt(service.address)
       return why === null ? [] : [{ containerPort: port, why, isHttp }]
     }
     const tcp = endpoints.filter(({ protocol }) => protocol === 'tcp')
     const endpoint = tcp.find((each) => each.containerPort === port) ?? tcp.find((each) => each.port === port)
     if (endpoint === undefined) return []
-    const why = endpoint.problem === undefined ? whyHidden(service, endpoint.address, owner) : 'unpublished'
+    const why = endpoint.problem === undefined ? whyAt(endpoint.address) : 'unpublished'
     return why === null ? [] : [{ containerPort: endpoint.containerPort, why, isHttp }]
   })
   return needs.filter(
@@ -119,4 +126,10 @@ function whyHidden(
   if (labels?.['constellation.address'] !== undefined) return null
   if (address === '' || address === owner.address) return owner.isBehindNat ? 'nat' : null
   return source?.kind === 'file' && isLoopback(address) && !isLoopback(owner.address) ? 'unpublished' : null
+}
+
+/** Whether the program at an address surely runs on this host. A tunnel to any other would send clear text on its last stretch. */
+function isOnOwner({ source, labels }: ServiceInstance, address: string, owner: TunnelOwner): boolean {
+  if (address === '' || address === owner.address) return true
+  return source?.kind === 'docker' && labels?.['constellation.address'] === undefined
 }

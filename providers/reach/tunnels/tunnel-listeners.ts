@@ -72,6 +72,8 @@ export class TunnelListeners {
     const nowMs = clock.now()
     for (const [address, untilMs] of this.#disputed) if (untilMs <= nowMs) this.#disputed.delete(address)
     const wanted = new Map<string, ClientHandler>()
+    const want = (at: string, { service }: TunnelClaim, receive: ClientHandler['receive']): void =>
+      void wanted.set(at, { service: service.name, receive })
     const lingering = this.#lingering(nowMs)
     this.#retryPorts = new Map(lingering)
     for (const [address, all] of claims.current()) {
@@ -80,13 +82,13 @@ export class TunnelListeners {
       if (claim === undefined || this.#disputed.has(address) || !ranges.some((range) => isIn(range, address)))
         continue
       const { port, retryPort } = claim.tunnel
-      wanted.set(`${address}:${port}`, (client) => this.#connect(client, claim, claim, []))
+      want(`${address}:${port}`, claim, (client) => this.#connect(client, claim, claim, []))
       if (retryPort === undefined) continue
       const at = `${address}:${retryPort}`
       this.#retryPorts.set(at, { claim })
-      wanted.set(at, (client) => this.#connect(client, claim, claim, this.#spares(claim)))
+      want(at, claim, (client) => this.#connect(client, claim, claim, this.#spares(claim)))
     }
-    for (const [at, { claim }] of lingering) wanted.set(at, (client) => this.#connectFallback(client, claim))
+    for (const [at, { claim }] of lingering) want(at, claim, (client) => this.#connectFallback(client, claim))
     listeners.set(TUNNEL_LISTENERS, wanted)
     this.#timer?.cancel()
     const ends = [...this.#disputed.values(), ...lingering.map(([, { untilMs }]) => untilMs)]

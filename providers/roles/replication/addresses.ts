@@ -17,7 +17,7 @@ export class NoMemberAddressError extends RoleError {
 }
 
 /**
- * The `HOST:PORT` under which a port of an own instance becomes a member. A port has a tunnel only if others cannot connect directly.
+ * The `HOST:PORT` under which a port of an own instance becomes a member. That is its tunnel if others cannot connect directly.
  * @throws NoMemberAddressError if it has no address that others reach and that survives a restart
  */
 export function memberAddress(service: ServiceInstance, port: number, access: InstanceAccess): string {
@@ -29,7 +29,9 @@ export function memberAddress(service: ServiceInstance, port: number, access: In
       'register a database of another host in a service file',
     )
   const tunnel = service.tunnels?.find(({ containerPort }) => containerPort === port)
-  if (tunnel !== undefined) return formatHostPort({ host: tunnel.address, port: tunnel.port })
+  // The set stores the addresses of its members, so `providers.reach.tunnels_only` must not change them.
+  if (tunnel !== undefined && tunnel.why !== 'encryption')
+    return formatHostPort({ host: tunnel.address, port: tunnel.port })
   if (service.source?.kind !== 'docker') return formatHostPort({ host, port })
   const network = access.containerNetwork(service.id)
   const endpoint = service.endpoints?.find((each) => each.containerPort === port && each.protocol === 'tcp')

@@ -67,7 +67,7 @@ function balance(
 /** The properties of the poller and the nodes that matter to these copies. */
 function placeOf(
   { copies }: Shared,
-  { local, priorities, silent }: Omit<ComposeOptions, 'protocol'>,
+  { local, priorities, zones, silent }: Omit<ComposeOptions, 'protocol'>,
 ): string {
   let [isLocal, isRanked] = [false, false]
   const quiet: string[] = []
@@ -76,6 +76,9 @@ function placeOf(
     isLocal ||= from.placement.localFirst === true
     isRanked ||= from.placement.tier === 'priority'
   }
-  if (!isLocal && !isRanked && quiet.length === 0) return ''
-  return JSON.stringify([isLocal ? (local ?? null) : null, [...priorities], quiet])
+  const zone = zones.get(local ?? '')
+  const near =
+    zone === undefined ? [] : copies.map(({ from }) => zones.get(from.instance.node.record.name) === zone)
+  if (!isLocal && !isRanked && near.length === 0 && quiet.length === 0) return ''
+  return JSON.stringify([isLocal ? (local ?? null) : null, [...priorities], quiet, near])
 }

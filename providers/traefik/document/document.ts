@@ -20,6 +20,7 @@ interface DocumentOptions {
   readonly resolvers: readonly string[]
   readonly silent: ReadonlySet<string>
   readonly local?: string | undefined
+  readonly zones: ReadonlyMap<string, string>
   readonly priorities: ReadonlyMap<string, number>
 }
 

@@ -24,10 +24,12 @@ export interface RenderOptions extends InstanceOptions {
 
 /** What may differ between the documents that one node serves. */
 export interface RenderVariant {
-  /** Name of the poller's node, for services that prefer copies on it. */
+  /** Name of the poller's node, for services that prefer copies on it or in its zone. */
   readonly local?: string
   /** `node.priority` by name of the node; 100 where it is missing. */
   readonly priorities?: ReadonlyMap<string, number>
+  /** `node.meta.zone` by name of the node. */
+  readonly zones?: ReadonlyMap<string, string>
   /** Names of nodes that do not answer and have not failed yet. Only with `retries`. */
   readonly silent?: ReadonlySet<string>
   /** Cache of earlier renderings with the same options. */
@@ -101,6 +103,7 @@ export function* renderSteps(
     retries: options.retries ?? false,
     resolvers: options.resolvers ?? [],
     silent: (options.retries ? variant.silent : undefined) ?? new Set<string>(),
+    zones: variant.zones ?? new Map(),
     local: variant.local,
     priorities: variant.priorities ?? new Map(),
   }

@@ -14,6 +14,8 @@ export interface ComposeOptions {
   readonly local?: string | undefined
   /** `node.priority` by name of the node; the default is 100. */
   readonly priorities: ReadonlyMap<string, number>
+  /** `node.meta.zone` by name of the node. */
+  readonly zones: ReadonlyMap<string, string>
   /** Names of nodes that do not answer and have not failed yet. */
   readonly silent: ReadonlySet<string>
 }
@@ -119,7 +121,7 @@ class Composer {
       const byPriority = tier === 'priority' || (localFirst && tier === undefined)
       return byPriority ? (priorities.get(node) ?? DEFAULT_PRIORITY) : ((tier as number | undefined) ?? 0)
     })
-    const ordered = [...tiers].sort(([a], [b]) => a - b).map(([, list]) => list)
+    const ordered = [...tiers].sort(([a], [b]) => a - b).flatMap(([, list]) => this.#byZone(list))
     const [first = [], ...rest] = ordered
     const errors = this.#failoverErrors(copies)
     const watched = isObject(this.#balancer.healthCheck)
@@ -140,6 +142,35 @@ class Composer {
       if (errors !== undefined) failover.errors = object({ status: errors })
       this.services.set(at === 0 ? name : `${name}.after-${at - 1}`, object({ failover }))
     })
+  }
+
+  /** Splits a tier into the copies in the zone of the poller and the others, if one of the former answers. */
+  #byZone(tier: readonly ContributedServer[]): readonly (readonly ContributedServer[])[] {
+    const { local = '', zones, silent } = this.#options
+    const zone = zones.get(local)
+    if (zone === undefined || !this.#mayPreferZone()) return [tier]
+    const nodeOf = ({ from }: ContributedServer): string => from.instance.node.record.name
+    const { near = [], far = [] } = Object.groupBy(tier, (copy) =>
+      zones.get(nodeOf(copy)) === zone ? 'near' : 'far',
+    )
+    return far.length === 0 || near.every((copy) => silent.has(nodeOf(copy))) ? [tier] : [near, far]
+  }
+
+  /** Whether a preference for the own zone leaves intact what the labels ask for. */
+  #mayPreferZone(): boolean {
+    const { sticky, strategy, healthCheck, passiveHealthCheck } = this.#balancer
+    // A visitor must get the same copy through the Traefik of every zone.
+    if (sticky !== undefined || strategy === 'hrw') return false
+    // Only Traefik knows the results of its checks, and only an active HTTP check can make it fail over to another service.
+    if (passiveHealthCheck !== undefined || (healthCheck !== undefined && this.#options.protocol !== 'http'))
+      return false
+    return this.#copies.every(
+      ({
+        from: {
+          placement: { zoneFirst, weight, failover },
+        },
+      }) => zoneFirst !== false && weight === undefined && failover === undefined,
+    )
   }
 
   /** One load balancer; where the protocol has no weights of servers, one for each weight. */

@@ -7,7 +7,7 @@ import type { Labels } from '../syntax/labels.ts'
 import { ownName } from '../syntax/references.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { isOlder } from '../syntax/schema-node.ts'
-import type { TargetRules } from '../targets/allowed.ts'
+import type { TargetRules, TunnelEntrances } from '../targets/allowed.ts'
 import type { Mistake } from './mistakes.ts'
 import { placementOf } from './placement.ts'
 import { fillServers, hasPort, type Protocol, programPort } from './servers.ts'
@@ -29,6 +29,8 @@ export interface InstanceOptions {
   readonly retries?: boolean
   /** Where labels may send Traefik. Without it, as for a check of files on their own, only loopback is reported. */
   readonly targets?: TargetRules
+  /** If set, Traefik may send clear text only to these addresses and to loopback. */
+  readonly tunnelsOnly?: TunnelEntrances
 }
 
 /** A contribution while it is being made. `Contribution` explains the fields. */

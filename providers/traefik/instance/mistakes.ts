@@ -7,7 +7,7 @@ import type { SchemaNode } from '../syntax/schema-node.ts'
 /** A label that cannot be used. */
 export interface Mistake {
   /** Set if the label is well formed, and leads where labels must not. */
-  readonly code?: 'forbidden'
+  readonly code?: 'forbidden' | 'unencrypted'
   readonly label: string
   readonly message: string
   /**

@@ -19,6 +19,8 @@ export interface TrafficPlacement {
   readonly mirror?: number
   /** If the poller names its node, copies on that node come before all tiers. */
   readonly localFirst?: boolean
+  /** False: copies in the zone of the poller are not preferred. */
+  readonly zoneFirst?: boolean
   /** The copy gets no new traffic. */
   readonly drain?: boolean
   /** Statuses after which the request goes to the next tier, such as "502-504". */
@@ -41,6 +43,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   canary: (label, text) => ({ canary: whole(label, text.replace(/%$/, ''), 0, 100) }),
   mirror: (label, text) => ({ mirror: whole(label, text.replace(/%$/, ''), 0, 100) }),
   'local-first': (label, text) => ({ localFirst: bool(label, text) }),
+  'zone-first': (label, text) => ({ zoneFirst: bool(label, text) }),
   drain: (label, text) => ({ drain: bool(label, text) }),
   failover: (label, text) => ({ failover: statuses(label, text) }),
   retries: (label, text) => ({ retries: bool(label, text) }),

@@ -42,7 +42,7 @@ export class Assembly {
     if (this.#last !== null && given === this.#given && hasFrame) return this.#last
     const [ended, begun] = [new Set<DocumentPart>(), new Map<DocumentPart, DocumentPart>()]
     if (!hasFrame) {
-      const nodes = { priorities: new Map(), silent: new Set<string>() }
+      const nodes = { priorities: new Map(), zones: new Map(), silent: new Set<string>() }
       const recipe = { group: [], borrowed: [], options, nodes, cache: undefined }
       if (this.#frame !== null) ended.add(this.#frame)
       this.#frame = partOf(recipe, undefined, yield* renderGroup(recipe, undefined))

@@ -22,7 +22,7 @@ export interface Recipe {
   /** The middlewares and transports of other groups that it uses. */
   readonly borrowed: readonly Declared[]
   readonly options: RenderOptions
-  readonly nodes: Required<Pick<RenderVariant, 'priorities' | 'silent'>>
+  readonly nodes: Required<Pick<RenderVariant, 'priorities' | 'zones' | 'silent'>>
   /** Only a large group has one. It then renders again only what has changed, in short steps. */
   readonly cache: RenderCache | undefined
 }
@@ -85,5 +85,6 @@ export function perPart<R>(
 
 /** Whether the part differs from one poller to another. */
 export function prefersLocal({ recipe }: DocumentPart): boolean {
-  return recipe.group.some(({ placement }) => placement.localFirst === true)
+  const zones = new Set(recipe.group.map(({ instance }) => recipe.nodes.zones.get(instance.node.record.name)))
+  return zones.size > 1 || recipe.group.some(({ placement }) => placement.localFirst === true)
 }

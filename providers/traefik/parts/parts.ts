@@ -132,6 +132,7 @@ function affectedBy(
 ): ((group: ContributionGroup) => boolean) | null {
   if (before?.options !== options) return () => true
   if (before.nodes === nodes) return null
+  if (!isDeepStrictEqual(before.nodes.zones, nodes.zones)) return () => true
   const isRanked = !isDeepStrictEqual(before.nodes.priorities, nodes.priorities)
   const turned = new Set(nodes.silent).symmetricDifference(before.nodes.silent)
   return (group) =>

@@ -1,4 +1,5 @@
 import type { AgentListener } from '../../../discovery/agent-listeners.ts'
+import type { LocalRange } from '../../reach/addresses.ts'
 
 /**
  * Where labels may send Traefik. Traefik runs in the network of its host, and whoever builds an image writes labels. Without these
@@ -11,4 +12,11 @@ export interface TargetRules {
   readonly loopbackPorts: readonly number[] | null
   /** Host names that resolve to loopback on this node. */
   readonly loopbackNames: readonly string[]
+}
+
+/** Where the agent of Traefik's host takes connections that it carries through tunnels. */
+export interface TunnelEntrances {
+  readonly range: LocalRange
+  /** How the names of the addresses of services end, such as `.any.constellation`. */
+  readonly suffix: string
 }

@@ -7,14 +7,15 @@ import { problem } from '../problem.ts'
 import type { Declared } from '../syntax/declared.ts'
 import { childObject, isObject, objectAt } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
-import type { TargetRules } from './allowed.ts'
+import type { TargetRules, TunnelEntrances } from './allowed.ts'
 import { leadsToAgent, UNTRUSTED_HEADER } from './own-objects.ts'
-import { ANY_SERVER, type LabelTarget, targetsOf } from './targets.ts'
+import { ANY_SERVER, type LabelTarget, targetOfServer, targetsOf } from './targets.ts'
 
 const NO_RULES: TargetRules = { agents: [], loopbackPorts: null, loopbackNames: [] }
 /** These addresses are on loopback, but agents carry their connections to services. */
 const TUNNELS = parseRange(LOOPBACK_RANGE)
 const UNREADABLE = 'must name a host and the number of a port, such as 10.0.0.1:8080'
+const CLEAR_TEXT = 'has neither a tunnel nor TLS, and providers.reach.tunnels_only is on'
 
 /**
  * Notes a mistake for each object of an instance that leads where it must not, so that the object is left out. Health checks get
@@ -37,6 +38,7 @@ export function checkTargets(objects: readonly Declared[], work: InstanceContext
         if (isIP(place.host) === 0 && place.host !== ANY_SERVER) names.add(place.host)
       }
     }
+    if (work.options.tunnelsOnly !== undefined) refuseClearText(object, work.options.tunnelsOnly, work)
   }
   return [...names]
 }
@@ -64,6 +66,41 @@ function checkLoopback(object: Declared, label: string, place: HostPort, work: I
       `${what}; if you want that, add ${place.port} to providers.traefik.loopback_ports`,
       work,
     )
+}
+
+/** Drops the servers to which Traefik would send clear text over the network. An object that calls such a place is left out. */
+function refuseClearText(object: Declared, { range, suffix }: TunnelEntrances, work: InstanceContext): void {
+  const { instance, servers, problems, mistakes } = work
+  const isLocal = (host: string): boolean =>
+    staysOnMachine(host) || isIn(range, host) || host.endsWith(suffix)
+  const isExposed = ({ place, hasTls }: LabelTarget): boolean =>
+    place !== null && !hasTls && !isLocal(place.host)
+  const all = servers.get(object.key) ?? []
+  const exposed = all.map(targetOfServer).find(isExposed)
+  if (exposed !== undefined) {
+    servers.set(
+      object.key,
+      all.filter((server) => !isExposed(targetOfServer(server))),
+    )
+    problems.push(
+      problem(
+        'unencrypted',
+        instance,
+        labelOf(object, exposed, work),
+        `${CLEAR_TEXT}. That server gets no traffic.`,
+      ),
+    )
+  }
+  for (const target of targetsOf(object).filter(isExposed)) {
+    // The option of a plugin only looks like an address, and the port of a health check belongs to the servers.
+    if (/^plugin|\.port$/.test(target.field)) continue
+    mistakes.push({
+      code: 'unencrypted',
+      label: labelOf(object, target, work),
+      message: CLEAR_TEXT,
+      spoils: object.key,
+    })
+  }
 }
 
 /** What is remembered of an instance that is gone does not show whether it was a container, so it counts as one. */

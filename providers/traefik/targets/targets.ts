@@ -9,6 +9,8 @@ export interface LabelTarget {
   readonly field: string
   /** Its host is canonical. Null if the text has no host and port in a form that Go is sure to read as we do. */
   readonly place: HostPort | null
+  /** Traefik speaks TLS there. */
+  readonly hasTls?: boolean
 }
 
 /** Stands for the hosts of other instances that share a load balancer. It is a name, because they may be anywhere. */
@@ -31,18 +33,27 @@ export function targetsOf(
   servers: readonly JsonObject[] = [],
 ): readonly LabelTarget[] {
   if (kind === 'middlewares') return calledBy(value)
-  const targets = servers.map(({ url, address }) => ({
-    field: 'loadBalancer.server',
-    place: url === undefined ? placeOfAddress(String(address)) : placeOfUrl(String(url)),
-  }))
+  const targets = servers.map(targetOfServer)
   return [...targets, ...checkedBy(objectAt(value, 'loadBalancer', 'healthCheck'), targets)]
+}
+
+/** The place to which a server of a load balancer leads. */
+export function targetOfServer({ url, address }: JsonObject): LabelTarget {
+  const field = 'loadBalancer.server'
+  return url === undefined
+    ? { field, place: placeOfAddress(String(address)) }
+    : targetOfUrl(field, String(url))
+}
+
+function targetOfUrl(field: string, url: string): LabelTarget {
+  return { field, place: placeOfUrl(url), hasTls: /^https:/i.test(url) }
 }
 
 function checkedBy({ path, port }: JsonObject, servers: readonly LabelTarget[]): readonly LabelTarget[] {
   // Traefik resolves the path against the URL of the server, so a whole URL replaces the host.
   const elsewhere = textsOf(path)
     .filter((text) => URL_PARTS.test(text))
-    .map((text) => ({ field: 'loadBalancer.healthCheck.path', place: placeOfUrl(text) }))
+    .map((text) => targetOfUrl('loadBalancer.healthCheck.path', text))
   if (!port) return elsewhere
   const hosts = [...[...servers, ...elsewhere].flatMap(({ place }) => place?.host ?? []), ANY_SERVER]
   const field = 'loadBalancer.healthCheck.port'
@@ -54,10 +65,11 @@ function calledBy(middleware: JsonObject): readonly LabelTarget[] {
   const { redis } = objectAt(middleware, 'rateLimit')
   const endpoints = textsOf(objectAt(redis).endpoints)
   return [
-    ...auth.map((text) => ({ field: 'forwardAuth.address', place: placeOfUrl(text) })),
+    ...auth.map((text) => targetOfUrl('forwardAuth.address', text)),
     ...(redis !== undefined && endpoints.length === 0 ? [DEFAULT_REDIS] : endpoints).map((text) => ({
       field: 'rateLimit.redis',
       place: placeOfAddress(text),
+      hasTls: objectAt(redis).tls !== undefined,
     })),
     ...inPlugin(middleware.plugin, 'plugin'),
   ]

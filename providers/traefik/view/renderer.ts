@@ -51,14 +51,17 @@ export class Renderer {
   }
 
   /** Answers the same object as before if nothing has changed. One update must end before the next begins. */
-  *update(sources: DocumentSources, { priorities, silent }: Recipe['nodes']): Steps<BaseRendering> {
+  *update(sources: DocumentSources, { priorities, zones, silent }: Recipe['nodes']): Steps<BaseRendering> {
     const last = this.#last
     const nowMs = this.#with.clock.now()
-    const text = JSON.stringify([[...priorities], [...silent]])
+    const text = JSON.stringify([[...priorities], [...zones], [...silent]])
     const isRead = this.#reader.hasRead(sources) && !this.#restarts.look(nowMs) && !this.guard.isDue
     if (last !== null && isRead && this.#nodes?.text === text) return last
     if (this.#nodes?.text !== text)
-      this.#nodes = { text, value: { priorities: new Map(priorities), silent: new Set(silent) } }
+      this.#nodes = {
+        text,
+        value: { priorities: new Map(priorities), zones: new Map(zones), silent: new Set(silent) },
+      }
     const { options } = sources.labels
     const changes = isRead ? new Map() : yield* this.#changes(sources, nowMs)
     const parts = yield* this.#parts.update(changes, options, this.#nodes.value)

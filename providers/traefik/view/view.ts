@@ -29,6 +29,8 @@ interface TraefikViewCollaborators {
   readonly clock: Clock
   /** `node.priority` by name of the node; 100 where it is missing. */
   readonly priorities?: () => ReadonlyMap<string, number>
+  /** `node.meta.zone` by name of the node. */
+  readonly zones?: () => ReadonlyMap<string, string>
   /** Names of nodes that do not answer and have not failed yet. */
   readonly silent?: () => ReadonlySet<string>
   /** Tries the port of a last copy on a failed node. Without it, such a copy is not kept. */
@@ -86,6 +88,8 @@ export class TraefikView {
 
   /** Applies new settings. */
   configure(options: TraefikViewOptions): void {
+    // The renderer holds lost servers back for a while, which would keep those without a tunnel in use.
+    if (options.render.tunnelsOnly && !this.#options.render.tunnelsOnly) this.#renderer = null
     this.#renderer?.guard.configure(options.guard)
     // Every reload of the agent comes here, and most change nothing about the routes.
     if (!isDeepStrictEqual(options.render, this.#options.render))
@@ -208,14 +212,18 @@ export class TraefikView {
   }
 
   *#render(): Steps<void> {
-    const { catalog, memory = NO_MEMORY, priorities, silent } = this.#with
+    const { catalog, memory = NO_MEMORY, priorities, zones, silent } = this.#with
     const hasNode = (name: string) => catalog.node(name) !== undefined
     this.#renderer ??= new Renderer(this.#options.guard, { ...this.#with, hasNode })
     const { version, remembered } = memory
     try {
       const from = yield* this.#renderer.update(
         { labels: this.#labels, services: catalog.byService(), memory: { version, remembered } },
-        { priorities: priorities?.() ?? new Map(), silent: silent?.() ?? new Set() },
+        {
+          priorities: priorities?.() ?? new Map(),
+          zones: zones?.() ?? new Map(),
+          silent: silent?.() ?? new Set(),
+        },
       )
       if (from !== this.#rendering?.from)
         this.#rendering = { from, document: new TraefikDocument(from.assembled, from.held) }

@@ -534,3 +534,14 @@ t.test('a name of many labels is not dear', (t) => {
   t.ok(user < 4_000_000, `${user / 4_000} µs a name`)
   t.end()
 })
+
+t.test('the instances in the zone of this node come first, and the others stay', async (t) => {
+  const web = (type: string, random: number, nodeZone: string) =>
+    ask('web.service.consul', type, random, { nodeZone }).answers.map(({ data }) => data)
+  for (const random of [0, 0.999]) t.same(web('A', random, 'a'), ['10.0.0.1', '10.1.0.2'])
+  t.match(web('SRV', 0, 'a'), [
+    { port: 80, priority: 1 },
+    { port: 81, priority: 2 },
+  ])
+  t.match(web('SRV', 0, 'b'), [{ priority: 1 }, { priority: 1 }])
+})

@@ -18,8 +18,8 @@ const DNS_FOR_CONTAINERS = `sed -i s/127.0.0.1:8600/172.17.0.1:53/ ${CONFIG}
     AmbientCapabilities=CAP_NET_BIND_SERVICE PrivateUsers=no >dns.conf
   systemctl daemon-reload; systemctl restart constellation`
 /** The BusyBox of the image cannot resolve names, so the container borrows the curl of its host. */
-const CLIENT = `docker run --rm --network clients --dns 172.17.0.1 -v /usr:/usr:ro -v /lib:/lib:ro nginx \
-  curl -sSf -m 2 http://db.any.constellation:8513/`
+const CLIENT = `docker run --rm --network clients --dns 172.17.0.1 -v /usr:/usr:ro -v /lib:/lib:ro \
+  -l constellation.reach.services=db nginx curl -sSf -m 4 http://db.any.constellation:8513/`
 
 export const BRIDGE: readonly Scene<RentedSite>[] = [
   {

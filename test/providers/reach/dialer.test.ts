@@ -9,9 +9,9 @@ import { instance } from '../traefik/fixtures.ts'
 import { counters } from './counters.ts'
 
 /** Where n1 would connect for such a copy, or the code of its refusal. No connection is made. */
-function target({ source, ...spec }): Promise<unknown> {
+function target({ source, tunnelsOnly, ...spec }): Promise<unknown> {
   const collaborators = {
-    options: () => ({ range: parseRange(LOOPBACK_RANGE) }),
+    options: () => ({ range: parseRange(LOOPBACK_RANGE), tunnelsOnly }),
     connector: { connect: async (_service, { host }) => host },
     clock: new FakeTimers(),
     ...counters(),
@@ -35,11 +35,15 @@ t.test('the address of a service does not lead into this host, or back to this a
   t.equal(await target({ port: 0 }), 'RCH_UNKNOWN')
 })
 
+t.test('with tunnels_only, a copy without a tunnel is not dialled', async (t) => {
+  t.equal(await target({ tunnelsOnly: true }), 'RCH_FORBIDDEN')
+})
+
 t.test('the signal ends a dial that waits for DNS', async (t) => {
   t.teardown(syncBuiltinESMExports)
   t.capture(dns, 'lookup', () => new Promise(() => {}))
   syncBuiltinESMExports()
-  const collaborators = { connector: {}, clock: new FakeTimers(), ...counters() }
+  const collaborators = { options: () => ({}), connector: {}, clock: new FakeTimers(), ...counters() }
   const late = new AbortController()
   const dial = new CopyDialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
     .dial(instance({ node: 'n2', address: 'db.invalid' }), late.signal)

@@ -14,6 +14,7 @@ import {
 import { TunnelClaims } from '../../../providers/reach/tunnels/claims.ts'
 import { OwnTunnels } from '../../../providers/reach/tunnels/own-tunnels.ts'
 import { mayConnect } from '../../../providers/reach/wishes.ts'
+import { memberAddress } from '../../../providers/roles/replication/addresses.ts'
 import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { check, FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
 import { capturedLog } from '../../discovery/mesh/cluster.ts'
@@ -32,7 +33,13 @@ async function owner(t, { isBehindNat = false, dataDir = mkdtempSync(join(BASE, 
   const membership = new FakeMembership('n2')
   for (const name of ['n1', 'n3']) membership.set(name)
   const catalog = new CatalogStore({ membership, log })
-  const options = { tunnels: true, range: parseRange(LOOPBACK_RANGE), port: 8513, connectionsMax: 1 }
+  const options = {
+    tunnels: true,
+    tunnelsOnly: false,
+    range: parseRange(LOOPBACK_RANGE),
+    port: 8513,
+    connectionsMax: 1,
+  }
   const claims = new TunnelClaims({ catalog, clock })
   const own = new OwnTunnels({
     claims,
@@ -249,4 +256,18 @@ t.test('ranges', async (t) => {
     addressFor('a', parseRange(BRIDGE_RANGE), 'any', () => true),
     null,
   )
+})
+
+t.test('with tunnels_only, a published port gets a tunnel and keeps its own address', async (t) => {
+  const host = await owner(t)
+  Object.assign(host.options, { tunnels: false, tunnelsOnly: true })
+  const ports = { '80/tcp': ['0.0.0.0:8080'] }
+  t.same(host.run({ labels: ROUTED, ports }).tunnels, ['80 encryption'])
+  t.match(host.web(), { address: '10.0.0.1', port: 8080 })
+  t.equal(memberAddress(host.web(), 80, { containerNetwork: () => null } as never), '10.0.0.1:8080')
+  t.same(host.run({ labels: { ...ROUTED, 'constellation.address': '10.9.9.9' }, ports }).tunnels, [])
+  for (const address of ['', '10.9.9.9', '127.0.0.1']) {
+    host.local.putService(service('web', { address, port: 80, tags: ['traefik.enable=true'] }))
+    t.equal(host.web().tunnels !== undefined, address === '', `registered at "${address}"`)
+  }
 })

@@ -120,6 +120,7 @@ t.test(
       /at 127\..* from its container/,
       'tunnels on loopback are refused',
     )
+    t.match(await runCli(agent, ['settings', 'set', 'providers.reach.containers', 'labelled']), { code: 0 })
     execFileSync('ip', ['route', 'add', 'local', '198.18.0.0/15', 'dev', 'lo'])
     t.match(await runCli(agent, ['settings', 'set', 'providers.reach.range', '198.18.0.0/15']), { code: 0 })
     await settled(agent, 'hidden', 2)

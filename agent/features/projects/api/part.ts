@@ -3,7 +3,7 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
-import { REACH_SETTINGS } from '../../reach/settings.ts'
+import { hasTunnels } from '../../reach/settings.ts'
 import { guard } from '../deploy/records.ts'
 import { isLocked, namesOfHistory, sweepLoop } from '../deploy/sealed.ts'
 import { sourcesOver } from '../deploy/sources.ts'
@@ -36,8 +36,7 @@ export function setUpApi(
     urlsOf: (name) => urlsModule().urlsOf(host, name),
     visit: (name, signal) => visitsModule().visitRoutes(host, ROUTES_REPORT, name, signal),
     sourcesUsing: (secret) => host.views.sourcesUsing?.(secret) ?? [],
-    reachesUnpublished: () =>
-      optionsOf(host.config(), REACH_SETTINGS).tunnels || (docker()?.routableNetworks.length ?? 0) > 0,
+    reachesUnpublished: () => hasTunnels(host.config()) || (docker()?.routableNetworks.length ?? 0) > 0,
   }
   host.reports.offer(ROUTES_REPORT, (name, _from, signal) =>
     visitsModule().visitHere(host, String(name), signal),

@@ -11,6 +11,22 @@ export const BRIDGE_CODES = {
     remedy:
       'Run `sudo constellation setup` on that host. Without systemd, run `ip route add local RANGE dev lo` at each boot.',
   },
+  'tunnels-open': {
+    check: 'reach',
+    severity: 'warn',
+    meaning:
+      'Every container in a bridge network, even in an `internal` one, can connect to all tunnels and `any` addresses. New clusters admit only Traefik and containers with a label.',
+    remedy:
+      'Give each container that needs them the label `constellation.reach.services=SERVICE,SERVICE`, then run `constellation settings set providers.reach.containers labelled`. To keep admitting every container, set it to `all`.',
+  },
+  'container-not-admitted': {
+    check: 'reach',
+    severity: 'warn',
+    meaning:
+      'In the last minute, a container connected to a tunnel or an `any` address, and `providers.reach.containers` did not admit it.',
+    remedy:
+      'If the container should reach the service, recreate it with the label `constellation.reach.services=SERVICE`. The agent of its host reads labels only after `sudo constellation setup --docker`.',
+  },
 } as const
 
 /** Finds that this node lacks the route for the range in force. */

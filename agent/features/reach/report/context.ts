@@ -3,7 +3,7 @@ import type { Reach } from '../../../../providers/reach/reach.ts'
 import type { Host } from '../../../contract/host.ts'
 import { isBeyondNat } from '../any.ts'
 import { listenCodes } from '../any-findings.ts'
-import type { ReachConfig } from '../settings.ts'
+import { hasTunnels, type ReachConfig } from '../settings.ts'
 import type { ReachRouteContext } from './route.ts'
 
 /** Gives the route the state of a running agent. */
@@ -20,7 +20,8 @@ export function reportContext(
       node,
       proxy,
       domain: host.config().dns.domain.replace(/^\.|\.$/g, ''),
-      hasTunnels: host.options().tunnels,
+      hasTunnels: hasTunnels(host.config()),
+      tunnelsOnly: host.options().tunnelsOnly,
       listenCodes: listenCodes(listeners),
       isBeyondNat: (id) => isBeyondNat(host, id),
       via(owner) {

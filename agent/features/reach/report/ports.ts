@@ -9,6 +9,8 @@ import { mayConnect, reachWishes } from '../../../../providers/reach/wishes.ts'
 /** What the node that reports knows besides the catalog. */
 export interface ReportingNode {
   readonly node: string
+  /** The setting `providers.reach.tunnels_only`. */
+  readonly tunnelsOnly: boolean
   /** The setting `providers.reach.tunnels`. */
   readonly hasTunnels: boolean
   /** The error codes of the local addresses (`ip:port`) at which it cannot listen. */
@@ -18,6 +20,11 @@ export interface ReportingNode {
   /** The name of the node that relays tunnels to this owner. */
   via(owner: PeerId): string | null
 }
+
+const WHY_TUNNEL: ReadonlyMap<string, string> = new Map([
+  ['nat', 'its host is behind NAT'],
+  ['encryption', 'providers.reach.tunnels_only is on'],
+])
 
 type Port = Pick<PortReach, 'port' | 'protocol'>
 
@@ -65,7 +72,7 @@ function ofTcp(copy: CatalogInstance, number: number, reporter: ReportingNode): 
     return direct(copy, port, way.host, way.port)
   }
   const address = formatHostPort({ host: way.tunnel.address, port: way.tunnel.port })
-  const why = way.tunnel.why === 'nat' ? 'its host is behind NAT' : 'the port is not published to other hosts'
+  const why = WHY_TUNNEL.get(way.tunnel.why) ?? 'the port is not published to other hosts'
   const problem = tunnelProblem(copy, reporter.listenCodes.get(address), reporter.node)
   return { ...port, way: 'tunnel', address, via: reporter.via(record.id), why, problem }
 }

@@ -33,9 +33,14 @@ t.test(
   async (t) => {
     const { init, proposed } = hostWith(t)
     t.match(await init(), { code: 0, out: 'Set providers.traefik.retries to true for all hosts.' })
-    t.strictSame(proposed(), ['providers.traefik.retries=true', 'providers.traefik.loopback_ports='])
+    t.strictSame(proposed(), [
+      'providers.reach.containers=labelled',
+      'providers.traefik.retries=true',
+      'providers.traefik.loopback_ports=',
+    ])
     for (const flags of [['--domain', 'exmaple.com'], ['--domain', 'example.com'], []]) await init(...flags)
     t.strictSame(proposed(), [
+      'providers.reach.containers=labelled',
       'providers.traefik.retries=true',
       'providers.traefik.loopback_ports=',
       'providers.traefik.domain=example.com',
@@ -46,11 +51,18 @@ t.test(
 t.test('--no-access is what a script gets without a flag', async (t) => {
   const { init, proposed } = hostWith(t)
   t.match(await init('--no-access'), { code: 0, err: /^$/ })
-  t.strictSame(proposed(), ['providers.traefik.retries=true', 'providers.traefik.loopback_ports='])
+  t.strictSame(proposed(), [
+    'providers.reach.containers=labelled',
+    'providers.traefik.retries=true',
+    'providers.traefik.loopback_ports=',
+  ])
 })
 
 t.test('a default does not override the file', async (t) => {
-  const { init, proposed } = hostWith(t, 'providers: { traefik: { retries: false, loopback_ports: [3000] } }')
+  const { init, proposed } = hostWith(
+    t,
+    'providers: { reach: { containers: all }, traefik: { retries: false, loopback_ports: [3000] } }',
+  )
   t.equal((await init()).code, 0)
   t.strictSame(proposed(), [])
 })

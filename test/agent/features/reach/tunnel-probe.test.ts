@@ -41,7 +41,7 @@ t.test('a listener that cannot bind is a finding until it can', async (t) => {
   } = await hosts(t, ['a'])
   const { server, port } = await serve(t, () => {})
   const source = listenerSource('a', a.reach.listeners)
-  a.reach.listeners.set('tunnels', new Map([[`127.0.0.1:${port}`, () => {}]]))
+  a.reach.listeners.set('tunnels', new Map([[`127.0.0.1:${port}`, { service: 'web', receive: () => {} }]]))
   const found = await until(() => source.find()[0])
   t.match(found, { code: 'tunnel-port-taken', detail: `127.0.0.1:${port} (EADDRINUSE)` })
   server.close()

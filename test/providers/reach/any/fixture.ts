@@ -56,7 +56,7 @@ export async function proxyOfA(t: Test) {
   }
   const shared = { options: () => options, clock, log, ...counters() }
   const traffic = new CarriedTraffic(shared)
-  const listeners = new LocalListeners({ ...shared, traffic, bridges: { isHere: () => false } })
+  const listeners = new LocalListeners({ ...shared, traffic, bridges: { originOf: () => null } })
   const connector = new Connector({ traffic, clock, agentListeners: () => [] })
   const real = new CopyDialer(
     { id: 'a', name: 'a' },
@@ -73,6 +73,7 @@ export async function proxyOfA(t: Test) {
   const proxy = new AnyProxy({
     ...{ ...shared, catalog, membership, listeners, metrics: registry },
     self: { id: 'a', name: 'a' },
+    zone: 'east',
     dialer: { dial },
     isComplete: () => true,
     isBeyondNat: () => false,
