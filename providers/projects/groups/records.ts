@@ -61,3 +61,21 @@ export function restartsWithOtherGroup({ split }: ProjectShape, name: string): b
     ) === true
   )
 }
+
+/** Returns the service after which users call a group: the first that they have placed, or else the first that is no job. */
+export function labelOf(record: Project): string {
+  const shapes = [...record.versions, ...liveVersions(record)].map(({ shape }) => shape)
+  const { split, services = [] } = shapes.findLast((each) => each.services.length > 0) ?? {}
+  const placed = split?.groups.find(({ name }) => name === record.name)?.placed[0]
+  return placed ?? (services.find(({ isJob }) => !isJob) ?? services[0])?.name ?? record.name
+}
+
+/** Returns the name of a record for messages and commands: `PROJECT/SERVICE` for a group. */
+export function addressOf(record: Project): string {
+  return isSplit(record) ? `${projectOf(record)}/${labelOf(record)}` : record.name
+}
+
+/** Returns the records of each project, the main one first. */
+export function byProject(records: Iterable<Project>): readonly (readonly [Project, ...Project[]])[] {
+  return [...Map.groupBy([...records].sort(byName), projectOf).values()] as [Project, ...Project[]][]
+}

@@ -236,6 +236,9 @@ export const ProjectSummary = Type.Object({
   placement: PlacementSchema,
   ready: Type.Integer({ description: 'Copies that are ready on living hosts' }),
   hosts: Type.Array(Type.String(), { description: 'Those that should run a copy' }),
+  copies: Type.Optional(
+    Type.Integer({ description: 'Of a split project: how many copies its groups should have together' }),
+  ),
 })
 export type ProjectSummary = Static<typeof ProjectSummary>
 
@@ -248,12 +251,16 @@ export const ProjectList = Type.Object({
 })
 export type ProjectList = Static<typeof ProjectList>
 
-export const ProjectDetail = Type.Object({
+/** What a project and each of its groups have alike. */
+const RecordDetail = Type.Object({
   summary: ProjectSummary,
-  urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
   copies: Type.Array(
     Type.Object({
       node: Type.String(),
+      group: Type.Optional(text('The label of its group')),
+      number: Type.Optional(
+        Type.Integer({ description: 'In a group, its containers are called SERVICE-NUMBER' }),
+      ),
       role: Type.Enum(['copy', 'spare', 'leaving'], {
         description: 'A spare only keeps files and images ready',
       }),
@@ -324,6 +331,27 @@ export const ProjectDetail = Type.Object({
   ),
   standby: Type.Optional(StandbyDetail),
   backups: Type.Optional(BackupStatus),
+  outcomes: Type.Array(
+    Type.Object({
+      of: Type.Union([Type.Integer(), Type.String()], { description: 'A version, or the id of a move' }),
+      result: Type.Enum(['done', 'failed', 'given-up']),
+      text: Type.String(),
+      at: Time,
+    }),
+    { description: 'Oldest first' },
+  ),
+})
+export type RecordDetail = Static<typeof RecordDetail>
+
+const GroupDetail = Type.Object({
+  label: text('The service after which users call it'),
+  ...RecordDetail.properties,
+})
+export type GroupDetail = Static<typeof GroupDetail>
+
+export const ProjectDetail = Type.Object({
+  ...RecordDetail.properties,
+  urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
   follows: Type.Optional(
     Type.Object({
       source: Type.String(),
@@ -346,14 +374,22 @@ export const ProjectDetail = Type.Object({
     }),
     { description: 'Oldest first' },
   ),
-  outcomes: Type.Array(
-    Type.Object({
-      of: Type.Union([Type.Integer(), Type.String()], { description: 'A version, or the id of a move' }),
-      result: Type.Enum(['done', 'failed', 'given-up']),
-      text: Type.String(),
-      at: Time,
+  groups: Type.Optional(
+    Type.Array(GroupDetail, {
+      description:
+        'Of a split project, the main group first. Above, placement, move, standby and backups are those of the main group, and the rest covers all',
     }),
-    { description: 'Oldest first' },
+  ),
+  dependencies: Type.Optional(
+    Type.Array(
+      Type.Object({
+        service: Type.String(),
+        on: Type.String(),
+        condition: Type.Enum(['started', 'healthy', 'completed']),
+        isUnmet: flag('It leads to another group, in which no living host meets it'),
+      }),
+      { description: 'The depends_on of a split project' },
+    ),
   ),
   mayBeStale,
 })

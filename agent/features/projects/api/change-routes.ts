@@ -166,9 +166,10 @@ export async function change(
     const groups = isDryRun
       ? []
       : records.filter((each) => !isDeepStrictEqual(each, projectAt(context, each.name)))
-    return { answer: records.find((each) => each.name === name) ?? old, groups }
+    return { answer: { records, named: records.find((each) => each.name === name) ?? old }, groups }
   }
-  return detailOf(context, await commit(context, name, decide, operationCall(reply)))
+  const { named, records } = await commit(context, name, decide, operationCall(reply))
+  return detailOf(context, named, false, records)
 }
 
 /** Applies a command to the record, and to those other groups of its project that it concerns. */

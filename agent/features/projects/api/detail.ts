@@ -19,7 +19,7 @@ type Copy = ProjectDetail['copies'][number]
 
 const time = (ms: number): string => new Date(ms).toISOString()
 
-const LAST_KNOWN = 'not known without a quorum; the last report was: '
+export const LAST_KNOWN = 'not known without a quorum; the last report was: '
 const NO_QUORUM = 'it stops without a quorum, and this node has none; it may run on hosts that have one'
 
 /** As `summaryOf`. The last report of a copy may outlast it, because its host cannot write another without a quorum. */

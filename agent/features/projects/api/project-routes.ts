@@ -7,7 +7,6 @@ import { mountedBy } from '../../../../providers/projects/record.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
-import { byName } from '../../../../runtime/text.ts'
 import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
@@ -27,7 +26,7 @@ import {
 import type { ProjectsContext } from './context.ts'
 import { answering, refusalText } from './requests.ts'
 
-const detailModule = onFirstUse<typeof import('./detail.ts')>(import.meta, './detail.ts')
+const detailModule = onFirstUse<typeof import('./whole-project.ts')>(import.meta, './whole-project.ts')
 
 /** The largest files of a project in Base64, with their paths. */
 const BODY_BYTES_MAX = 4 << 20
@@ -51,19 +50,10 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     async answer(_request, reply): Promise<ProjectList> {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const cluster = context.clusterOf()
-      const projects = cluster.projects.map((project) =>
-        detailModule().projectSummary(
-          project,
-          detailModule().shownSummary(
-            project,
-            cluster,
-            mayBeStale,
-            context.ownCopyOf(project.name)?.isLeaseWaived,
-          ),
-        ),
-      )
+      const projects =
+        cluster.projects.length === 0 ? [] : detailModule().projectSummaries(context, cluster, mayBeStale)
       const hosts = cluster.nodes.filter(({ status }) => status === 'up').map(({ name }) => name)
-      return { projects: projects.sort(byName), hosts: hosts.sort(), mayBeStale }
+      return { projects, hosts: hosts.sort(), mayBeStale }
     },
   })
   routes.add({
@@ -84,8 +74,8 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     summary: 'Ask for each URL of a project through a Traefik, and tell which do not answer.',
     responses: { 200: { description: 'OK', json: RouteAnswers }, 404: 'There is no such project' },
     answer: answering(async (request, reply): Promise<RouteAnswers> => {
-      const { name } = projectAt(context, nameIn(request))
-      return { routes: await context.visit(name, clientSignal(reply)) }
+      const { name, partOf } = projectAt(context, nameIn(request))
+      return { routes: await context.visit(partOf ?? name, clientSignal(reply)) }
     }),
   })
   routes.add({
@@ -116,31 +106,14 @@ export function projectAt({ store }: ProjectsContext, name: string, mayBeStale =
   )
 }
 
-/** The answer about one project. */
+/** The answer about one project. @param changed other groups of it, as the same command has left them */
 export async function detailOf(
   context: ProjectsContext,
   project: Project,
   mayBeStale = false,
+  changed: readonly Project[] = [],
 ): Promise<ProjectDetail> {
-  const detail = detailModule().projectDetail(
-    project,
-    context.clusterOf(),
-    mayBeStale,
-    context.ownCopyOf(project.name)?.isLeaseWaived,
-  )
-  const standby =
-    project.standby &&
-    (await (await import('./standby-detail.ts')).standbyDetail(context, project, mayBeStale))
-  const policy = context.store.backups.values.get(project.name)
-  const backups = policy && (await import('./backups/status.ts')).backupStatusOf(context, policy)
-  return {
-    ...detail,
-    ...(backups && { backups }),
-    ...(standby && { standby }),
-    ...detailModule().sourcesDetail(project, context.sources),
-    urls: await context.urlsOf(project.name),
-    mayBeStale,
-  }
+  return detailModule().wholeDetail(context, project, changed, mayBeStale)
 }
 
 /** What `:name` stands for. @throws HttpError 400 if no project can have that name */
@@ -183,7 +156,7 @@ export async function deploy(
   const decide = () => {
     const decision = planOf(context, inquiry, authorOf(request))
     const { answer: plan, project = context.store.projects.values.get(name) } = decision
-    if (body.dryRun === true) return { answer: { plan, project: undefined } }
+    if (body.dryRun === true) return { answer: { plan, project: undefined, groups: undefined } }
     // Until this commits, somebody who may not deploy can change the source.
     const isOutdated = from !== null && !isSameSource(context.sources.get(from.source.name), from)
     if (
@@ -193,12 +166,12 @@ export async function deploy(
       const text = `the ${isOutdated ? 'source' : 'project or the cluster'} has changed since that plan, so nothing was deployed; deploy again to see the new plan`
       throw new HttpError<'PRJ_PLAN_CHANGED'>('PRJ_PLAN_CHANGED', 409, text)
     }
-    return { ...decision, answer: { plan, project } }
+    return { ...decision, answer: { plan, project, groups: decision.groups } }
   }
-  const { plan, project } = await commit(context, name, decide, operationCall(reply), sources)
+  const { plan, project, groups } = await commit(context, name, decide, operationCall(reply), sources)
   const [first, ...more] = plan.refusals
   if (first === undefined || body.dryRun === true)
-    return { plan, project: project ? await detailOf(context, project) : null }
+    return { plan, project: project ? await detailOf(context, project, false, groups) : null }
   reply.code(422)
   const message = refusalText(first) + (more.length > 0 ? ` (and ${more.length} more in the plan)` : '')
   return { error: { code: 'PRJ_REFUSED', message }, plan }

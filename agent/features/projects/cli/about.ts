@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { clientCommand } from '../../../cli/client-command.ts'
 import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy-command.ts'
-import { projectName } from './values.ts'
+import { groupAddress, projectName } from './values.ts'
 
 export const YES_OPTION = ['-y, --yes', 'do not ask first'] as const
 
@@ -19,4 +19,12 @@ export function changing(verb: string, description: string, ...examples: readonl
   return about(verb, `${description} ${EXIT_CODES}`, ...examples)
     .option(...DETACH_OPTION)
     .option(...JSON_OPTION)
+}
+
+/** Lets a command of `about` take `PROJECT/SERVICE` too. Its action passes that to `resolveGroup`. */
+export function forGroup(command: Command): Command {
+  for (const argument of command.registeredArguments.slice(0, 1))
+    argument.argParser(groupAddress).description =
+      'its name, or PROJECT/SERVICE for the group of that service'
+  return command
 }

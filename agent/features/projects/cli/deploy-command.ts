@@ -4,7 +4,7 @@ import { duration, nonEmpty, repeated } from '../../../cli/argument-values.ts'
 import { clientCommand } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { DeployOptions } from './deploy.ts'
-import { absolutePaths, copies, hosts, percent, projectName } from './values.ts'
+import { absolutePaths, byService, copies, hosts, percent, projectName } from './values.ts'
 
 export const JSON_OPTION = ['--json', 'print the result as JSON'] as const
 export const DETACH_OPTION = ['-d, --detach', 'only ask for it, and do not watch'] as const
@@ -23,6 +23,7 @@ export function deployCommand(io: CliIo): Command {
     [
       'sudo constellation deploy ./shop --copies 2',
       'sudo constellation deploy ./gitea --standby',
+      'sudo constellation deploy ./miniflux --on db=n1 --copies miniflux=3',
       'sudo constellation deploy ./shop --dry-run',
       'sudo constellation deploy ./shop --canary 10',
       'sudo constellation deploy ./worker --on meta.zone=attic --copies 2..5 --cpu 70',
@@ -43,18 +44,27 @@ export function deployCommand(io: CliIo): Command {
     .option('-f, --file <file>', 'Compose file; repeat it to merge several', repeated)
     .option('--profile <profile>', 'also run the services of this profile; repeatable', repeated)
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
-    .option('--on <hosts>', 'any (at first), n1,n2 for a copy on each, or meta.zone=attic', hosts)
+    .option(
+      '--on <hosts>',
+      'any (at first), n1,n2 for a copy on each, or meta.zone=attic; db=n1 places one service; repeatable',
+      byService(hosts),
+    )
     .option(
       '--copies <n>',
-      'number of copies (at first 1), each on another host; or a range such as 2..5',
-      copies,
+      'number of copies (at first 1), each on another host; or a range such as 2..5; web=3 for one service; repeatable',
+      byService(copies),
     )
+    .option('--ungroup', 'forget which services earlier deploys have placed')
     .option(...CPU_OPTION)
     .option('--once', 'never run two copies at the same time, even if that means none for a while')
     .option('--no-once', 'take that back')
     .option('--standby', 'keep a copy of the local data on a second host, which takes over if the first dies')
     .option('--no-standby', 'go back to ordinary volumes, and delete the copy and all snapshots')
-    .option('--standby-on <node>', 'as --standby, on this host; any lets the cluster choose again', nonEmpty)
+    .option(
+      '--standby-on <node>',
+      'as --standby, on this host; any lets the cluster choose again; db=n2 for one service; repeatable',
+      byService(nonEmpty),
+    )
     .option(
       '--standby-include <path>',
       'also copy this absolute bind mount, whose path on the host is then no longer written; repeatable',

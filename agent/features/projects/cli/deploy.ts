@@ -4,16 +4,25 @@ import { analyse } from '../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../providers/projects/spec/collect.ts'
 import { OWN_DISK } from '../../../../providers/projects/spec/disk.ts'
 import { offered } from '../../../../providers/projects/spec/environment.ts'
+import { abridged } from '../../../../runtime/text.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
 import { section } from '../../../cli/table.ts'
-import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/answers.ts'
+import type {
+  DeployAnswer,
+  DeployPlan,
+  DeployRequest,
+  ProjectDetail,
+  ProjectFollowRequest,
+} from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
-import { goalAfter } from './goals.ts'
+import { goalAfter, type WatchGoal } from './goals.ts'
+import { groupIn } from './groups.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
 import { thenStandby } from './standby-goal.ts'
+import type { ByService } from './values.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
 export interface DeployOptions extends ProjectWatchOptions {
@@ -22,13 +31,14 @@ export interface DeployOptions extends ProjectWatchOptions {
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
   readonly name?: string
-  readonly on?: HostSelector
-  readonly copies?: Placement['copies']
+  readonly on?: ByService<HostSelector>
+  readonly copies?: ByService<Placement['copies']>
+  readonly ungroup?: boolean
   readonly cpu?: number
   readonly once?: boolean
   readonly failback?: boolean
   readonly standby?: boolean
-  readonly standbyOn?: string
+  readonly standbyOn?: ByService<string>
   readonly standbyInclude?: string[]
   readonly takeover?: 'auto' | 'manual'
   readonly canary?: number
@@ -64,11 +74,7 @@ export async function runDeploy(io: CliIo, path: string, options: DeployOptions)
   const { project } = await put({ ...request, ...(plan.confirmation && { confirmation: plan.confirmation }) })
   if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
   if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
-  const { survival } = plan
-  const goal =
-    survival && (survival.isChanged || (request.standby && project.standby))
-      ? thenStandby(goalAfter(project), project, options.standby !== false)
-      : goalAfter(project)
+  const goal = goalOf(plan, project, (request.standby ?? options.standbyOn) !== undefined)
   await watchChange(io, api, project, goal, options, { plan })
 }
 
@@ -91,6 +97,17 @@ async function requestOf(
     name: options.name,
   })
   const { shape } = await analyse(bundle, name)
+  const services = wishesOf(options)
+  const names = shape.services.map((each) => each.name)
+  const unknown = Object.keys(services ?? {}).find((each) => !names.includes(each))
+  // Files without services are refused in the plan, with the reason.
+  if (unknown !== undefined && names.length > 0) {
+    const meta = options.on?.has(unknown) ? `. For a pair of node.meta, write --on meta.${unknown}=VALUE` : ''
+    throw new CliError(
+      'CLI_USAGE',
+      `there is no service "${unknown}" to place; the files have ${abridged(names, 10)}${meta}`,
+    )
+  }
   const { logins, warnings } = await loginsFor(
     shape.services.map(({ image }) => image),
     env,
@@ -98,16 +115,20 @@ async function requestOf(
   io.note(warnings.map((warning) => `warning: ${warning}`))
   const { on, copies, cpu, once: isOnce, failback: failsBack } = options
   const { standby: isWanted, standbyOn, takeover, standbyInclude: includes } = options
-  const standby = given({ isWanted, on: standbyOn, takeover, includes })
+  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
   const request: DeployRequest = {
     bundle: { ...bundle, logins },
     folder,
     filledFolders: [...filledFolders],
-    placement: given({ on, copies, cpu, isOnce, failsBack }),
+    placement: given({ on: on?.get(''), copies: copies?.get(''), cpu, isOnce, failsBack }),
     strategy: strategyOf(options),
-    // An older agent refuses a request with this field.
+    // An older agent refuses a request with these fields.
     ...(Object.keys(standby).length > 0 && { standby }),
-    ...given({ healthyWithinMs: options.healthyWithin }),
+    ...given({
+      services,
+      ungroup: options.ungroup,
+      healthyWithinMs: options.healthyWithin,
+    }),
   }
   return {
     name,
@@ -122,6 +143,28 @@ function following(
   where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files'>,
 ): ProjectFollowRequest {
   return { ...where, variables, logins: [...logins], ...options }
+}
+
+function wishesOf({ on, copies, standbyOn }: DeployOptions): DeployRequest['services'] {
+  const services = [on, copies, standbyOn].flatMap((each) => [...(each?.keys() ?? [])]).filter(Boolean)
+  if (services.length === 0) return undefined
+  return Object.fromEntries(
+    services.map((name) => [
+      name,
+      given({ on: on?.get(name), copies: copies?.get(name), standby: standbyOn?.get(name) }),
+    ]),
+  )
+}
+
+/** Also waits for each standby that the deploy has asked for or given up. */
+function goalOf(plan: DeployPlan, project: ProjectDetail, isStandbyNamed: boolean): WatchGoal {
+  let goal = goalAfter(project)
+  for (const { name, survival } of plan.groups ?? [{ ...plan, name: plan.project }]) {
+    const group = groupIn(project, name)
+    if (group && survival && (survival.isChanged || (isStandbyNamed && group.standby)))
+      goal = thenStandby(goal, group, survival.takeover !== 'none')
+  }
+  return goal
 }
 
 function strategyOf({ canary, keepOld }: DeployOptions): Strategy {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isSecretCause } from '../../../../providers/projects/wording.ts'
-import type { ProjectDetail } from '../api/answers.ts'
+import type { ProjectDetail, RecordDetail } from '../api/answers.ts'
 
 /** How a change has ended for the one who watches it. */
 export interface ChangeVerdict {
@@ -119,7 +119,13 @@ function settled({ summary: asked }: ProjectDetail): WatchGoal {
 }
 
 /** An agent of 0.2.0 does not say whether the copies are placed. */
-function isAtRest({ summary, copies, isPlaced = true }: ProjectDetail): boolean {
+function isAtRest(project: RecordDetail & Pick<ProjectDetail, 'groups'>): boolean {
+  const { summary, copies, groups, isPlaced = true } = project
+  if (groups)
+    return (
+      summary.state === 'running' &&
+      groups.every((each) => each.summary.wanted !== 'running' || isAtRest(each))
+    )
   const isLeft = copies.some(({ role, state }) => role === 'leaving' && state !== 'unreachable')
   return (
     summary.state === 'running' && isPlaced && !isLeft && summary.hosts.length <= summary.placement.copies.max
@@ -127,7 +133,14 @@ function isAtRest({ summary, copies, isPlaced = true }: ProjectDetail): boolean 
 }
 
 /** Null while hosts work on it. */
-function hindrance({ summary, copies, rollout, move, isPlaced }: ProjectDetail): ChangeVerdict | null {
+function hindrance({
+  summary,
+  copies,
+  rollout,
+  move,
+  isPlaced,
+  groups,
+}: ProjectDetail): ChangeVerdict | null {
   const own = copies.filter(({ role }) => role !== 'spare')
   const troubled = own.find(({ state }) => state === 'failed' || state === 'no-data' || state === 'sick')
   if (troubled !== undefined) {
@@ -137,6 +150,7 @@ function hindrance({ summary, copies, rollout, move, isPlaced }: ProjectDetail):
   }
   if (
     move !== null ||
+    groups?.some((each) => each.move !== null) ||
     (rollout !== null && rollout.step !== 'waiting') ||
     own.some(({ state }) => state === 'working')
   )

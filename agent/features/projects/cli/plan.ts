@@ -6,6 +6,8 @@ import { section } from '../../../cli/table.ts'
 import type { DeployPlan, Refusal } from '../api/answers.ts'
 import { placementText, shortDigests } from './words.ts'
 
+type GroupPlan = NonNullable<DeployPlan['groups']>[number]
+
 /** What a deploy is going to do, for people. */
 export function planLines(plan: DeployPlan): readonly string[] {
   const { project, from, version } = plan
@@ -13,7 +15,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
   const where = plan.hosts.length === 0 ? [] : [`${plan.hosts.join(', ')} (${placementText(plan.placement)})`]
   return [
     ...section('Project', [`${project}, version ${version}${change}`]),
-    ...section('Hosts', where),
+    ...(plan.groups ? section('Groups', plan.groups.flatMap(groupRows)) : section('Hosts', where)),
     ...section('Update', strategyText(plan.strategy)),
     ...section(
       'Services',
@@ -31,8 +33,14 @@ export function planLines(plan: DeployPlan): readonly string[] {
       'Data',
       plan.data.map(({ key, text }) => [dataName(key), text]),
     ),
-    ...section('Survives', plan.survival?.lines ?? []),
-    ...section('Backup', plan.backup === undefined ? [] : [plan.backup]),
+    ...section(
+      'Survives',
+      ofEachGroup(plan, ({ survival }) => survival?.lines ?? []),
+    ),
+    ...section(
+      'Backup',
+      ofEachGroup(plan, ({ backup }) => (backup === undefined ? [] : [backup])),
+    ),
     ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
     ...section(
       'Sources',
@@ -54,6 +62,24 @@ export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
 /** The last line after refusals. */
 export function refusedText({ project, refusals }: Pick<DeployPlan, 'project' | 'refusals'>): string {
   return `"${project}" is refused for ${refusals.length === 1 ? 'this reason' : 'these reasons'}; nothing has changed`
+}
+
+function groupRows(group: GroupPlan): readonly string[][] {
+  return rowsOf(group, [
+    `${group.hosts.join(', ') || 'no host yet'} (${placementText(group.placement)})`,
+    ...group.reasons,
+  ])
+}
+
+function ofEachGroup(
+  plan: DeployPlan,
+  linesOf: (part: GroupPlan | DeployPlan) => readonly string[],
+): readonly (string | string[])[] {
+  return plan.groups?.flatMap((group) => rowsOf(group, linesOf(group))) ?? linesOf(plan)
+}
+
+function rowsOf({ services }: GroupPlan, lines: readonly string[]): readonly string[][] {
+  return lines.map((line, index) => [index === 0 ? services.join(', ') : '', line])
 }
 
 function placed({ where, message }: Pick<Refusal, 'where' | 'message'>): string {

@@ -1,6 +1,6 @@
 import { POOL_MOVE_NAMES } from '../../../../providers/projects/standby.ts'
 import { sized } from '../../../../runtime/words.ts'
-import type { ProjectDetail } from '../api/answers.ts'
+import type { ProjectDetail, RecordDetail } from '../api/answers.ts'
 import { shortDigests } from './words.ts'
 
 /** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
@@ -11,7 +11,7 @@ const PASSING_MS = 10_000
 
 /** Turns the states of a project into lines about what has changed. */
 export class ProgressPrinter {
-  /** The last line, by node; that of the step is under ''. */
+  /** The last line, by node and group; that of the step is under ''. */
   readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
   /** Since when each node has been passing. */
   readonly #passingSinceMs = new Map<string, number>()
@@ -19,38 +19,25 @@ export class ProgressPrinter {
 
   /** What is at rest in `first` is no news. */
   constructor(first: ProjectDetail) {
-    for (const { node, state, text } of first.copies)
-      if (state === 'ready') this.#told.set(node, { text, atMs: Number.NEGATIVE_INFINITY })
+    for (const { node, group = '', state, text } of first.copies)
+      if (state === 'ready') this.#told.set(`${node} ${group}`, { text, atMs: Number.NEGATIVE_INFINITY })
   }
 
   news(project: ProjectDetail, nowMs: number): readonly string[] {
-    const { copies, move, standby } = project
-    const isPlainMove = (move?.kind ?? move?.backup) === undefined
-    const isCopying =
-      move?.step === 'copying' || (!isPlainMove && move?.step === 'preparing' && move.text !== '')
-    this.#width = Math.max(this.#width, ...copies.map(({ node }) => node.length))
-    const step = stepText(project)
-    const hosts = copies
-      .filter(({ role, state }) => role !== 'spare' || state === 'failed')
-      .map(({ node, text }) => ({ node, text }))
-      .filter(({ node }) => !isCopying || node !== move.to)
-      // What the old copies lack is the reason for a restore, and no news about it.
-      .filter(() => move?.backup === undefined || move.step !== 'preparing')
-    if (isCopying && (move.text || isPlainMove))
-      hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
-    if (
-      move === null &&
-      standby?.state === 'filling' &&
-      standby.node &&
-      standby.receivedBytes &&
-      standby.receivedBytes >= 2 ** 20
-    )
-      hosts.push({ node: standby.node, text: `has received ${sized(standby.receivedBytes)}` })
+    const groups = project.groups ?? [{ ...project, label: '' }]
+    const step = groups.map(stepText).find(Boolean) ?? ''
+    const labelWidth = Math.max(...groups.map(({ label }) => label.length))
+    this.#width = Math.max(this.#width, ...project.copies.map(({ node }) => node.length))
     return [
       ...(this.#isNews('', step, nowMs) ? [step] : []),
-      ...hosts
-        .filter(({ node, text }) => this.#isNews(node, text, nowMs))
-        .map(({ node, text }) => `  ${node.padEnd(this.#width)}  ${shortDigests(text)}`),
+      ...groups.flatMap((group) =>
+        hostTexts(group)
+          .filter(({ node, text }) => this.#isNews(`${node} ${group.label}`, text, nowMs))
+          .map(
+            ({ node, text }) =>
+              `  ${node.padEnd(this.#width)}  ${group.label.padEnd(labelWidth && labelWidth + 2)}${shortDigests(text)}`,
+          ),
+      ),
     ]
   }
 
@@ -66,7 +53,30 @@ export class ProgressPrinter {
   }
 }
 
-function stepText({ rollout, move, standby }: ProjectDetail): string {
+function hostTexts({ copies, move, standby }: RecordDetail): readonly Record<'node' | 'text', string>[] {
+  const isPlainMove = (move?.kind ?? move?.backup) === undefined
+  const isCopying =
+    move?.step === 'copying' || (!isPlainMove && move?.step === 'preparing' && move.text !== '')
+  const hosts = copies
+    .filter(({ role, state }) => role !== 'spare' || state === 'failed')
+    .map(({ node, text }) => ({ node, text }))
+    .filter(({ node }) => !isCopying || node !== move.to)
+    // What the old copies lack is the reason for a restore, and no news about it.
+    .filter(() => move?.backup === undefined || move.step !== 'preparing')
+  if (isCopying && (move.text || isPlainMove))
+    hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
+  if (
+    move === null &&
+    standby?.state === 'filling' &&
+    standby.node &&
+    standby.receivedBytes &&
+    standby.receivedBytes >= 2 ** 20
+  )
+    hosts.push({ node: standby.node, text: `has received ${sized(standby.receivedBytes)}` })
+  return hosts
+}
+
+function stepText({ rollout, move, standby }: RecordDetail): string {
   if (move !== null) {
     const steps = {
       preparing: `Preparing ${move.kind ? `${POOL_MOVE_NAMES[move.kind]} on ` : ''}${move.to}`,

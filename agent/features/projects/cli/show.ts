@@ -55,8 +55,8 @@ function listLines({ projects, hosts }: ProjectList): readonly string[] {
   )
 }
 
-function readyText({ ready, hosts, wanted, placement }: ProjectSummary): string {
-  return wanted === 'running' ? `${ready}/${Math.max(hosts.length, placement.copies.min)}` : '-'
+function readyText({ ready, hosts, wanted, placement, copies }: ProjectSummary): string {
+  return wanted === 'running' ? `${ready}/${copies ?? Math.max(hosts.length, placement.copies.min)}` : '-'
 }
 
 function detailLines(project: ProjectDetail): readonly string[] {

@@ -1,5 +1,6 @@
 import type { ProjectDetail } from '../api/answers.ts'
 import type { WatchGoal } from './goals.ts'
+import { groupIn } from './groups.ts'
 
 /**
  * Extends the goal of a deploy until the standby could take over, or is gone if it is not wanted. The scheduler begins a conversion
@@ -9,13 +10,14 @@ export function thenStandby(goal: WatchGoal, first: ProjectDetail, isWanted: boo
   const known = new Set(first.outcomes.map(({ of }) => of))
   return (project) => {
     const verdict = goal(project)
-    if (project === null) return verdict
-    const { standby, move, outcomes } = project
+    const group = project && groupIn(project, first.summary.name)
+    if (group === null) return verdict
+    const { standby, move, outcomes } = group
     const moved = outcomes.find(({ of }) => typeof of === 'string' && !known.has(of))
     if (moved !== undefined && moved.result !== 'done') return { result: 'failed', text: moved.text }
     if (verdict?.result !== 'done') return verdict
     if (move !== null || standby?.state === 'converting') return null
-    const done = moved?.text ?? verdict.text
+    const done = project?.groups ? verdict.text : (moved?.text ?? verdict.text)
     if (standby === undefined)
       return { result: isWanted ? 'failed' : 'done', text: moved?.text ?? `${done}; it has no standby` }
     if (!isWanted) return { result: 'failed', text: 'somebody has asked for a standby again' }

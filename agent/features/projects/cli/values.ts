@@ -13,6 +13,19 @@ export function copies(value: string): Placement['copies'] {
   return valid(parseCopies(value))
 }
 
+/** The values of a repeated option by service. The value that names no service has the key ''. */
+export type ByService<Value> = ReadonlyMap<string, Value>
+
+/** Reads `VALUE` and `SERVICE=VALUE`. `meta.zone=attic` names no service. */
+export function byService<Value>(
+  parse: (value: string) => Value,
+): (text: string, earlier?: ByService<Value>) => ByService<Value> {
+  return (text, earlier) => {
+    const [, service = '', value = text] = /^(?!meta\.)([\w.-]+)=(.*)$/.exec(text) ?? []
+    return new Map(earlier).set(service, parse(value))
+  }
+}
+
 /** A whole number within bounds. */
 export function whole(min: number, max: number): (value: string) => number {
   return (value) => {
@@ -30,6 +43,12 @@ export function percent(max: number): (value: string) => number {
 export function projectName(value: string): string {
   if (/^[a-z\d][a-z\d_-]*$/.test(value)) return value
   throw new InvalidArgumentError('The name of a project has only lower-case letters, digits, - and _.')
+}
+
+/** `PROJECT`, or `PROJECT/SERVICE` for the group of that service. */
+export function groupAddress(value: string): string {
+  projectName(value.replace(/\/[\w.-]+$/, ''))
+  return value
 }
 
 /** Collects the absolute paths of a repeated option, without trailing slashes. */

@@ -1,4 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { addressOf, groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
@@ -11,26 +12,41 @@ export interface HostAvailability {
   isReady(node: string): boolean
 }
 
+/** Returns the group of a project that has a service; without a service, the named record. @throws ProjectError `PRJ_NOT_FOUND` */
+export function groupFor(project: Project, service: string | undefined, records: Iterable<Project>): Project {
+  const groups = groupsOf(project.name, records).filter((each) => !isRemoved(each))
+  if (service === undefined || groups.length < 2) return project
+  const places = groups.flatMap((group) =>
+    liveVersions(group).flatMap(({ number, shape }) =>
+      shape.services.map(({ name }) => ({ group, number, name })),
+    ),
+  )
+  const found = places.filter(({ name }) => name === service)
+  // While a service changes its group, two records have it.
+  const best =
+    found.find(({ group, number }) => group.assignments.some(({ version }) => version === number)) ?? found[0]
+  if (best === undefined && places.length > 0)
+    throw noService(project.name, service, new Set(places.map(({ name }) => name)))
+  return best?.group ?? project
+}
+
 /** Chooses the host for an order. Without a wish it prefers a ready copy, and then this node. @throws ProjectError */
 export function hostFor(
   project: Project,
   { verb, asked: { service, node } }: ExecOrder,
   { self, isAlive, isReady }: HostAvailability,
 ): string {
-  const { name, wanted, assignments } = project
-  const see = `see \`constellation projects ${name}\``
+  const { wanted, assignments } = project
+  const name = addressOf(project)
+  const see = `see \`constellation projects ${projectOf(project)}\``
   if (isRemoved(project)) throw refusal(`"${name}" is being removed`)
   const services = new Set(
     liveVersions(project).flatMap(({ shape }) => shape.services.map((each) => each.name)),
   )
   if (services.size === 0) throw refusal(`no version of "${name}" has started yet; ${see}`)
-  if (service !== undefined && !services.has(service))
-    throw new ProjectError(
-      'PRJ_NOT_FOUND',
-      `"${name}" has no service "${service}"; it has "${[...services].join('", "')}"`,
-    )
+  if (service !== undefined && !services.has(service)) throw noService(name, service, services)
   if (wanted === 'stopped' && verb !== 'run')
-    throw refusal(`"${name}" is stopped; run \`constellation projects start ${name}\``)
+    throw refusal(`"${name}" is stopped; run \`constellation projects start ${projectOf(project)}\``)
   const hosts = assignments
     .filter(({ role, version }) => (wanted === 'stopped' ? role === undefined : version !== null))
     .map((each) => each.node)
@@ -51,6 +67,13 @@ export function hostFor(
   throw new ProjectError(
     'PRJ_BUSY',
     `the agent is down on ${node ?? listed}; \`constellation status\` says what to do`,
+  )
+}
+
+function noService(name: string, service: string, services: ReadonlySet<string>): ProjectError {
+  return new ProjectError(
+    'PRJ_NOT_FOUND',
+    `"${name}" has no service "${service}"; it has "${[...services].join('", "')}"`,
   )
 }
 

@@ -13,7 +13,7 @@ import type { ProjectsContext } from '../api/context.ts'
 import { projectAt } from '../api/project-routes.ts'
 import { isCurrent } from '../deploy/records.ts'
 import { unlessSilent } from '../logs/lines.ts'
-import { hostFor } from './choice.ts'
+import { groupFor, hostFor } from './choice.ts'
 import { type ExecFrame, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from './frames.ts'
 import { type ExecOrder, ProcessRequest, type RestartAnswer, RestartRequest } from './requests.ts'
 
@@ -111,7 +111,8 @@ async function place(
   reply: FastifyReply,
 ): Promise<Placed> {
   const { server, trail } = reply.request
-  const project = projectAt(context, order.project, !(await isCurrent(context, leaderCall(reply))))
+  const named = projectAt(context, order.project, !(await isCurrent(context, leaderCall(reply))))
+  const project = groupFor(named, order.asked.service, context.store.projects.values.values())
   const isReady = (node: string): boolean =>
     context.store.reportsOf(project.name).get(node)?.state === 'ready'
   const node = hostFor(project, order, { ...hosts, isReady })
@@ -132,7 +133,7 @@ async function place(
     .connect(node, closed.signal)
     .catch((error) => Promise.reject(unreachable(node, error)))
   addAbortSignal(closed.signal, socket).on('error', () => {})
-  void send(socket, KINDS.request, order)
+  void send(socket, KINDS.request, { ...order, project: project.name })
   const rest = framesOf(unlessSilent(socket, SILENT_MS_MAX))
   for (;;) {
     const first = (await rest.next().catch(() => null))?.value

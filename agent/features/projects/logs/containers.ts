@@ -115,7 +115,7 @@ class ContainerLogs implements LogSources {
       .map(({ translation }) => translation.container)
       .filter(
         ({ labels }) =>
-          labels[LABELS.project] === project &&
+          (labels[LABELS.project] === project || labels[LABELS.partOf] === project) &&
           COMPOSE_LABELS.service in labels &&
           (service === null || labels[COMPOSE_LABELS.service] === service) &&
           (version === null || labels[LABELS.version] === String(version)),

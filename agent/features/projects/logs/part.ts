@@ -5,6 +5,7 @@ import type { PeerId } from '../../../../discovery/mesh/types.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import { compareText } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectHosts } from './hosts.ts'
 import { LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
@@ -32,7 +33,12 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
         node: self,
         ...containers,
         pace,
-        failedLines: (...args) => failedModule().failedLines(self, host.config().dataDir, ...args),
+        failedLines: async (project, isMasked) => {
+          const read = (name: string) =>
+            failedModule().failedLines(self, host.config().dataDir, name, isMasked)
+          const lines = await Promise.all(recordNames(store, project).map(read))
+          return lines.flat().sort((a, b) => compareText(a.time, b.time))
+        },
       },
       query,
       signal,
@@ -56,12 +62,11 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
   }
 
   addLogsRoute(host.routes, {
-    project: (name) => store.projects.values.get(name),
+    records: (name) => recordNames(store, name).flatMap((each) => store.projects.values.get(each) ?? []),
     isMember: (node) => membership.members().some(({ name }) => name === node),
     read(query, only, signal) {
       const hosts: ProjectHosts = {
-        names: () =>
-          only === null ? hostsOf(store, query.project, (node) => living(node) !== undefined) : [only],
+        names: () => (only === null ? hostsOf(store, query, (node) => living(node) !== undefined) : [only]),
         onChange: (listener) => store.onChange(listener),
         ask,
       }
@@ -71,11 +76,26 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
 }
 
 /** Those that are to run a copy, and the living ones that may still have containers or the lines of one that failed. */
-function hostsOf(store: ProjectStore, name: string, isAlive: (node: string) => boolean): readonly string[] {
-  const assigned =
-    store.projects.values.get(name)?.assignments.filter(({ version }) => version !== null) ?? []
-  const reporting = store.reportsOf(name).keys().filter(isAlive)
-  return [...new Set([...assigned.map(({ node }) => node), ...reporting])]
+function hostsOf(
+  store: ProjectStore,
+  { project, service }: LogQuery,
+  isAlive: (node: string) => boolean,
+): readonly string[] {
+  const hosts = recordNames(store, project).flatMap((name) => {
+    const { assignments = [], versions = [] } = store.projects.values.get(name) ?? {}
+    const isAsked =
+      service === null || versions.some(({ shape }) => shape.services.some((each) => each.name === service))
+    const assigned = assignments.flatMap(({ node, version }) => (version === null ? [] : node))
+    return isAsked ? [...assigned, ...store.reportsOf(name).keys().filter(isAlive)] : []
+  })
+  return [...new Set(hosts)]
+}
+
+function recordNames({ projects }: ProjectStore, project: string): readonly string[] {
+  return [
+    project,
+    ...projects.values.values().flatMap(({ name, partOf }) => (partOf === project ? [name] : [])),
+  ]
 }
 
 function servePeers({ node, mesh, membership, log }: LogsHost, own: Logs): void {

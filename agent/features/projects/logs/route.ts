@@ -11,7 +11,8 @@ import { LogParameters, queryOf } from './query.ts'
 
 /** What the route gets its lines from. */
 export interface ClusterLogs {
-  project(name: string): Project | undefined
+  /** Those of all its groups; none if there is no such project. */
+  records(project: string): readonly Project[]
   isMember(node: string): boolean
   /** @param node the only host to ask; null for all */
   read(query: LogQuery, node: string | null, signal: AbortSignal): AsyncIterable<LogItem> | Iterable<LogItem>
@@ -83,10 +84,14 @@ function asked(
 ): { readonly query: LogQuery; readonly node: string | null } {
   const { name } = request.params as { readonly name: string }
   const query = queryOf(name, request.query, Date.now())
-  const project = logs.project(name)
-  if (project === undefined)
+  const records = logs.records(name)
+  if (records.length === 0)
     throw notFound(`there is no project "${name}"; \`constellation projects\` lists them`)
-  const services = new Set(project.versions.flatMap(({ shape }) => shape.services.map((each) => each.name)))
+  const services = new Set(
+    records
+      .flatMap(({ versions }) => versions)
+      .flatMap(({ shape }) => shape.services.map((each) => each.name)),
+  )
   if (query.service !== null && !services.has(query.service))
     throw badRequest(`"${name}" has no service "${query.service}"; it has "${[...services].join('", "')}"`)
   const node = firstParam(request.query, 'node') ?? null

@@ -1,0 +1,163 @@
+import { unmetDependencies } from '../../../../providers/projects/groups/dependencies.ts'
+import {
+  byProject,
+  groupsOf,
+  isSplit,
+  labelOf,
+  projectOf,
+  splitOf,
+} from '../../../../providers/projects/groups/records.ts'
+import { presentGroups, summaryOfGroups } from '../../../../providers/projects/groups/summary.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { liveVersions } from '../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { compareText } from '../../../../runtime/text.ts'
+import type { GroupDetail, ProjectDetail, ProjectSummary } from './answers.ts'
+import type { ProjectsContext } from './context.ts'
+import { LAST_KNOWN, projectDetail, projectSummary, shownSummary, sourcesDetail } from './detail.ts'
+
+/* Shows the records of a project as one, however many groups it has. */
+
+type OwnDetail = Omit<ProjectDetail, 'urls' | 'mayBeStale'>
+
+/** Returns one line for each project, by name. */
+export function projectSummaries(
+  context: ProjectsContext,
+  cluster: Cluster,
+  mayBeStale: boolean,
+): ProjectSummary[] {
+  return byProject(cluster.projects).map((groups) => wholeSummary(context, cluster, groups, mayBeStale))
+}
+
+/** Describes a project with all its groups. For the record of a group other than the main one, it describes only that. */
+export async function wholeDetail(
+  context: ProjectsContext,
+  project: Project,
+  changed: readonly Project[],
+  mayBeStale: boolean,
+): Promise<ProjectDetail> {
+  const cluster = context.clusterOf()
+  const latest = new Map([...cluster.projects, ...changed, project].map((each) => [each.name, each]))
+  const others = groupsOf(project.name, latest.values()).filter((each) => each !== project)
+  const described = async (record: Project) => ({
+    record,
+    detail: await recordDetail(context, cluster, record, mayBeStale),
+  })
+  const parts = await Promise.all([described(project), ...others.map(described)])
+  const main = {
+    ...parts[0].detail,
+    ...sourcesDetail(project, context.sources),
+    urls: await context.urlsOf(projectOf(project)),
+    mayBeStale,
+  }
+  const records = [project, ...others] as const
+  if (project.partOf !== undefined || !records.some(isSplit)) return main
+  const present = presentGroups(records)
+  const groups = parts
+    .filter(({ record }) => present.includes(record))
+    .map(({ record, detail }) => groupDetail(record, detail))
+  const versions = parts.flatMap(({ detail }) => detail.history)
+  return {
+    ...main,
+    summary: wholeSummary(context, cluster, records, mayBeStale),
+    copies: groups.flatMap(({ copies }) => copies),
+    isPlaced: groups.every(({ isPlaced }) => isPlaced),
+    rollout: groups.find(({ rollout }) => rollout !== null)?.rollout ?? null,
+    services: groups.flatMap(({ services }) => services),
+    data: joinedData(parts.flatMap(({ detail }) => detail.data)),
+    history: main.history.map((version) => ({
+      ...version,
+      images: Object.assign(
+        {},
+        ...versions.filter(({ number }) => number === version.number).map(({ images }) => images),
+      ),
+    })),
+    outcomes: joinedOutcomes(groups),
+    groups,
+    dependencies: dependenciesOf(project, present, cluster),
+  }
+}
+
+function wholeSummary(
+  context: ProjectsContext,
+  cluster: Cluster,
+  groups: readonly [Project, ...Project[]],
+  mayBeStale: boolean,
+): ProjectSummary {
+  const status = summaryOfGroups(groups, (each) =>
+    shownSummary(each, cluster, mayBeStale, context.ownCopyOf(each.name)?.isLeaseWaived),
+  )
+  const summary = projectSummary(groups[0], status)
+  if (presentGroups(groups).length === 1) return summary
+  const doubt = mayBeStale && status.state === 'running' ? LAST_KNOWN : ''
+  return { ...summary, text: doubt + status.text, copies: status.wanted }
+}
+
+async function recordDetail(
+  context: ProjectsContext,
+  cluster: Cluster,
+  project: Project,
+  mayBeStale: boolean,
+): Promise<OwnDetail> {
+  const detail = projectDetail(project, cluster, mayBeStale, context.ownCopyOf(project.name)?.isLeaseWaived)
+  const standby =
+    project.standby &&
+    (await (await import('./standby-detail.ts')).standbyDetail(context, project, mayBeStale))
+  const policy = context.store.backups.values.get(project.name)
+  const backups = policy && (await import('./backups/status.ts')).backupStatusOf(context, policy)
+  return { ...detail, ...(backups && { backups }), ...(standby && { standby }) }
+}
+
+function groupDetail(record: Project, { history: _, ...detail }: OwnDetail): GroupDetail {
+  const label = labelOf(record)
+  const numbers = new Map(Object.entries(record.copyNumbers ?? {}))
+  const copies = detail.copies.map((copy) => {
+    const number = copy.role === 'spare' ? undefined : numbers.get(copy.node)
+    return { ...copy, group: label, ...(number && { number }) }
+  })
+  return { label, ...detail, copies }
+}
+
+function joinedData(items: ProjectDetail['data']): ProjectDetail['data'] {
+  return [...Map.groupBy(items, ({ key }) => key).values()].map((same) =>
+    same.reduce((a, b) => ({
+      key: a.key,
+      scope: a.scope,
+      services: [...new Set([...a.services, ...b.services])],
+      places: [...a.places, ...b.places],
+    })),
+  )
+}
+
+/** Each group notes the end of a rollout, and names only its own hosts if that has succeeded. */
+function joinedOutcomes(groups: readonly GroupDetail[]): ProjectDetail['outcomes'] {
+  const all = groups.flatMap(({ label, outcomes }) => outcomes.map((outcome) => ({ label, outcome })))
+  return [...Map.groupBy(all, ({ outcome }) => outcome.of).values()]
+    .flatMap((same) =>
+      same
+        .slice(0, 1)
+        .map(({ outcome }) =>
+          outcome.result === 'done' && same.length > 1
+            ? { ...outcome, text: same.map((each) => `${each.label}: ${each.outcome.text}`).join('; ') }
+            : outcome,
+        ),
+    )
+    .sort((a, b) => compareText(a.at, b.at))
+}
+
+function dependenciesOf(
+  main: Project,
+  groups: readonly Project[],
+  cluster: Cluster,
+): NonNullable<ProjectDetail['dependencies']> {
+  const number =
+    (main.rollout?.step === 'updating' ? null : main.current) ?? liveVersions(main).at(-1)?.number ?? null
+  const unmet =
+    main.wanted === 'running' ? groups.flatMap((each) => unmetDependencies(each, number, cluster)) : []
+  return (splitOf(main)?.dependencies ?? []).map(({ service, on, condition }) => ({
+    service,
+    on,
+    condition,
+    isUnmet: unmet.some((each) => each.service === service && each.on === on),
+  }))
+}

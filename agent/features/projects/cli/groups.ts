@@ -1,0 +1,66 @@
+import { abridged } from '../../../../runtime/text.ts'
+import { type ClientOptions, connect } from '../../../cli/client-command.ts'
+import { CliError } from '../../../cli/errors.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import type { GroupDetail, ProjectDetail } from '../api/answers.ts'
+import { call, pathOf } from './calls.ts'
+
+/** Which groups a command can mean when the user names only the project. */
+const FITS = {
+  main: (_group, index) => index === 0,
+  'with-data': hasData,
+  'without-data': (group) => !hasData(group),
+  'with-standby': ({ standby }) => standby !== undefined,
+} satisfies Record<string, (group: GroupDetail, index: number) => boolean>
+
+/**
+ * Returns the name of the record that `PROJECT` or `PROJECT/SERVICE` stands for. For the plain name of a split project it takes the
+ * only group that fits, and says so.
+ * @throws CliError if there is no such project or service, or if the user has to choose
+ */
+export async function resolveGroup(
+  io: CliIo,
+  options: ClientOptions,
+  address: string,
+  fit: keyof typeof FITS,
+): Promise<string> {
+  const [name = '', service] = address.split('/')
+  const project = await call<ProjectDetail>(await connect(options, io), pathOf(name))
+  if (service !== undefined) return groupWithService(project, service)
+  const groups = project.groups?.filter(({ services }) => services.length > 0) ?? []
+  if (groups.length < 2) return name
+  const fitting = groups.filter(FITS[fit])
+  const [only] = fitting
+  if (only === undefined || fitting.length > 1) {
+    const choices = (only ? fitting : groups).map(({ label }) => `${name}/${label}`)
+    throw new CliError('CLI_USAGE', `"${name}" has several groups; name one of ${choices.join(', ')}`)
+  }
+  io.note(`This is about the group ${name}/${only.label}.`)
+  return only.summary.name
+}
+
+/** Returns one group as if it were a project; null if there is no such record. A project that is not split is its own group. */
+export function groupIn(project: ProjectDetail, name: string): ProjectDetail | null {
+  const { groups = [project], history, urls, mayBeStale } = project
+  const group = groups.find(({ summary }) => summary.name === name)
+  return group ? { ...group, history, urls, mayBeStale } : null
+}
+
+function groupWithService({ groups, services, summary }: ProjectDetail, service: string): string {
+  const names = services.map(({ name }) => name)
+  if (!names.includes(service))
+    throw new CliError(
+      'CLI_FAILED',
+      `"${summary.name}" has no service "${service}"; it has ${abridged(names, 10)}`,
+    )
+  const group = groups?.find((each) => each.services.some(({ name }) => name === service))
+  if (group !== undefined) return group.summary.name
+  throw new CliError(
+    'CLI_FAILED',
+    `all services of "${summary.name}" run together; leave out "/${service}", or deploy with --on ${service}=HOST or --copies ${service}=N`,
+  )
+}
+
+function hasData({ data }: GroupDetail): boolean {
+  return data.some(({ scope }) => scope === 'local')
+}

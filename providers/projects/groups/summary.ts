@@ -1,0 +1,64 @@
+import type { Project } from '../project.ts'
+import { isRemoved } from '../record.ts'
+import type { ProjectStatus } from '../schedule/summary.ts'
+import { upstreamOf } from './dependencies.ts'
+import { labelOf } from './records.ts'
+
+/** A project has the first of these states that one of its groups has. */
+const STATES: readonly ProjectStatus['state'][] = [
+  'removing',
+  'rolling-back',
+  'down',
+  'deploying',
+  'waiting',
+  'failed',
+  'moving',
+  'stopping',
+  'degraded',
+  'starting',
+  'stopped',
+  'running',
+]
+
+/** Returns the groups that make up a project now. One that a deploy has dropped only waits for its hosts to clean up. */
+export function presentGroups(groups: readonly Project[]): readonly Project[] {
+  return groups.every(isRemoved) ? groups : groups.filter((each) => !isRemoved(each))
+}
+
+/** Summarises all records of a project. Its text is about the group that holds up the others. */
+export function summaryOfGroups(
+  groups: readonly Project[],
+  statusOf: (record: Project) => ProjectStatus,
+): ProjectStatus {
+  const parts = presentGroups(groups).map((record) => {
+    const status = statusOf(record)
+    const isBusy = status.copies.some(({ role, state }) => role !== 'spare' && state !== 'ready')
+    return { record, status, isBusy, upstream: upstreamOf(record, groups) }
+  })
+  const [worst] = parts.toSorted(
+    (a, b) =>
+      STATES.indexOf(a.status.state) - STATES.indexOf(b.status.state) ||
+      Number(b.isBusy) - Number(a.isBusy) ||
+      a.upstream.length - b.upstream.length,
+  )
+  if (worst === undefined) throw new Error('a project has at least one record')
+  if (parts.length === 1) return worst.status
+  const { state } = worst.status
+  const cause =
+    (state === 'down' &&
+      parts.find(({ record, status }) => worst.upstream.includes(record) && status.ready === 0)) ||
+    worst
+  const places = parts.map(({ record, status }) => `${labelOf(record)} on ${status.hosts.join(', ')}`)
+  const isOfOne = cause.isBusy || ['down', 'degraded', 'moving'].includes(state)
+  const line = isOfOne ? `${labelOf(cause.record)}: ${cause.status.text}` : cause.status.text
+  const all = parts.map(({ status }) => status)
+  return {
+    state,
+    text: state === 'running' ? `version ${worst.record.current} with ${places.join('; ')}` : line,
+    ready: all.reduce((sum, { ready }) => sum + ready, 0),
+    wanted: all.reduce((sum, { wanted }) => sum + wanted, 0),
+    hosts: [...new Set(all.flatMap(({ hosts }) => hosts))].sort(),
+    copies: all.flatMap(({ copies }) => copies),
+    missing: all.find(({ missing }) => missing !== null)?.missing ?? null,
+  }
+}
