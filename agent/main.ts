@@ -1,6 +1,7 @@
 // First, before anything needs a thread.
 import './process/thread-pool.ts'
 import { GUARD_ARGUMENT } from '../providers/guard/invocation.ts'
+import { LINK_ARGUMENT } from '../providers/networks/invocation.ts'
 import { POOLS_ARGUMENT } from '../providers/pools/invocation.ts'
 import { BACKUPS_ARGUMENT } from '../providers/restic/invocation.ts'
 
@@ -24,6 +25,7 @@ const io = {
 if (process.argv[2] === GUARD_ARGUMENT) void import('../providers/guard/main.ts')
 else if (process.argv[2] === POOLS_ARGUMENT) void import('../providers/pools/main.ts')
 else if (process.argv[2] === BACKUPS_ARGUMENT) void import('../providers/restic/main.ts')
+else if (process.argv[2] === LINK_ARGUMENT) void import('../providers/networks/main.ts')
 else if (process.argv[2] === RELEASE_ARGUMENT) void import('../providers/floating-address/main.ts')
 else
   void import('./run-cli.ts').then(async ({ runCli }) => {

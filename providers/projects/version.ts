@@ -96,6 +96,8 @@ export interface ProjectShape {
   readonly secrets: readonly string[]
   /** The sources that its services mount, by the key of the volume that stands for each. Absent if there is none. */
   readonly sources?: Readonly<Record<string, string>>
+  /** The names of its external networks that the cluster creates, and that span hosts. Absent if there is none. */
+  readonly networks?: readonly string[]
   /**
    * The project was restored beside its original, and shares no routes, ports, names or data with it, whatever its files say. That of
    * a `verification` also reaches nothing outside itself, and is removed when it has got healthy or has failed.

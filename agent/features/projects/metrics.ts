@@ -1,3 +1,4 @@
+import type { ClusterNetworks } from '../../../providers/networks/networks.ts'
 import { backupJobOf } from '../../../providers/projects/backups/policy.ts'
 import type { BackupTask } from '../../../providers/projects/backups/tasks.ts'
 import type { PoolStatus } from '../../../providers/projects/data/standby/status.ts'
@@ -172,5 +173,50 @@ export function setUpBackupMetrics(
     'How long a scheduled backup or verification is overdue; 0 if none is. The project `_cluster` is the cluster itself.',
     Math.max,
     (task, job, nowMs) => overdueMs(task, job, nowMs) ?? 0,
+  )
+}
+
+/** Publishes the traffic and the health of this host's cluster networks. `own` returns null while it has none. */
+export function setUpNetworkMetrics(host: Pick<Host, 'metrics'>, own: () => ClusterNetworks | null): void {
+  const group = new MetricGroup(host.metrics, 'constellation_project_network_')
+  const series = (read: (networks: ClusterNetworks) => Record<string, number>) => () => {
+    const networks = own()
+    return networks === null ? [] : Object.entries(read(networks))
+  }
+  const byState = (areUp: readonly boolean[]) => ({
+    up: areUp.filter(Boolean).length,
+    down: areUp.filter((isUp) => !isUp).length,
+  })
+  group.readCounters(
+    'bytes_total',
+    'Bytes that containers have `sent` to other hosts or `received` from them.',
+    ['direction'],
+    series(({ exchange: { router } }) => ({
+      sent: router.counts.sentBytes,
+      received: router.counts.receivedBytes,
+    })),
+  )
+  group.readCounters(
+    'dropped_packets_total',
+    'Packets that the agent has dropped: `congested` if they waited too long, `refused` if their addresses had no route.',
+    ['reason'],
+    series(({ exchange: { router } }) => ({
+      congested: router.counts.congested,
+      refused: router.counts.refused,
+    })),
+  )
+  group.readGauges(
+    'links',
+    'The links of this host that are `up` or `down`, one for each network that spans hosts.',
+    ['state'],
+    series(({ state, links }) => byState(state.now.held.map((each) => links.isUp(each)))),
+  )
+  group.readGauges(
+    'peers',
+    'The other hosts of those networks whose connection is `up` or `down`.',
+    ['state'],
+    series(({ exchange }) =>
+      byState([...exchange.peers.values()].map(({ channel }) => channel.isResponsive)),
+    ),
   )
 }

@@ -8,7 +8,7 @@ import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFindings } from './findings/findings.ts'
 import { setUpLogs } from './logs/part.ts'
-import { setUpBackupMetrics, setUpMetrics, setUpPoolMetrics } from './metrics.ts'
+import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
 import type { ProjectsOptions } from './settings.ts'
 import { backupOperations, setUpOwnBackups } from './wiring/backups.ts'
 import { setUpData } from './wiring/data.ts'
@@ -58,5 +58,6 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)
+  setUpNetworkMetrics(host, () => runner?.clusterNetworks ?? null)
   setUpPoolMetrics(host, data.ownPools)
 }

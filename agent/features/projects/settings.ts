@@ -1,11 +1,14 @@
+import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { settingsOf } from '../../config/setting.ts'
-import { path } from '../../config/values.ts'
+import { path, text } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
 export interface ProjectsOptions {
   /** Where the engine keeps the folders that Compose files name relative to themselves. */
   readonly dataDir: string
+  /** The addresses from which networks that span hosts get their subnets. */
+  readonly networkRange: string
 }
 
 const setting = settingsOf((options: ProjectsOptions) => options)
@@ -17,9 +20,22 @@ const TABLE = {
     'Where folders of projects lie, such as ./data of a Compose file. The engine creates them, and removing the agent leaves them.',
     'dataDir',
   ),
+  'projects.network_range': setting(
+    text('a private range of IPv4 addresses such as 10.208.0.0/12', parseNetworkRange),
+    '10.208.0.0/12',
+    'The addresses for networks that span hosts. Each network takes a /19 that no host has a route to. A change applies to new networks.',
+    'networkRange',
+    { class: 'cluster', reloadable: true },
+  ),
 }
 
 export const PROJECTS_SETTINGS: FeatureSettings<ProjectsOptions> = {
   table: TABLE,
   read: (given) => given.fields(TABLE),
+}
+
+function parseNetworkRange(value: string): string {
+  if (Number(value.split('/')[1]) > 19) throw new Error('is smaller than a /19')
+  if (value.startsWith('127.')) throw new Error('is a loopback range')
+  return parseRange(value).text
 }

@@ -3,6 +3,7 @@ import type { Timers } from '../../../runtime/clock.ts'
 import type { Share } from '../../docker/catalog/shares.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
+import type { ClusterNetworks } from '../../networks/networks.ts'
 import type { DependencyFacts } from '../groups/dependencies.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
@@ -100,6 +101,8 @@ export interface RunnerCollaborators {
   readonly hasStartInterval: () => boolean
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   readonly subnets: Pick<Subnets, 'create'>
+  /** `get` starts them, and `peek` returns null until then. */
+  readonly clusterNetworks: { get(): ClusterNetworks; peek(): ClusterNetworks | null }
   readonly images: Images
   readonly data: RunnerData
   readonly mounts: Mounts

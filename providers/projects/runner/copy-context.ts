@@ -177,7 +177,8 @@ export class CopyContext {
   /** Starts a container, unless `isWanted` says no at the last moment. @throws NotYet without the lease, DockerError */
   start(container: ProjectContainer, signal: AbortSignal, isWanted = (): boolean => true): Promise<void> {
     return this.#starts.run(async () => {
-      const { fence } = this.with
+      const { fence, clusterNetworks } = this.with
+      await clusterNetworks.peek()?.awaitReady(container, container.inputs !== null, signal)
       signal.throwIfAborted()
       if (!isWanted()) return
       if (this.needsLease(container) && fence.standing(this.name) !== 'may-run')

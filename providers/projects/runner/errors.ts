@@ -1,4 +1,5 @@
 import { DockerError } from '../../docker/errors.ts'
+import { NetworkError } from '../../networks/errors.ts'
 
 /**
  * The host must wait for something, and tries again. This does not count as a failure of the version. The message appears in the
@@ -11,7 +12,7 @@ export class NotYet extends Error {
 /** Tells whether the step that threw this error may succeed later without a change to the project. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof DockerError) return error.code !== 'DKR_REFUSED' && error.code !== 'DKR_FILTERED'
-  return error instanceof NotYet
+  return error instanceof NotYet || (error instanceof NetworkError && error.code === 'NET_NOT_YET')
 }
 
 /** The data of the project are missing, stale or otherwise unusable, so no container may start. */

@@ -23,6 +23,7 @@ import { exists } from '../../../runtime/atomic-file.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
+import type { ClusterNetworks } from '../../networks/networks.ts'
 import type { DumpLoad, DumpLoads } from '../backups/dumps/loads.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
@@ -137,6 +138,11 @@ export class Runner {
       else if (report === undefined && !this.#concerns(project)) reports.set(name, null)
     }
     return reports
+  }
+
+  /** The networks of this host that span hosts; null until a project has needed one. */
+  get clusterNetworks(): ClusterNetworks | null {
+    return this.#with.clusterNetworks.peek()
   }
 
   /** The sources that the copies are to mount. */

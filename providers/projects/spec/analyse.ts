@@ -8,6 +8,7 @@ import { type CheckTimes, checkTimesOf } from './health.ts'
 import { checkKeys } from './keys.ts'
 import { checkLabels } from './labels.ts'
 import { load, remarkOf } from './load.ts'
+import { networksOf, type ProjectNetworks } from './networks.ts'
 import { relationsOf, type ServiceRelations } from './relations.ts'
 import { byPlace, type Remark, Remarks } from './remark.ts'
 import { secretsOf } from './secrets.ts'
@@ -32,15 +33,17 @@ export interface Analysis {
   /** What the health checks of the files say about time. */
   readonly checks: readonly CheckTimes[]
   readonly relations: ServiceRelations
+  readonly networks: ProjectNetworks
 }
 
-type Meaning = Pick<Analysis, 'shape' | 'mounted' | 'creatable' | 'checks' | 'relations'>
+type Meaning = Pick<Analysis, 'shape' | 'mounted' | 'creatable' | 'checks' | 'relations' | 'networks'>
 
 const NOTHING: Meaning = {
   shape: { services: [], data: [], secrets: [] },
   mounted: [],
   creatable: [],
   checks: [],
+  networks: { external: [], ifSplit: { refusals: [], notes: [] } },
   relations: { ties: [], dependencies: [], wishes: {} },
 }
 
@@ -103,6 +106,7 @@ async function meaningOf(
     mounted,
     creatable: creatablePaths(volumes),
     checks: checkTimesOf(loaded),
+    networks: networksOf(loaded),
     relations: relationsOf(loaded, others, data.items, remarks),
   }
 }

@@ -1,14 +1,93 @@
 import { isIP } from 'node:net'
-import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
+import type { Tree } from '../../compose/tree.ts'
+import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { isEverywhere } from '../../docker/catalog/endpoints.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
-import { quotedKey, type Remarks } from './remark.ts'
+import { printable, quoted, quotedKey, type Remark, Remarks } from './remark.ts'
 import { isFixed } from './shape.ts'
-import { isExternal } from './volumes.ts'
+import { isExternal, outerName } from './volumes.ts'
 
 const OF_TRAEFIK: ReadonlySet<number | null> = new Set([80, 443])
 
-/** Refuses networks that a service cannot join, and notes those that hosts must have. */
+/** An external network that a service joins. */
+export interface ExternalNetwork {
+  readonly name: string
+  /** Its key in quotes, for messages. */
+  readonly shown: string
+  readonly where: string
+  /** The refusals that apply if it spans hosts. */
+  readonly fixedAddresses: readonly Remark[]
+}
+
+/** What the files say about networks, as far as it depends on the cluster and the placement what follows from it. */
+export interface ProjectNetworks {
+  readonly external: readonly ExternalNetwork[]
+  readonly ifSplit: Pick<Remarks, 'refusals' | 'notes'>
+}
+
+/** Finds the external networks of a project, and what would keep its own networks from spanning hosts. */
+export function networksOf({ project, services }: LoadedProject): ProjectNetworks {
+  const [external, ifSplit] = [[] as ExternalNetwork[], new Remarks()]
+  for (const [key, network] of entriesOf(project.root, 'networks')) {
+    const entries = [...services.values()].flatMap(({ tree }) => joinedBy(tree).get(key) ?? [])
+    if (entries.length === 0) continue
+    const remarks = isExternal(network) ? new Remarks() : ifSplit
+    for (const { where } of entries.flatMap(
+      (entry) => fieldOf(entry, 'ipv4_address') ?? fieldOf(entry, 'ipv6_address') ?? [],
+    ))
+      remarks.refuse(
+        where,
+        `the cluster chooses the addresses in "${key}", because that network spans hosts`,
+        'remove the address, and use the name of the service',
+      )
+    const place = { shown: printable(`"${key}"`), where: printable(network.where) }
+    if (isExternal(network))
+      external.push({ name: outerName(network) || key, ...place, fixedAddresses: remarks.refusals })
+    else checkSpanning(key, network, ifSplit)
+  }
+  for (const { name, tree } of services.values()) {
+    const mode = fieldOf(tree, 'network_mode')
+    if (mode !== undefined && ['host', 'bridge'].includes(scalarText(mode)))
+      ifSplit.note(
+        mode.where,
+        `"${name}" is in no network of the project, so it reaches services on other hosts only at their published ports`,
+        'remove network_mode to reach them by name',
+      )
+  }
+  return { external, ifSplit }
+}
+
+function checkSpanning(key: string, network: Tree, remarks: Remarks): void {
+  const [driver, ipam, ipv6] = ['driver', 'ipam', 'enable_ipv6'].map((field) => fieldOf(network, field))
+  if (driver !== undefined && !['', 'bridge', 'overlay'].includes(scalarText(driver)))
+    remarks.refuse(
+      driver.where,
+      `the network "${key}" cannot span hosts with the driver ${quoted(driver)}`,
+      'remove the driver, or create the network on each host and declare it external',
+    )
+  else if (
+    ipam !== undefined &&
+    (itemsOf(fieldOf(ipam, 'config')).length > 0 ||
+      !['', 'default'].includes(scalarText(fieldOf(ipam, 'driver'))))
+  )
+    remarks.refuse(
+      ipam.where,
+      `the network "${key}" cannot span hosts with addresses of its own`,
+      'remove ipam; projects.network_range sets the addresses of such networks',
+    )
+  if (ipv6 !== undefined && scalarText(ipv6) === 'true')
+    remarks.note(ipv6.where, `the network "${key}" spans hosts, and therefore has only IPv4`)
+}
+
+/** Returns the entries of the networks that a service joins, by their keys. */
+function joinedBy(service: Tree): ReadonlyMap<string, Tree> {
+  const own = entriesOf(service, 'networks')
+  return own.size > 0 || fieldOf(service, 'network_mode') !== undefined
+    ? own
+    : new Map([['default', service]])
+}
+
+/** Refuses networks that a service cannot join. */
 export function checkNetworks({ tree }: LoadedService, { project }: LoadedProject, remarks: Remarks): void {
   const defined = entriesOf(project.root, 'networks')
   const own = entriesOf(tree, 'networks')
@@ -19,7 +98,7 @@ export function checkNetworks({ tree }: LoadedService, { project }: LoadedProjec
       'network_mode and networks exclude each other',
       'remove one of them',
     )
-  for (const [key, entry] of own.size > 0 || mode !== undefined ? own : [['default', tree] as const]) {
+  for (const [key, entry] of joinedBy(tree)) {
     const network = defined.get(key)
     if (network === undefined) {
       if (key !== 'default')
@@ -28,19 +107,11 @@ export function checkNetworks({ tree }: LoadedService, { project }: LoadedProjec
           `the network ${quotedKey(key, entry)} is not defined`,
           'add it below "networks:" at the top of the file',
         )
-    } else if (isExternal(network)) {
-      const remedy =
-        'create it there with "docker network create"; Traefik needs no network in common with a project'
-      remarks.note(
-        network.where,
-        `the external network "${key}" must exist on each host of the project`,
-        remedy,
-      )
-    } else if (scalarText(fieldOf(network, 'driver')) === 'overlay') {
+    } else if (!isExternal(network) && scalarText(fieldOf(network, 'driver')) === 'overlay') {
       remarks.refuse(
         network.where,
         `the overlay network "${key}" needs a swarm`,
-        'remove its driver: all services of a copy run on one host',
+        'remove its driver: an ordinary network spans the hosts of services that are placed separately',
       )
     }
   }

@@ -47,13 +47,16 @@ export class RealEngine {
   readonly product: 'docker' | 'podman'
   readonly #logFile: string
   readonly #flags: readonly string[]
+  readonly #launcher: readonly string[]
   #child: ChildProcess | null = null
 
   /** @param flags of dockerd; by default it needs no iptables, and containers keep running while it is stopped */
   constructor(
     product: 'docker' | 'podman',
     flags: readonly string[] = ['--iptables=false', '--live-restore'],
+    launcher: readonly string[] = [],
   ) {
+    this.#launcher = launcher
     this.product = product
     this.#flags = flags
     // The path of a socket is short.
@@ -66,7 +69,8 @@ export class RealEngine {
   async start(): Promise<void> {
     const [program, args, env] = this.product === 'docker' ? this.#dockerd() : this.#podman()
     const log = openSync(this.#logFile, 'a')
-    const child = spawn(program, args, { stdio: ['ignore', log, log], env: { ...process.env, ...env } })
+    const [command = program, ...words] = [...this.#launcher, program, ...args]
+    const child = spawn(command, words, { stdio: ['ignore', log, log], env: { ...process.env, ...env } })
     closeSync(log)
     this.#child = child
     let ended = false

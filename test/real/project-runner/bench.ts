@@ -287,6 +287,12 @@ export class Bench {
         bundle: (id) => this.bundles.get(id) ?? null,
         secretValue: (id) => this.secrets.get(id) ?? null,
       },
+      clusterNetworks: {
+        peek: () => null,
+        get: () => {
+          throw new Error('no network of these tests spans hosts')
+        },
+      },
       subnets: SUBNETS.getOrInsertComputed(this.#real, () => new Subnets(engine)),
       images: { fetch: ({ number }, _logins, _tell, signal) => this.pull(number, signal) },
       data: new LocalData(

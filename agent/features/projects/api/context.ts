@@ -8,6 +8,7 @@ import type { TargetRules } from '../../../../providers/traefik/targets/allowed.
 import type { Host } from '../../../contract/host.ts'
 import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
+import type { NetworkSurvey } from '../networks/survey.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
 
@@ -21,6 +22,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
     shape: ProjectShape,
     options: { readonly signal: AbortSignal; readonly folder?: string },
   ): Promise<DataSurvey>
+  /** Asks all hosts for their networks. */
+  surveyNetworks(signal: AbortSignal): Promise<NetworkSurvey>
   readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
   readonly backups: BackupOperations
   /** Returns what this host runs or prepares of a project. */

@@ -31,6 +31,7 @@ export function setUpApi(
     ...{ client, secrets, keys, levels, store },
     ...parts,
     sources: sourcesOver(host.views),
+    surveyNetworks: async (signal) => (await import('../networks/survey.ts')).surveyNetworks(host, signal),
     projectHosts: () => host.projectHosts(),
     targetRules: () => host.views.traefik?.targetRules(),
     urlsOf: (name) => urlsModule().urlsOf(host, name),

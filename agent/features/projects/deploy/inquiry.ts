@@ -14,6 +14,7 @@ import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import { withClusterNetworks } from '../networks/plan.ts'
 import type { FromSource } from './from-source.ts'
 import { inquireGroups, mayBeSplit } from './groups/inquiry.ts'
 import { outlinesOf, type ServiceOutline } from './outline.ts'
@@ -52,12 +53,13 @@ export async function inquire(
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
 ): Promise<DeployInquiry> {
   const old = context.store.projects.values.get(name)
-  const analysis = withIsolationOf(old, await analyse(request.bundle, name, context.targetRules()))
+  const read = withIsolationOf(old, await analyse(request.bundle, name, context.targetRules()))
+  const maySplit = mayBeSplit(context, name, request, read)
+  const analysis = await withClusterNetworks(context, read, { maySplit, signal })
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
   const running = current && context.store.bundle(current.bundle)
 
-  const maySplit = mayBeSplit(context, name, request, analysis)
   const [pinned, survey] = await Promise.all([
     pin(context, old, maySplit ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, signal),
     surveyFor(context, name, shape, request, signal),

@@ -23,6 +23,30 @@ export const PROJECT_CODES = {
     remedy:
       'Remove unused networks on that host with `docker network prune`: one is enough for 16 to 256 networks of projects. Or add a range to "default-address-pools" in its /etc/docker/daemon.json, and restart Docker.',
   },
+  'network-subnet-clash': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A network that spans hosts has addresses that a host cannot use: the host has another route to them, or they were given away while it was down. Containers of that network fail to start there, or do not reach other hosts.',
+    remedy:
+      'Stop all projects of the network with `constellation projects stop`, and start them again. The network then gets a subnet that is free on all hosts. If `projects.network_range` overlaps your own networks, change it first.',
+  },
+  'network-link-down': {
+    check: 'projects',
+    severity: 'fail',
+    meaning:
+      'The container that connects a network to other hosts does not work. The members of the network on this host reach no other host and resolve no outside names, and no new member starts.',
+    remedy:
+      'Find the container with `docker ps -a --filter label=io.constellation.link`, and read its log. It needs the capability NET_RAW. The agent keeps trying to replace it.',
+  },
+  'network-host-unreachable': {
+    check: 'projects',
+    severity: 'fail',
+    meaning:
+      'Two live hosts share a network, but their agents have had no connection for its packets for 30 s.',
+    remedy:
+      'Let each host reach the mesh port of the other, or set `mesh.behind_nat` on a host that cannot be reached. Check that both still run projects.',
+  },
   'project-host-away': {
     check: 'projects',
     severity: 'fail',

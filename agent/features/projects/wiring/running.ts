@@ -32,6 +32,8 @@ import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import { FILES_SETTINGS } from '../../sources/settings.ts'
 import { watchAddressRoom } from '../findings/address-room.ts'
 import { PlainCompose } from '../findings/plain-compose.ts'
+import { setUpNetworks } from '../networks/part.ts'
+import type { ProjectsOptions } from '../settings.ts'
 import { createMounts } from './mounts.ts'
 import { createTraffic } from './traffic.ts'
 
@@ -41,7 +43,7 @@ const COMPOSE_SEARCH_MS = 10_000
 
 /** Runs the copies that the cluster gives this host, if it has `providers.docker.projects`. */
 export function setUpRunning(
-  host: Host,
+  host: Host<ProjectsOptions>,
   store: ProjectStore,
   images: Images,
   data: RunnerData,
@@ -54,13 +56,15 @@ export function setUpRunning(
   let compose: Compose | null = null
   let hasStartInterval = false
   const mounts = createMounts(host, engine, () => runner.sources)
+  let confirmed: ReadonlyMap<string, Project> | null = null
+  const clusterNetworks = setUpNetworks(host, store, () => confirmed)
   const subnets = new Subnets(engine)
   watchAddressRoom(host, source, subnets)
   watchPlainCompose(host, store, source)
   const runner: Runner = new Runner(
     { node, roots: rootsOf(host) },
     {
-      ...{ engine, store, subnets, images, data, mounts, fence, timers, log },
+      ...{ engine, store, subnets, clusterNetworks, images, data, mounts, fence, timers, log },
       compose: () => compose,
       hasStartInterval: () => hasStartInterval,
       isSuperseded: () => client.status().supersededBy !== null,
@@ -126,7 +130,9 @@ export function setUpRunning(
       log,
       take: async (_view, _isCurrent, call) => {
         await store.projects.refresh('stale', call)
-        await runner.take(new Map(store.projects.values))
+        confirmed = new Map(store.projects.values)
+        clusterNetworks.peek()?.exchange.wake()
+        await runner.take(confirmed)
         begin()
       },
     },

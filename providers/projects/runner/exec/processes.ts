@@ -6,6 +6,8 @@ import { mountedBy } from '../../record.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { digestOf } from '../folders.ts'
+import { createNetworks } from '../networks/networks.ts'
+import { withNameServer } from '../networks/spanning.ts'
 import type { HostBindings } from '../plan/creation.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 import { oneOffOf, templateOf } from './one-off-creation.ts'
@@ -151,9 +153,9 @@ function createTemplate(
     // A stopped project has no networks, so they may be created here. They must be in the saved state to be removed with the copy.
     for (const { name = '', external, ...definition } of keys.map((key) => plan.networks[key] ?? {}))
       if (!external) await saved.change({ networks: { [name]: digestOf(definition), ...saved.now.networks } })
-    await context.with.subnets.create(context.name, plan, keys, UNABORTED)
+    await createNetworks(context, plan, [service], UNABORTED)
     const networks = new Set((await containers.networks(UNABORTED)).map(({ name }) => name))
-    return templateOf(name, plan, service, bindings, networks)
+    return templateOf(name, plan, withNameServer(context, plan, service), bindings, networks)
   }, UNABORTED)
 }
 

@@ -1,3 +1,5 @@
+import { bitsOf, overlap, partsOf } from '../../../../runtime/ipv4-subnets.ts'
+
 /** An entry of the engine's `default-address-pools`: a range, which it hands out in blocks with a prefix of `Size` bits. */
 export interface AddressPool {
   readonly Base: string
@@ -49,28 +51,4 @@ export function hasRoom(use: AddressUse): boolean {
   const isFree = (block: string): boolean => !use.taken.some((other) => overlap(other, block))
   const [subnet] = freeSubnets(use)
   return subnet !== undefined || use.pools.some(({ Base, Size }) => partsOf(Base, Size).some(isFree))
-}
-
-/** Returns the length of the prefix of a subnet. */
-export function bitsOf(subnet: string): number {
-  return Number(subnet.split('/')[1])
-}
-
-function* partsOf(subnet: string, bits: number): Generator<string> {
-  const { first, end } = spanOf(subnet)
-  for (let at = first; at < end; at += 2 ** (32 - bits))
-    yield `${[24, 16, 8, 0].map((shift) => (at >>> shift) & 255).join('.')}/${bits}`
-}
-
-function overlap(a: string, b: string): boolean {
-  const [one, other] = [spanOf(a), spanOf(b)]
-  return one.first < other.end && other.first < one.end
-}
-
-function spanOf(subnet: string): { readonly first: number; readonly end: number } {
-  const [address = ''] = subnet.split('/')
-  const number = address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0)
-  const size = 2 ** (32 - bitsOf(subnet))
-  const first = number - (number % size)
-  return { first, end: first + size }
 }

@@ -2,6 +2,7 @@ import { ProjectError } from '../../errors.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { digestOf } from '../folders.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import { conversionOf, spanningOf } from './spanning.ts'
 
 /** What a step calls before it stops containers. */
 export interface StopNotices {
@@ -10,15 +11,18 @@ export interface StopNotices {
   readonly drainCopy: (signal: AbortSignal) => Promise<void>
 }
 
-/** Creates the missing networks of these services, except those that `Subnets` leaves to Compose. @throws ProjectError, DockerError */
-export function createNetworks(
+/** Creates the missing networks of these services, except those that `Subnets` leaves to Compose. @throws ProjectError, NetworkError, DockerError */
+export async function createNetworks(
   context: CopyContext,
   plan: VersionPlan,
   services: readonly ServicePlan[],
   signal: AbortSignal,
 ): Promise<void> {
   const keys = new Set(services.flatMap(({ definition }) => Object.keys(definition.networks ?? {})))
-  return context.with.subnets.create(context.name, plan, [...keys], signal)
+  const spanning = spanningOf(plan, services)
+  for (const definition of spanning.values())
+    await context.with.clusterNetworks.get().join(context.name, definition)
+  await context.with.subnets.create(context.name, plan, [...keys.difference(spanning)], signal)
 }
 
 /**
@@ -36,14 +40,19 @@ export async function renewNetworks(
   const { containers, saved } = context
   const existing = await containers.networks(signal)
   let stoppedMs: number | null = null
-  for (const { name = '', external, ...definition } of Object.values(plan.networks)) {
+  for (const [key, { name = '', external, ...definition }] of Object.entries(plan.networks)) {
     const [was, is] = [saved.now.networks[name], digestOf(definition)]
-    if (external || was === is) continue
-    if (was !== undefined && existing.some((each) => each.name === name && each.isOwn)) {
+    if (external || was === is || (definition.spans && !spanningOf(plan, plan.services).has(key))) continue
+    const convert = await conversionOf(context, plan, key)
+    if (
+      convert !== null ||
+      (was !== undefined && existing.some((each) => each.name === name && each.isOwn))
+    ) {
       await context.oneOffs.endAll(`an update changes the network "${name}"`)
-      const all = await containers.list(signal)
+      // A conversion reconnects the containers that stay. Those of plain Compose must, so that a failed deploy can restore them.
+      const all = (await containers.list(signal)).filter(({ inputs }) => convert === null || inputs !== null)
       const members = await containers.membersOf(name, signal)
-      if (members.some((id) => !all.some((each) => each.id === id))) {
+      if (convert === null && members.some((id) => !all.some((each) => each.id === id))) {
         const what = `the network "${name}" has changed, and containers of others are in it`
         throw new ProjectError('PRJ_FAILED', `${what}; disconnect them, or give it another name`)
       }
@@ -51,9 +60,9 @@ export async function renewNetworks(
       const joining = all.filter(({ joins }) => inside.some(({ id }) => joins.includes(id)))
       tell(`stopping all in the network "${name}", which has changed`)
       await drainCopy(signal)
-      if (members.length > 0) stoppedMs ??= context.with.timers.now()
+      if (inside.some(({ id }) => members.includes(id))) stoppedMs ??= context.with.timers.now()
       await context.remove([...new Set([...inside, ...joining])], signal)
-      await containers.removeNetwork(name, signal)
+      await (convert?.() ?? containers.removeNetwork(name, signal))
     }
     await saved.change({ networks: { ...saved.now.networks, [name]: is } })
   }
@@ -70,6 +79,8 @@ export async function removeNetworks(
   const planned = plans.flatMap(({ networks }) => Object.values(networks))
   const used = (await containers.list(signal)).flatMap(({ networks }) => networks)
   const needed = new Set([...planned, ...used].map(({ name }) => name))
+  const spanning = plans.flatMap((plan) => [...spanningOf(plan, plan.services).values()])
+  await context.with.clusterNetworks.peek()?.keepOnly(context.name, new Set(spanning.map(({ name }) => name)))
   for (const { name, isOwn } of await containers.networks(signal)) {
     if (!isOwn || needed.has(name) || !(name in saved.now.networks)) continue
     if ((await containers.membersOf(name, signal)).length > 0) continue

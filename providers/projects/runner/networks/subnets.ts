@@ -1,4 +1,5 @@
 import type Docker from 'dockerode'
+import { bitsOf } from '../../../../runtime/ipv4-subnets.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { DockerEngine } from '../../../docker/engine/docker-engine.ts'
 import { refusalIn, unlessStatus } from '../../../docker/engine/refusals.ts'
@@ -11,7 +12,6 @@ import type { VersionPlan } from '../plan/plan.ts'
 import {
   type AddressPool,
   type AddressUse,
-  bitsOf,
   DEFAULT_POOLS,
   freeSubnets,
   hasRoom,

@@ -1,3 +1,5 @@
+import type { ProjectShape } from '../../version.ts'
+
 /** An entry of a service's `volumes`. */
 export interface ModelMount {
   readonly type: string
@@ -41,6 +43,8 @@ export interface ModelNetwork extends ModelResource {
   readonly internal?: boolean
   readonly attachable?: boolean
   readonly enable_ipv6?: boolean
+  /** Set by the runner on a network that spans hosts. `owner` is the project that defines it, or empty if it is external. */
+  readonly spans?: { readonly owner: string }
   readonly labels?: Readonly<Record<string, string>>
 }
 
@@ -107,4 +111,15 @@ export function modelText(model: Model): string {
     /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )
+}
+
+/** Marks the networks that span hosts: all that a split project defines, and the external ones that the cluster creates. */
+export function withSpanningNetworks(model: Model, { split, networks = [] }: ProjectShape): Model {
+  const marked = Object.entries(model.networks ?? {}).map(([key, network]) => {
+    const spans = network.external
+      ? networks.includes(network.name ?? key) && { owner: '' }
+      : split && { owner: split.project }
+    return [key, spans ? { name: key, ...network, spans } : network]
+  })
+  return { ...model, networks: Object.fromEntries(marked) }
 }

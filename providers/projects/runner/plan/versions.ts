@@ -14,7 +14,7 @@ import { isOutOfAddresses, outOfAddresses } from '../networks/subnets.ts'
 import type { CopyState, SavedState } from '../saved-state.ts'
 import type { Compose, ComposeCall } from './compose-program.ts'
 import { isolatedModel } from './isolated-model.ts'
-import { type Model, modelText, parseModel } from './model.ts'
+import { type Model, modelText, parseModel, withSpanningNetworks } from './model.ts'
 import { planOf, type VersionPlan } from './plan.ts'
 import {
   reasonIn,
@@ -128,7 +128,8 @@ export class Versions {
     const model = await this.#config(version, bundle, signal)
     const variables = await this.#variablesOf(model, version, bundle, signal)
     const folderOf = (source: string): string => this.#with.mounts.folderOf(source)
-    const plan = planOf(isolatedModel(model, this.#nameIn(version), version.shape, folders.source), version, {
+    const isolated = isolatedModel(model, this.#nameIn(version), version.shape, folders.source)
+    const plan = planOf(withSpanningNetworks(isolated, version.shape), version, {
       bundle,
       folders,
       folderOf,

@@ -1,17 +1,39 @@
 import type { CopyContext } from '../copy-context.ts'
 import { createNetworks } from '../networks/networks.ts'
+import { spanningOf, withAddresses, withNameServer } from '../networks/spanning.ts'
 import { creationOf, type HostBindings } from '../plan/creation.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 import { type ImageCheck, withStartInterval } from '../plan/start-interval.ts'
 
+interface CreationGoal {
+  readonly plan: VersionPlan
+  readonly bindings: HostBindings
+}
+
 /**
- * Creates containers and their networks in one run of Compose, and starts none.
+ * Creates containers and their networks, and starts none.
  * @param scales for each service, the number of its existing containers plus the number to add
  * @throws ProjectError, DockerError, NotYet
  */
 export async function createContainers(
   context: CopyContext,
-  { plan, bindings }: { readonly plan: VersionPlan; readonly bindings: HostBindings },
+  goal: CreationGoal,
+  scales: ReadonlyMap<ServicePlan, number>,
+  signal: AbortSignal,
+): Promise<void> {
+  // In a network that spans hosts each container is given its address, so one run of Compose can add only one to a service.
+  for (const [service, scale] of scales) {
+    if (service.replicas < 2 || spanningOf(goal.plan, [service]).size === 0) continue
+    const existing = (await context.containers.list(signal)).filter((each) => each.service === service.name)
+    for (let step = existing.length + 1; step < scale; step++)
+      await runCompose(context, goal, new Map([[service, step]]), signal)
+  }
+  await runCompose(context, goal, scales, signal)
+}
+
+async function runCompose(
+  context: CopyContext,
+  { plan, bindings }: CreationGoal,
   scales: ReadonlyMap<ServicePlan, number>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -21,7 +43,8 @@ export async function createContainers(
     const model = { services: {}, networks: {}, volumes: {} }
     for (const [planned, scale] of scales) {
       const service = await inCgroupOfPool(context, await withEarlyChecks(context, planned, signal), signal)
-      const part = creationOf(plan, service, bindings, { scale, networks })
+      const addressed = await withAddresses(context, plan, withNameServer(context, plan, service))
+      const part = creationOf(plan, addressed, bindings, { scale, networks })
       for (const section of ['services', 'networks', 'volumes'] as const)
         Object.assign(model[section], part[section])
     }

@@ -173,7 +173,6 @@ t.test('notes', async (t) => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['restart: always', /:4: the agent, not Docker/],
     ['build: .', /:4: "web" is not built/],
-    ['networks: [proxy]', /:5: the external network "proxy" must exist/],
     ['ports: ["443:443"]', /whose Traefik has port 443/],
     ['ports: ["192.0.2.7::80"]', /only one host/],
     ['environment: [A, B=, C]', /"web" gets no value for A, C;/],
@@ -182,7 +181,7 @@ t.test('notes', async (t) => {
     ['deploy: { update_config: { order: start-first } }', /has no effect/],
   ]
   for (const [line, note] of cases)
-    t.match((await accepted(web([line], 'networks: { proxy: { external: true } }'))).notes, [note], line)
+    t.match((await accepted(web([line]))).notes, [note], line)
 })
 
 t.test('the memory that a service reserves', async (t) => {

@@ -16,6 +16,7 @@ import type { ProjectShape } from '../../../../../providers/projects/version.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import type { DeployRequest } from '../../api/answers.ts'
 import type { ProjectsContext } from '../../api/context.ts'
+import { withSplitNetworks } from '../../networks/plan.ts'
 import type { DeployInquiry } from '../inquiry.ts'
 import { inquireStandby } from '../standby-inquiry.ts'
 import { surveyFor } from '../survey.ts'
@@ -107,7 +108,11 @@ function partsOf(context: ProjectsContext, whole: WholeInquiry): readonly WholeI
     ...planned.map(({ name, shape }) => [name, shape] as const),
   ])
   const healthyWithinMs = request.healthyWithinMs ?? living[0]?.healthyWithinMs
-  const shared = { ...whole, request: { ...request, ...(healthyWithinMs && { healthyWithinMs }) } }
+  const shared = {
+    ...whole,
+    analysis: groups.length > 0 ? withSplitNetworks(analysis) : analysis,
+    request: { ...request, ...(healthyWithinMs && { healthyWithinMs }) },
+  }
   return [...shapes].map(([name, shape]) => ({
     ...partOf(shared, name, shape, flags.get(name)),
     group: groups.find((each) => each.name === name),

@@ -1,4 +1,5 @@
 import type { ProjectsContext } from '../../../../../agent/features/projects/api/context.ts'
+import type { NetworkSurvey } from '../../../../../agent/features/projects/networks/survey.ts'
 import { backupOperations } from '../../../../../agent/features/projects/wiring/backups.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import type { PoolStatus } from '../../../../../providers/projects/data/standby/status.ts'
@@ -41,6 +42,7 @@ export function host(name: string, more: Partial<Node> = {}): Node {
 export function projectsOver(client: ConsensusClient) {
   const world = {
     nodes: ['n1', 'n2', 'n3'].map((name) => host(name)),
+    networks: { spanning: [], hosts: new Map(), silent: [] } as NetworkSurvey,
     survey: {} as Partial<DataSurvey>,
     /** What each name of an image means now; null for one that does not exist. */
     tags: {} as Record<string, string | null>,
@@ -138,6 +140,7 @@ export function projectsOver(client: ConsensusClient) {
         ),
       }
     },
+    surveyNetworks: async () => world.networks,
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
     pools: {
       inquire: async () => ({

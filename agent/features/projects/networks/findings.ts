@@ -1,0 +1,41 @@
+import { TICK_MS } from '../../../../providers/networks/channel.ts'
+import type { ClusterNetworks } from '../../../../providers/networks/networks.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import { finding } from '../findings/codes.ts'
+
+/** Gossip declares a dead host failed well within this time, and that has a finding of its own. */
+const UNREACHABLE_MS = 30_000
+
+/** Returns what is wrong with the cluster networks, as far as it concerns this host. */
+export function networkFindings(networks: ClusterNetworks): Finding[] {
+  const { state, links, exchange } = networks
+  const { node, now } = state
+  const found: Finding[] = []
+  const add = (code: Parameters<typeof finding>[0], seen: string): number =>
+    found.push(finding(code, { node, seen }))
+  for (const network of now.allocations) {
+    const route = networks.clashOf(network)
+    if (route !== undefined)
+      add(
+        'network-subnet-clash',
+        `the subnet ${network.subnet} of the network "${network.name}" overlaps the route of ${node} to ${route}`,
+      )
+  }
+  for (const network of now.held) {
+    const problem = links.problemOf(network)
+    if (problem !== null)
+      add('network-link-down', `the link of the network "${network.name}" on ${node} is down: ${problem}`)
+    if (!state.isAllocated(network))
+      add(
+        'network-subnet-clash',
+        `${node} has the network "${network.name}" with addresses that the cluster no longer reserves for it`,
+      )
+  }
+  for (const [other, { missedTicks, failure }] of exchange.peers)
+    if (missedTicks * TICK_MS > UNREACHABLE_MS)
+      add(
+        'network-host-unreachable',
+        `the containers of ${node} cannot reach those of ${other}${failure ? `: ${failure}` : ''}`,
+      )
+  return found
+}

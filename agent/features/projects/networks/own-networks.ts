@@ -1,0 +1,47 @@
+import { ClusterNetworks } from '../../../../providers/networks/networks.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { zoneIn } from '../../../../runtime/zones.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectsOptions } from '../settings.ts'
+import { allocationsKey } from './names.ts'
+import { routesOfHosts } from './survey.ts'
+
+/** The records of all projects as a leader has last confirmed them; null before that. */
+export type ConfirmedRecords = () => ReadonlyMap<string, Project> | null
+
+/** Creates and starts the cluster networks of this host. */
+export function startNetworks(
+  host: Host<ProjectsOptions>,
+  folder: string,
+  records: ConfirmedRecords,
+): ClusterNetworks {
+  const { node, client, mesh, membership, log, views } = host
+  if (views.containers === undefined) throw new Error('projects need providers.docker')
+  const runsOn = ({ assignments }: Project, name: string): boolean =>
+    assignments.some((each) => each.node === name && each.version !== null)
+  const networks = new ClusterNetworks(
+    { node, folder },
+    {
+      ...{ ...views.containers, client, mesh, membership, log },
+      key: allocationsKey(host),
+      range: () => host.options().networkRange,
+      zone: () => zoneIn(host.config().node.meta),
+      routesOfHosts: (signal) => routesOfHosts(host, signal),
+      isUnrecorded: (record) => records()?.has(record) === false,
+      isUnassigned: (record, name) => {
+        const project = records()?.get(record)
+        return project !== undefined && !runsOn(project, name)
+      },
+      isAbandoned: (name) =>
+        membership
+          .members()
+          .every((each) => each.name !== name || each.status === 'failed' || each.status === 'left') &&
+        records()
+          ?.values()
+          .some((project) => runsOn(project, name)) === false,
+    },
+  )
+  host.onConfig(networks.exchange.wake)
+  networks.start().catch((err) => log.error({ err }, 'cannot create the folder for cluster networks'))
+  return networks
+}

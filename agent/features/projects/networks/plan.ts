@@ -1,0 +1,66 @@
+import { liveVersions } from '../../../../providers/projects/record.ts'
+import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
+import type { Remark } from '../../../../providers/projects/spec/remark.ts'
+import { listed } from '../../../../runtime/words.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+/**
+ * Decides which external networks of a project span hosts: those that do already, and those that no host has. Returns the analysis
+ * with them in its shape, and with remarks on each external network and on the hosts that cannot take part.
+ */
+export async function withClusterNetworks(
+  { store, surveyNetworks }: Pick<ProjectsContext, 'store' | 'surveyNetworks'>,
+  analysis: Analysis,
+  { maySplit, signal }: { readonly maySplit: boolean; readonly signal: AbortSignal },
+): Promise<Analysis> {
+  const external = analysis.shape.isolation ? [] : analysis.networks.external
+  if (external.length === 0 && !maySplit) return analysis
+  const { spanning, hosts, silent } = await surveyNetworks(signal)
+  const versions = store.projects.values.values().flatMap(liveVersions)
+  const known = new Set([...spanning, ...versions.flatMap(({ shape }) => shape.networks ?? [])])
+  const [notes, refusals, networks] = [[...analysis.notes], [...analysis.refusals], new Set<string>()]
+  for (const { name, shown, where, fixedAddresses } of external) {
+    const note = (message: string, remedy: string): number =>
+      notes.push({ where, message: `the external network ${shown} ${message}`, remedy })
+    const having = [...hosts].flatMap(([node, { local }]) => (local.includes(name) ? node : []))
+    if (known.has(name) || (having.length === 0 && silent.length === 0)) {
+      networks.add(name)
+      refusals.push(...fixedAddresses)
+      if (!known.has(name)) note('exists on no host, so the cluster creates it across hosts', '')
+      else if (having.length > 0)
+        note(
+          `spans hosts, but another network has its name on ${listed(having)}`,
+          'remove that with "docker network rm"',
+        )
+    } else if (having.length > 0)
+      note(
+        `exists on ${listed(having)}, does not span hosts, and must exist on each host of the project`,
+        'remove it from all hosts to let the cluster create it; Traefik needs no network in common with a project',
+      )
+    else
+      note(
+        `must exist on each host of the project, because ${listed(silent)} did not list any networks`,
+        'deploy again when all hosts answer, to let the cluster create it',
+      )
+  }
+  const unfit = [...hosts].flatMap(([node, { problem }]): Remark[] =>
+    problem
+      ? [
+          {
+            where: '',
+            message: `networks cannot span ${node}, so a copy would fail there: ${problem}`,
+            remedy: '',
+          },
+        ]
+      : [],
+  )
+  const shape = { ...analysis.shape, ...(networks.size > 0 && { networks: [...networks].sort() }) }
+  return { ...analysis, shape, refusals, notes: maySplit || networks.size > 0 ? [...notes, ...unfit] : notes }
+}
+
+/** Returns the analysis of a project that is split, with the remarks that only then apply to its networks. */
+export function withSplitNetworks(analysis: Analysis): Analysis {
+  if (analysis.shape.isolation) return analysis
+  const { refusals, notes } = analysis.networks.ifSplit
+  return { ...analysis, refusals: [...analysis.refusals, ...refusals], notes: [...analysis.notes, ...notes] }
+}

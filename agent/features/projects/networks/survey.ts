@@ -1,0 +1,75 @@
+import { isIPv4 } from 'node:net'
+import { isLike, parseLike } from '../../../../consensus/records/json.ts'
+import { hostProgramsProblem } from '../../../../providers/guard/host-programs.ts'
+import { ALLOCATIONS_EXAMPLE, routesToAvoid } from '../../../../providers/networks/allocations.ts'
+import { EngineNetworks } from '../../../../providers/networks/engine-networks.ts'
+import { ipv4Routes } from '../../../../providers/reach/host-bridges.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectsOptions } from '../settings.ts'
+import { allocationsKey, NETWORKS_REPORT } from './names.ts'
+
+/** What one host says about its networks. */
+interface HostNetworks {
+  /** The names of the networks that do not span hosts. */
+  readonly local: readonly string[]
+  readonly routes: readonly string[]
+  /** Why it cannot run links; empty if it can. */
+  readonly problem: string
+}
+
+/** The networks of the cluster, and those of the hosts that run projects. */
+export interface NetworkSurvey {
+  readonly spanning: readonly string[]
+  readonly hosts: ReadonlyMap<string, HostNetworks>
+  /** The live hosts that did not answer. */
+  readonly silent: readonly string[]
+}
+
+const EXAMPLE: HostNetworks = { local: [''], routes: [''], problem: '' }
+const SURVEY_MS = 10_000
+
+/** Answers a survey. @throws DockerError */
+export async function ownNetworks(host: Host<ProjectsOptions>, signal: AbortSignal): Promise<HostNetworks> {
+  const engine = host.views.containers?.engine
+  if (engine === undefined) throw new Error('this host has no engine')
+  return {
+    local: (await new EngineNetworks(engine).list(signal)).flatMap(({ name, held }) => (held ? [] : name)),
+    routes: routesToAvoid(ipv4Routes(), host.options().networkRange),
+    problem: (await hostProgramsProblem(engine, signal)) ?? '',
+  }
+}
+
+/** Asks the live hosts that run projects. It changes nothing. */
+export async function surveyNetworks(host: Host, signal: AbortSignal): Promise<NetworkSurvey> {
+  const names = new Set(host.projectHosts())
+  const members = host.membership
+    .members()
+    .filter(({ name, status }) => names.has(name) && status !== 'failed' && status !== 'left')
+  const read = (answer: unknown): HostNetworks => {
+    if (!isLike(EXAMPLE, answer)) throw new Error('that is no list of networks')
+    return answer as HostNetworks
+  }
+  const { answers, missing } = await host.reports.askAll(members, {
+    name: NETWORKS_REPORT,
+    question: () => null,
+    read,
+    timeoutMs: SURVEY_MS,
+    signal,
+  })
+  const stored = (await host.client.read('stale', { signal })).view.kvGet(allocationsKey(host))
+  return {
+    spanning: parseLike(ALLOCATIONS_EXAMPLE, stored?.value ?? '')?.map(({ name }) => name) ?? [],
+    hosts: new Map(answers.entries().map(([{ name }, answer]) => [name, answer])),
+    silent: [...missing.keys()].map(({ name }) => name),
+  }
+}
+
+/** Returns the routes of the hosts and the addresses of all members, as subnets. */
+export async function routesOfHosts(host: Host, signal: AbortSignal): Promise<string[]> {
+  const addresses = host.membership.members().map(({ address }) => address.split(':')[0] ?? '')
+  const { hosts } = await surveyNetworks(host, signal)
+  return [
+    ...hosts.values().flatMap(({ routes }) => routes),
+    ...addresses.filter(isIPv4).map((each) => `${each}/32`),
+  ]
+}

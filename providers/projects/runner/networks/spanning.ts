@@ -1,0 +1,95 @@
+/* How a copy uses networks that span hosts. `providers/networks` provides them. */
+
+import type { NetworkDefinition } from '../../../networks/engine-networks.ts'
+import type { CopyContext } from '../copy-context.ts'
+import type { ModelNetwork } from '../plan/model.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+
+/** Returns the networks of these services that span hosts, by their keys in the Compose file. */
+export function spanningOf(
+  plan: VersionPlan,
+  services: readonly ServicePlan[],
+): Map<string, NetworkDefinition> {
+  const keys = services.flatMap(({ definition }) => Object.keys(definition.networks ?? {}))
+  return new Map(
+    keys.flatMap((key) =>
+      plan.networks[key]?.spans ? [[key, definitionOf(plan.networks[key])] as const] : [],
+    ),
+  )
+}
+
+/**
+ * Returns the step that brings an existing network in line with a new definition, if one of the two spans hosts; otherwise null.
+ * Another group on this host may have done that already. The network of another project is used as it is.
+ * @throws DockerError
+ */
+export async function conversionOf(
+  context: CopyContext,
+  plan: VersionPlan,
+  key: string,
+): Promise<(() => Promise<void>) | null> {
+  const { clusterNetworks, subnets } = context.with
+  const network = plan.networks[key] ?? {}
+  const networks = network.spans ? clusterNetworks.get() : clusterNetworks.peek()
+  const found = await networks?.find(network.name ?? '')
+  if (!networks || found === undefined) return null
+  if (network.spans) {
+    const definition = definitionOf(network)
+    const isOurs = found.owner === definition.owner || (found.owner === '' && found.held !== null)
+    return isOurs && !found.matches(definition) ? () => networks.replace(context.name, definition) : null
+  }
+  const isShared = networks.state.now.uses.some((use) => use.network === found.name && use.isExternal)
+  if (found.held === null || found.owner !== context.name || isShared) return null
+  return () => networks.makeLocal(found.name, (signal) => subnets.create(context.name, plan, [key], signal))
+}
+
+/** Returns the service with a link as its first name server, if it has a network that spans hosts. @throws NetworkError */
+export function withNameServer(context: CopyContext, plan: VersionPlan, service: ServicePlan): ServicePlan {
+  const all = [...spanningOf(plan, [service]).values()]
+  const network = all.find(({ isInternal }) => !isInternal) ?? all[0]
+  if (network === undefined) return service
+  const dns = [
+    context.with.clusterNetworks.get().nameServerOf(network.name),
+    service.definition.dns ?? [],
+  ].flat()
+  return { ...service, definition: { ...service.definition, dns } }
+}
+
+/** Returns the service with the addresses for one new container. @throws NetworkError, DockerError */
+export async function withAddresses(
+  context: CopyContext,
+  plan: VersionPlan,
+  service: ServicePlan,
+): Promise<ServicePlan> {
+  let { definition } = service
+  for (const [key, { name: network }] of spanningOf(plan, [service])) {
+    const wish = { network, record: context.name, identity: identityOf(context, plan, service) }
+    const settings = {
+      ...definition.networks?.[key],
+      ipv4_address: await context.with.clusterNetworks.get().assign(wish),
+    }
+    definition = { ...definition, networks: { ...definition.networks, [key]: settings } }
+  }
+  return { ...service, definition }
+}
+
+/** The containers of a service can take each other's connections, unless each copy has data of its own. */
+function identityOf(
+  { name, project, copyNumber, assignment }: CopyContext,
+  plan: VersionPlan,
+  service: ServicePlan,
+): string {
+  const identity = `${plan.version.shape.split?.project ?? name}/${service.name}`
+  const hasOwnData = project.placement.copies.max > 1 && project.homes.length > 0
+  return hasOwnData ? `${identity}/${copyNumber ?? assignment?.node}` : identity
+}
+
+function definitionOf({
+  name = '',
+  spans,
+  internal = false,
+  driver_opts = {},
+  labels = {},
+}: ModelNetwork): NetworkDefinition {
+  return { name, owner: spans?.owner ?? '', isInternal: internal, options: driver_opts, labels }
+}
