@@ -5,6 +5,7 @@ import { announcement, KEYS_META } from '../../discovery/keyring/announcement.ts
 import type { RingStore } from '../../discovery/keyring/ring-store.ts'
 import { NAT_META } from '../../discovery/membership/nat.ts'
 import type { MemberMeta, Membership } from '../../discovery/membership/types.ts'
+import { META_BYTES_MAX } from '../../discovery/membership/wire.ts'
 import type { Config } from '../config/types.ts'
 import { ACCESS_META, accessMeta } from '../security/access/announcement.ts'
 import { VERSION } from '../version.ts'
@@ -33,6 +34,8 @@ export class SelfDescription {
   readonly #added = new Map<string, string>()
   #status: Status = { clusterId: null }
 
+  readonly #optional = new Set<string>()
+
   constructor(config: Config, { ring }: { readonly ring: RingStore }) {
     this.http = formatHostPort(config.http.listen)
     this.configure(config)
@@ -53,7 +56,7 @@ export class SelfDescription {
   /** Everything that the agent tells, in the few bytes that gossip carries. */
   meta({ clusterId, feed }: Status): MemberMeta {
     const keys = announcement(this.#ring.ring)
-    return {
+    const all = {
       version: VERSION,
       ...levelMeta(this.clusterLevel),
       http: this.http,
@@ -70,14 +73,17 @@ export class SelfDescription {
       ...Object.fromEntries(this.#added),
       ...(keys === null ? {} : { [KEYS_META]: keys }),
     }
+    if (Buffer.byteLength(JSON.stringify(all)) <= META_BYTES_MAX) return all
+    return Object.fromEntries(Object.entries(all).filter(([name]) => !this.#optional.has(name)))
   }
 
   /** Sets fields of a feature, or removes them with null, and tells the others. */
-  set(membership: Membership, fields: Readonly<Record<string, string | null>>): void {
+  set(membership: Membership, fields: Readonly<Record<string, string | null>>, isOptional = false): void {
     const changed = Object.entries(fields).filter(
       ([name, value]) => value !== (this.#added.get(name) ?? null),
     )
     for (const [name, value] of changed) {
+      if (isOptional) this.#optional.add(name)
       if (value === null) this.#added.delete(name)
       else this.#added.set(name, value)
     }

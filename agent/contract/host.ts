@@ -88,7 +88,10 @@ export interface Host<Options = unknown> {
   /** Adds a field to /api/v1/status. */
   readonly status: { add(field: StatusField): void }
   /** Sets fields that gossip carries about this node, at any time; null removes one. There is room for few bytes. */
-  readonly meta: { set(fields: Readonly<Record<string, string | null>>): void }
+  readonly meta: {
+    /** @param isOptional the fields are left out while the meta would be too large with them */
+    set(fields: Readonly<Record<string, string | null>>, isOptional?: boolean): void
+  }
   /** What features show to the core and to each other. Set it in `setUp`, and read it only afterwards. */
   readonly views: FeatureViews
 }

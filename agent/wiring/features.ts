@@ -42,7 +42,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     run: (name, part, schedule) => parts.push({ name, part, ...schedule }),
     routes: { add: (route) => routes.push(route) },
     status: { add: (field) => status.push(field) },
-    meta: { set: (fields) => self.set(membership, fields) },
+    meta: { set: (...given) => self.set(membership, ...given) },
   }
   for (const feature of features) {
     const loaded = await feature.load?.()

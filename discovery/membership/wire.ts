@@ -6,7 +6,7 @@ import type { MemberRecord, MemberState, SwimMessage, SyncEntry, Update } from '
 import { MembershipError } from './errors.ts'
 
 /** Largest meta of a member, as JSON. */
-const META_BYTES_MAX = 512
+export const META_BYTES_MAX = 512
 /** Longest name of a node, in characters. */
 export const NAME_CHARS_MAX = 255
 

@@ -15,16 +15,6 @@
  * Files: `forming.ts` divides the services, `wishes.ts` gives each group its flags, `reconcile.ts` and `rollout.ts` are the
  * scheduler's part, `commands.ts` is that of users, and `dependencies.ts` tells who waits for whom.
  */
-import type { Placement } from '../project.ts'
-
-/** What a user asks for the group of one service. Omitted fields keep their values. */
-export interface ServiceWish extends Partial<Placement> {
-  /** Whether the group has a standby, or the host for that. */
-  readonly standby?: boolean | string
-}
-
-/** By the name of the service. */
-export type ServiceWishes = Readonly<Record<string, ServiceWish>>
 
 /** Services that always share a host. */
 export interface GroupShape {
@@ -51,7 +41,7 @@ export interface SplitShape {
   readonly groups: readonly GroupShape[]
   readonly dependencies: readonly ServiceDependency[]
   /** What `x-constellation` asks for. A later deploy applies only what differs from it, and so undoes no `scale`, `move` or takeover. */
-  readonly declared: ServiceWishes
+  readonly declared: Readonly<Record<string, object>>
   /** A digest of all images, so that a new image of one group makes a new version of each. */
   readonly images: string
 }

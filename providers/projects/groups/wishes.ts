@@ -4,9 +4,9 @@ import type { Placement, Project } from '../project.ts'
 import { without } from '../record.ts'
 import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
 import type { StandbyWish } from '../schedule/standby/wish.ts'
+import type { ServiceWish, ServiceWishes } from '../spec/wishes.ts'
 import type { ProjectShape } from '../version.ts'
 import type { FormedGroup } from './forming.ts'
-import type { ServiceWish, ServiceWishes } from './split.ts'
 
 /** The flags of a deploy that say where a project or one of its groups runs. */
 export interface GroupFlags {

@@ -1,14 +1,14 @@
 import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
 import { itemText } from '../data/changes.ts'
 import { areOverlapping } from '../data/places.ts'
-import type { ServiceDependency, ServiceWishes } from '../groups/split.ts'
+import type { ServiceDependency } from '../groups/split.ts'
 import type { DataItem } from '../version.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { isSystemPath } from './mounts.ts'
 import { printable, type Remarks } from './remark.ts'
 import { lenders } from './shape.ts'
 import type { Volume } from './volumes.ts'
-import { declaredWishes } from './wishes.ts'
+import { declaredWishes, type ServiceWishes } from './wishes.ts'
 
 /** Services that must share a host. */
 export interface ServiceTie {

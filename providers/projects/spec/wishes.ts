@@ -1,11 +1,19 @@
 import { suggest } from '../../../runtime/suggest.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
-import type { ServiceWish, ServiceWishes } from '../groups/split.ts'
 import { parseCopies, parseHosts } from '../placement-text.ts'
 import type { Placement } from '../project.ts'
 import type { LoadedProject } from './load.ts'
 import type { Remarks } from './remark.ts'
+
+/** What a user asks for the group of one service. Omitted fields keep their values. */
+export interface ServiceWish extends Partial<Placement> {
+  /** Whether the group has a standby, or the host for that. */
+  readonly standby?: boolean | string
+}
+
+/** By the name of the service. */
+export type ServiceWishes = Readonly<Record<string, ServiceWish>>
 
 /** Returns a part of a wish, or a sentence that says what is wrong. */
 type WishReader = (text: string) => ServiceWish | string

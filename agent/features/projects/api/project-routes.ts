@@ -137,7 +137,7 @@ export async function deploy(
   const { request } = reply
   // The readers of Compose files are of no use to an agent that never gets a deploy.
   const [{ inquire }, { planOf }, { requireLevel }] = await Promise.all([
-    import('../deploy/inquiry.ts'),
+    import('../deploy/inquire.ts'),
     import('../deploy/groups/plan.ts'),
     import('../deploy/checks.ts'),
   ])

@@ -14,7 +14,8 @@ import { refusalText } from '../api/requests.ts'
 import { requireLevel } from '../deploy/checks.ts'
 import { type FromSource, requestFrom } from '../deploy/from-source.ts'
 import { planOf } from '../deploy/groups/plan.ts'
-import { type DeployInquiry, inquire, storedBundle } from '../deploy/inquiry.ts'
+import { inquire } from '../deploy/inquire.ts'
+import { type DeployInquiry, storedBundle } from '../deploy/inquiry.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 
 /** They lie in the record of the project. */

@@ -99,8 +99,8 @@ export function setUpRunning(
     host.meta.set({
       [RUNS_PROJECTS]: offered,
       [MOUNTS_SOURCES]: canMount ? 'yes' : null,
-      [MEMORY_MIB]: memoryMib,
     })
+    host.meta.set({ [MEMORY_MIB]: memoryMib }, true)
   }
   const offer = async (signal: AbortSignal): Promise<number> => {
     const program = await findCompose(signal)

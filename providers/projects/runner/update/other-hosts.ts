@@ -4,8 +4,6 @@ import { modeOf } from '../../mode.ts'
 import type { Project } from '../../project.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
-import type { ServiceGoal } from './replacement.ts'
-import type { UpdateTarget } from './update.ts'
 
 /* What an update of a group waits for on other hosts. The facts are in memory, so looking at them is cheap. */
 
@@ -17,7 +15,7 @@ const LOOK_MS = 100
  */
 export async function awaitOtherGroups(
   context: CopyContext,
-  { main, tell }: UpdateTarget,
+  { main, tell }: { readonly main: { readonly plan: VersionPlan }; readonly tell: (text: string) => void },
   service: string,
   isRunning: boolean,
   signal: AbortSignal,
@@ -36,7 +34,7 @@ export async function awaitOtherGroups(
 /** Tells whether a job of a group has completed for this version, so that this host skips it. It waits while another host runs the job. */
 export async function hasJobCompleted(
   context: CopyContext,
-  { plan, service }: ServiceGoal,
+  { plan, service }: { readonly plan: VersionPlan; readonly service: ServicePlan },
   tell: (text: string) => void,
   signal: AbortSignal,
 ): Promise<boolean> {
