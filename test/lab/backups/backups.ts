@@ -1,5 +1,6 @@
 import type { Finished } from '../../real/command.ts'
 import type { Host } from '../../real/hosts/host.ts'
+import { until } from '../../until.ts'
 import { PROJECTS_DIR, quoted } from '../lab.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { type LabTarget, type Nas, S3_VARIABLES } from './nas.ts'
@@ -48,6 +49,15 @@ export class ProjectBackups {
 
   restore(flags = ''): Promise<string> {
     return this.command(`projects restore ${this.name} ${flags} --yes`)
+  }
+
+  /** Restores just after the loss of the project's host. It repeats the command for as long as that asks for it. */
+  restoreAfterLoss(flags = ''): Promise<string> {
+    const attempt = () =>
+      this.restore(flags).catch((error) =>
+        /ended with 75:\s.*may be back in a moment/.test(error.message) ? null : Promise.reject(error),
+      )
+    return until(attempt, { within: 600_000, why: 'the cluster gives the host up' })
   }
 
   /** Restores from a target that the cluster need not know. */

@@ -47,7 +47,7 @@ export const WIPE: readonly Scene<ProjectSite>[] = [
       const [n1, n2] = site.lab.hosts
       await n2.cutPower()
       await until(() => site.lab.contender.isGone(n1, n2), { within: 60_000, why: 'n2 is declared dead' })
-      await comesBack('from the peer', () => backups.restore(`--from ${PEER.address} --on n1`))
+      await comesBack('from the peer', () => backups.restoreAfterLoss(`--from ${PEER.address} --on n1`))
       await gitea.losesNothing('return of n2', () => site.mend())
     },
   },

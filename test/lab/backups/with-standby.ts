@@ -35,7 +35,7 @@ export const WITH_STANDBY: readonly Scene<ProjectSite>[] = [
       using pair = new Application(site, NAME)
       await n2.cutPower()
       await until(() => site.lab.contender.isGone(n1, n2), { within: 60_000, why: 'n2 is declared dead' })
-      await ledger.restore()
+      await ledger.restoreAfterLoss()
       await ledger.demandWord('saved')
       await site.mend()
       await site.command(`deploy ./${NAME} --takeover auto`)
