@@ -1,12 +1,13 @@
 // First, before anything needs a thread.
 import './process/thread-pool.ts'
 import { GUARD_ARGUMENT } from '../providers/guard/invocation.ts'
-import { LINK_ARGUMENT } from '../providers/networks/invocation.ts'
 import { POOLS_ARGUMENT } from '../providers/pools/invocation.ts'
 import { BACKUPS_ARGUMENT } from '../providers/restic/invocation.ts'
 
 /** The argument of `ExecStopPost` in systemd/constellation.service. */
 const RELEASE_ARGUMENT = '__release-addresses'
+/** As in providers/networks/invocation.ts, which an agent without such networks does not load. */
+const LINK_ARGUMENT = '__link'
 
 // The reader of a pipe may leave early (`constellation kv list | head`). That is no failure.
 process.stdout.on('error', () => {})

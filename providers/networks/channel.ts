@@ -30,6 +30,7 @@ export class Channel {
   #sentState: Buffer | null = null
   #silentTicks = 0
   #isResponsive = false
+  #hasState = false
 
   constructor(listeners: ChannelListeners) {
     this.#with = listeners
@@ -43,6 +44,11 @@ export class Channel {
   /** Whether the other end has sent something in the last two seconds. */
   get isResponsive(): boolean {
     return this.#isResponsive
+  }
+
+  /** Whether the other end has published a state on this socket. An earlier state may be from before its reboot. */
+  get hasState(): boolean {
+    return this.#hasState
   }
 
   /** Continues on a connected socket, and destroys the previous one. */
@@ -66,6 +72,7 @@ export class Channel {
   close(): void {
     this.#socket?.destroy()
     this.#socket = null
+    this.#hasState = false
     this.#setResponsive(false)
   }
 
@@ -128,7 +135,10 @@ export class Channel {
   #receive(message: Buffer): void {
     const isPacketSize = message.length >= PACKET_BYTES_MIN && message.length <= PACKET_BYTES_MAX
     if (message[0] === KINDS.packet && isPacketSize) this.#with.onPacket(message)
-    else if (message[0] === KINDS.state) this.#with.onState?.(parseJson(message.toString('utf8', HEAD_BYTES)))
+    else if (message[0] === KINDS.state) {
+      this.#hasState = true
+      this.#with.onState?.(parseJson(message.toString('utf8', HEAD_BYTES)))
+    }
   }
 
   #setResponsive(isResponsive: boolean): void {

@@ -3,10 +3,10 @@ import type { Logger } from 'pino'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { Mesh } from '../../discovery/mesh/types.ts'
 import { Listeners } from '../../runtime/listeners.ts'
-import { fixedDelayLoop, Loop } from '../../runtime/loop.ts'
+import { Loop } from '../../runtime/loop.ts'
 import { type Slice, sliceOf, startOf, toNumber } from './addresses.ts'
 import { TICK_MS } from './channel.ts'
-import type { HostState } from './host-state.ts'
+import type { Announcement, HostState } from './host-state.ts'
 import { LinkSocket } from './link-socket.ts'
 import { type Attachment, type ContainerFacts, LocalContainers } from './local-containers.ts'
 import { type Peer, Peers } from './peers.ts'
@@ -62,7 +62,7 @@ export class Exchange {
     this.#loops = {
       publishing: onEach(shares, () => this.#update()),
       inspecting: onEach(source, (signal) => this.#local.refresh(signal).then(this.wake)),
-      ticking: fixedDelayLoop(TICK_MS, { step: () => this.#tick(), failed: this.#failed }),
+      ticking: new Loop({ retryMs: TICK_MS }, { step: () => this.#tick(), failed: this.#failed }),
     }
   }
 
@@ -88,6 +88,7 @@ export class Exchange {
   readonly onChange = (listener: () => void): (() => void) => this.#listeners.add(listener)
 
   linkOf(slice: Slice): LinkSocket {
+    if (this.#links.size === 0) this.#loops.ticking.wake()
     return this.#links.getOrInsertComputed(
       startOf(slice),
       (start) => new LinkSocket(join(this.#folder, start.toString(16)), this.router, this.wake),
@@ -102,12 +103,8 @@ export class Exchange {
   /** Tells whether the other hosts of a network have announced their endpoints, apart from hosts that have been silent for a while. */
   hasHeardAll(network: string): boolean {
     return this.#state.otherSlices().every((each) => {
-      if (each.network !== network || each.hasLeft) return true
+      if (each.network !== network || each.hasLeft || this.#isReachable(each.node, network)) return true
       const peer = this.peers.get(each.node)
-      if (peer?.channel.isResponsive)
-        return this.#state.now.peers.some(
-          ({ node, networks }) => node === each.node && networks.includes(network),
-        )
       return (peer?.missedTicks ?? 0) > WARM_UP_TICKS || this.#peers.liveMember(each.node) === undefined
     })
   }
@@ -115,10 +112,11 @@ export class Exchange {
   readonly #failed = (err: unknown): void =>
     this.#with.log.debug({ err }, 'cannot update the links of cluster networks')
 
-  #tick(): void {
+  #tick(): number {
     this.#peers.tick()
     for (const { channel } of this.#links.values()) channel.tick()
     if (this.#warmUpTicks > 0 && --this.#warmUpTicks === 0) this.wake()
+    return this.#links.size === 0 ? Number.POSITIVE_INFINITY : TICK_MS
   }
 
   #update(): void {
@@ -136,12 +134,17 @@ export class Exchange {
     const attachments = this.#local.attachments()
     if (attachments === null) return
     const endpoints = this.#ownEndpoints(attachments)
+    const linked = new Set(
+      held.filter((each) => this.linkOf(each).channel.isResponsive).map(({ name }) => name),
+    )
     for (const [node, { channel }] of this.peers) {
-      const networks = slices.filter((each) => each.node === node).map(({ network }) => network)
+      const networks = slices
+        .filter((each) => each.node === node && linked.has(each.network))
+        .map(({ network }) => network)
       const shared = endpoints.filter(({ network }) => networks.includes(network))
       channel.publish({ zone: this.#with.zone(), networks, endpoints: shared })
     }
-    if (this.peers.values().every(({ channel }) => channel.isResponsive)) this.#warmUpTicks = 0
+    if (slices.every(({ node, network }) => this.#isReachable(node, network))) this.#warmUpTicks = 0
     if (this.#warmUpTicks > 0) return
     const hosts = [{ endpoints, isReachable: true, distance: 0 }, ...this.#otherHosts()]
     for (const network of held) {
@@ -164,17 +167,27 @@ export class Exchange {
 
   #otherHosts(): HostEndpoints[] {
     const { zone: ownZone, isUnassigned } = this.#with
-    const slices = new Map(this.#state.otherSlices().map((each) => [each.start, each]))
-    return this.#state.now.peers.map(({ node, zone, endpoints: announced }) => {
-      const isReachable = this.peers.get(node)?.channel.isResponsive === true
-      const endpoints = announced.flatMap((endpoint): NetworkEndpoint[] => {
-        const slice = slices.get(sliceOf(toNumber(endpoint.address)))
-        if (slice?.node !== node) return []
-        // Silence alone ends no connection, because the containers of a host outlive its agent.
-        const isGone = slice.hasLeft || (!isReachable && isUnassigned(endpoint.record, node))
-        return [isGone ? { ...endpoint, state: 'gone' } : endpoint]
-      })
+    return this.#state.otherSlices().map(({ network, node, start, hasLeft }) => {
+      const { zone = '', endpoints: announced = [] } = this.#announcementOf(node) ?? {}
+      const isReachable = this.#isReachable(node, network)
+      // Silence alone ends no connection, because the containers of a host outlive its agent.
+      const isGone = ({ record }: NetworkEndpoint): boolean =>
+        hasLeft || (!isReachable && isUnassigned(record, node))
+      const endpoints = announced
+        .filter(({ address }) => sliceOf(toNumber(address)) === start)
+        .map((each): NetworkEndpoint => (isGone(each) ? { ...each, state: 'gone' } : each))
       return { endpoints, isReachable, distance: zone !== '' && zone === ownZone() ? 1 : 2 }
     })
+  }
+
+  #isReachable(node: string, network: string): boolean {
+    const channel = this.peers.get(node)?.channel
+    return Boolean(
+      channel?.isResponsive && channel.hasState && this.#announcementOf(node)?.networks.includes(network),
+    )
+  }
+
+  #announcementOf(node: string): Announcement | undefined {
+    return this.#state.now.peers.find((each) => each.node === node)
   }
 }

@@ -16,7 +16,7 @@ export interface HeldNetwork extends Slice {
 /** What a host publishes to another host. */
 export interface Announcement {
   readonly zone: string
-  /** The networks that both hosts are in. */
+  /** The networks that both hosts are in, as far as the sender's links work. */
   readonly networks: readonly string[]
   readonly endpoints: readonly NetworkEndpoint[]
 }

@@ -174,11 +174,17 @@ export class CopyContext {
     }
   }
 
-  /** Starts a container, unless `isWanted` says no at the last moment. @throws NotYet without the lease, DockerError */
-  start(container: ProjectContainer, signal: AbortSignal, isWanted = (): boolean => true): Promise<void> {
+  /** Starts a container, unless `isWanted` says no at the last moment. @throws NotYet without the lease, NetworkError, DockerError */
+  async start(
+    container: ProjectContainer,
+    signal: AbortSignal,
+    isWanted = (): boolean => true,
+  ): Promise<void> {
+    const networks = this.with.clusterNetworks.peek()
+    // This wait is outside the queue of starts, because a stop waits for that queue.
+    if (networks !== null) await networks.awaitReady(container, container.inputs !== null, signal)
     return this.#starts.run(async () => {
-      const { fence, clusterNetworks } = this.with
-      await clusterNetworks.peek()?.awaitReady(container, container.inputs !== null, signal)
+      const { fence } = this.with
       signal.throwIfAborted()
       if (!isWanted()) return
       if (this.needsLease(container) && fence.standing(this.name) !== 'may-run')

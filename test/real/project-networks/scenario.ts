@@ -59,7 +59,7 @@ export async function scenario(t: Test): Promise<void> {
     t.match(await n1.inside('web', 'ping -c1 -s 5000 db'), /1 packets received/)
     t.match(await n1.cli('projects', 'run', 'shop', 'web', '--', 'sh', '-c', 'wget -qO- http://db/'), /^one/)
     cached = (await n1.resolve('web', 'db')).join()
-    t.match(cached, /^10\.208\.6[45]\.\d+$/)
+    t.match(cached, /^10\.208\.(3[23]|6[45])\.\d+$/, 'the two networks have the second and the third subnet')
   })
 
   await step('only members meet, and an internal network has no way out', async (t) => {
