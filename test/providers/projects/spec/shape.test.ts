@@ -180,8 +180,7 @@ t.test('notes', async (t) => {
     ['network_mode: container:vpn', /"container:vpn" must run on each host/],
     ['deploy: { update_config: { order: start-first } }', /has no effect/],
   ]
-  for (const [line, note] of cases)
-    t.match((await accepted(web([line]))).notes, [note], line)
+  for (const [line, note] of cases) t.match((await accepted(web([line]))).notes, [note], line)
 })
 
 t.test('the memory that a service reserves', async (t) => {

@@ -20,7 +20,10 @@ t.test('an external network spans hosts only if no host has it, and then stays t
     return record(name).versions.at(-1)?.shape.networks
   }
   world.networks = hostWith(['meet'])
-  t.match(textOf((await plan(MEETING)).notes), /exists on n2, does not span hosts, and must exist on each host/)
+  t.match(
+    textOf((await plan(MEETING)).notes),
+    /exists on n2, does not span hosts, and must exist on each host/,
+  )
   t.equal(await deployed('by-hand'), undefined)
   world.networks = { ...hostWith([]), silent: ['n3'] }
   t.equal(await deployed('unsure'), undefined)
@@ -38,8 +41,16 @@ t.test('what cannot span hosts matters only in a split project', async (t) => {
   world.networks = hostWith([], 'the engine is Podman')
   const cases = [
     ['networks: { default: { driver: macvlan } }', 'refusals', /with the driver "macvlan"/],
-    ['networks: { default: { ipam: { config: [{ subnet: 10.1.0.0/24 }] } } }', 'refusals', /addresses of its own/],
-    ['    networks: { a: { ipv4_address: 10.1.0.2 } }\nnetworks: { a: }', 'refusals', /chooses the addresses in "a"/],
+    [
+      'networks: { default: { ipam: { config: [{ subnet: 10.1.0.0/24 }] } } }',
+      'refusals',
+      /addresses of its own/,
+    ],
+    [
+      '    networks: { a: { ipv4_address: 10.1.0.2 } }\nnetworks: { a: }',
+      'refusals',
+      /chooses the addresses in "a"/,
+    ],
     ['networks: { default: { enable_ipv6: true } }', 'notes', /only IPv4/],
     ['    network_mode: host', 'notes', /"web" is in no network/],
     ['', 'notes', /cannot span n2.*Podman/],
