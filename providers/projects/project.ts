@@ -181,6 +181,12 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
   readonly isSourceWrittenOff: boolean
   /** The user has left files out of the backup, so the replaced data may have their only copy. */
   readonly hasExclusions: boolean
+  /** The groups of a split project that take each step together, including this one. */
+  readonly together?: readonly string[]
+  /** The backup has the data of another group, and gives this one only its version. */
+  readonly isOfOtherGroup?: true
+  /** The number of the copy that has written the data. */
+  readonly copyNumber?: number
 }
 
 /** How a rollout or a move has ended. */

@@ -1,5 +1,6 @@
 import { type KeyRecord, keyToText } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
+import { projectOf } from '../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../providers/projects/project.ts'
 import { isRemoved, isVerification, liveVersions, sourcesOf } from '../../../providers/projects/record.ts'
 import { withRestoreEnded } from '../../../providers/projects/schedule/restoring.ts'
@@ -24,6 +25,7 @@ export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] 
  * The records of projects replace those of the cluster. But files that no record names are deleted within seconds, so the cluster
  * keeps its own record of a project where that of the snapshot could not run. It also keeps that of a project with a standby, because
  * an old record may name a former holder, or volumes from before a conversion, and that of a project whose data a backup has replaced.
+ * The groups of a split project are kept or replaced together.
  */
 export function decideProjects(
   part: readonly KeyRecord[],
@@ -44,12 +46,16 @@ export function decideProjects(
   const refilled = projectsIn(present).filter(
     (project) => !isPooled(project) && isRestoredSince(earlier.get(project.name), project),
   )
-  const others = ours.filter(
-    (project) => !isPooled(project) && !refilled.some(({ name }) => name === project.name),
-  )
+  // An old record would leave the containers and the data of a newer group without an owner.
+  const regrouped = ours.filter(({ name, partOf }) => partOf && earlier.has(partOf) && !earlier.has(name))
+  const isAmong = (some: readonly Project[], record: Project): boolean =>
+    some.some((each) => projectOf(each) === projectOf(record))
+  const others = ours.filter((project) => !isAmong([...pooled, ...refilled, ...regrouped], project))
   const spared = others.filter(({ name }) => broken.has(name))
-  const kept = [...spared, ...pooled, ...refilled]
-  const isKept = (record: KeyRecord): boolean => kept.some(({ name }) => name === nameOf(record))
+  const kept = [...spared, ...pooled, ...refilled, ...regrouped]
+  const isKept = (record: KeyRecord): boolean =>
+    kept.some(({ name }) => name === nameOf(record)) ||
+    projectsIn([record]).some((each) => isAmong(kept, each))
   const records = [...saved.filter((record) => !isKept(record)), ...present.filter(isKept)]
 
   const after = projectsIn(records).filter((project) => !isRemoved(project))
@@ -59,7 +65,7 @@ export function decideProjects(
   const dropped = others.filter(({ name }) => !saved.some((record) => nameOf(record) === name))
   const warning = (projects: readonly Project[], text: (names: string) => string): readonly string[] =>
     projects.length === 0 ? [] : [text(quoted(projects.map(({ name }) => name)))]
-  const restored = saved.filter((record) => !isKept(record)).length
+  const restored = saved.filter((record) => !isKept(record) && !projectsIn([record])[0]?.partOf).length
   return {
     outcome: records.length === 0 ? 'absent' : restored === 0 ? 'kept' : 'restored',
     detail: [
@@ -76,13 +82,14 @@ export function decideProjects(
         'kept as they are, because of a restore from a backup',
         refilled.map(({ name }) => name),
       ),
+      ...named('kept as they are, because they have new groups', [...new Set(regrouped.map(projectOf))]),
       ...named(
         'dropped from this cluster',
         dropped.map(({ name }) => name),
       ),
     ].join('; '),
     records,
-    keptSources: new Set(kept.flatMap(sourcesOf)),
+    keptSources: new Set(projectsIn(present.filter(isKept)).flatMap(sourcesOf)),
     warnings: [
       ...warning(
         after.filter((project) => !canRun(project)),

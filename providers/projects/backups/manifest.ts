@@ -29,6 +29,24 @@ export interface BackupItem {
   readonly isExcluded: boolean
 }
 
+/** A group at the time of a backup. */
+export interface SavedGroup extends Pick<Project, 'name' | 'placement'> {
+  readonly version: Version
+  /** It has backups of its own. */
+  readonly hasData: boolean
+}
+
+/** What the backup of one group holds about the whole project. */
+export interface SavedSplit {
+  /** The group whose data the backup has. */
+  readonly group: string
+  readonly copyNumber: number | undefined
+  /** In the order of `SplitShape.groups`. */
+  readonly groups: readonly SavedGroup[]
+  /** The images of the groups without backups of their own. */
+  readonly images: Version['images']
+}
+
 /** It holds secrets. */
 export interface BackupManifest
   extends Pick<Project, 'placement' | 'healthyWithinMs'>,
@@ -42,6 +60,7 @@ export interface BackupManifest
   /** The values in Base64, by name. */
   readonly secrets: Readonly<Record<string, string>>
   readonly items: readonly BackupItem[]
+  readonly split?: SavedSplit | undefined
 }
 
 /** @throws ProjectError `PRJ_REFUSED` if this release cannot read the manifest; ResticError, DockerError */
@@ -58,6 +77,11 @@ const MANIFEST_BYTES_MAX = 32 * 2 ** 20
 /** Returns the path of each dump. */
 export function dumpFilesOf(dumps: readonly DatabaseDump[]): ReadonlyMap<DatabaseDump, string> {
   return new Map(dumps.map((dump, at) => [dump, `dumps/${at + 1}-${dump.service}`]))
+}
+
+/** Returns the version of a backup, with the images that it keeps for other groups. */
+export function withAllImages({ version, split }: Pick<BackupManifest, 'version' | 'split'>): Version {
+  return { ...version, images: { ...split?.images, ...version.images } }
 }
 
 /** Returns the path of each image that no registry has, by its tag. */

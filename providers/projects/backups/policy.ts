@@ -8,6 +8,8 @@
  * - Backups and verifications are the tasks of one job (`tasks.ts`, `providers/schedules`).
  * - A restore is a move with a `backup` (`../schedule/restoring.ts`). The host writes the backup to new volumes and folders while the
  *   project runs. Then the project stops, and one compare-and-set switches it to those data and to their version.
+ * - A split project has one policy and one repository too. Each group with data gets backups of its own, which also hold the version
+ *   of all other groups. `../groups/restoring.ts` restores the groups together.
  * - A verification restores the newest backup as an isolated project, and removes that again.
  *
  * Invariants

@@ -10,6 +10,8 @@ export interface BackupFacts {
   readonly method: BackupMethod
   /** The host whose data it has, if each copy had its own; otherwise "". */
   readonly copy: string
+  /** The group whose data it has, unless that is the main one. */
+  readonly group?: string | undefined
   /** The size of all its files. */
   readonly bytes: number
 }
@@ -27,15 +29,35 @@ export const TAGS = { complete: 'complete', incomplete: 'incomplete' } as const
 export function tagsOf(facts: BackupFacts): readonly string[] {
   return [
     TAGS.complete,
-    ...Object.entries(facts).flatMap(([name, value]) => (value === '' ? [] : `${name}=${value}`)),
+    ...Object.entries(facts).flatMap(([name, value]) =>
+      value === '' || value === undefined ? [] : `${name}=${value}`,
+    ),
   ]
 }
 
 /** Returns the snapshots that are backups, in the same order. */
 export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly StoredBackup[] {
   return snapshots.flatMap(({ id: snapshot, atMs, tags }) => {
-    const { id, version, method, copy = '', bytes } = Object.fromEntries(tags.map((tag) => tag.split('=')))
+    const {
+      id,
+      version,
+      method,
+      copy = '',
+      group,
+      bytes,
+    } = Object.fromEntries(tags.map((tag) => tag.split('=')))
     if (!tags.includes(TAGS.complete) || id === undefined || method === undefined) return []
-    return [{ id, version: Number(version) || 0, method, copy, bytes: Number(bytes) || 0, atMs, snapshot }]
+    return [
+      {
+        id,
+        version: Number(version) || 0,
+        method,
+        copy,
+        ...(group && { group }),
+        bytes: Number(bytes) || 0,
+        atMs,
+        snapshot,
+      },
+    ]
   })
 }

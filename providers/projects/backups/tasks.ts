@@ -1,5 +1,6 @@
 import { parseTarget } from '../../restic/target.ts'
 import { type JobState, type JobTask, taskStateOf } from '../../schedules/job.ts'
+import { groupsOf } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
@@ -20,6 +21,8 @@ export interface BackupTask extends JobTask {
   readonly target: BackupTarget
   /** The host whose data it is about, if each copy has its own; otherwise "". */
   readonly copy: string
+  /** The group whose data it is about, unless that is the main one. */
+  readonly group?: string
 }
 
 type TaskHost = Pick<JobTask, 'node' | 'obstacle'>
@@ -34,31 +37,70 @@ export function methodOf(project: Project, { dumps }: Pick<BackupPolicy, 'dumps'
   return dumps.length > 0 && project.wanted === 'running' ? 'dump' : 'stop'
 }
 
+/** Returns the records of a project that get backups: those with local data, or else the main one. */
+export function savedGroupsOf(project: string, records: Iterable<Project>): readonly Project[] {
+  const living = groupsOf(project, records).filter((each) => !isRemoved(each))
+  const withData = living.filter((each) => modeOf(each).hasLocalData)
+  return withData.length > 0 ? withData : living.slice(0, 1)
+}
+
 /** Returns a backup and a verification for each target and each copy with data of its own; none once the project is removed. */
 export function backupTasksOf(
   policy: BackupPolicy,
   state: JobState,
   cluster: Cluster,
 ): readonly BackupTask[] {
-  const task = (kind: BackupTask['kind'], target: BackupTarget, copy: string, host: TaskHost): BackupTask => {
+  const task = (
+    kind: BackupTask['kind'],
+    target: BackupTarget,
+    copy: string,
+    host: TaskHost,
+    group?: string,
+  ): BackupTask => {
     const everyMs = kind === 'backup' ? target.everyMs : target.verifyEveryMs
     const schedule = everyMs === null ? null : { everyMs, anchorMs: policy.anchorMs }
-    const key = [kind, target.id, copy].join('/')
-    return { key, kind, target, copy, schedule, sinceMs: target.sinceMs, retryMs: RETRY_MS[kind], ...host }
+    const key = [kind, target.id, copy, ...(group ? [group] : [])].join('/')
+    return {
+      key,
+      kind,
+      target,
+      copy,
+      schedule,
+      sinceMs: target.sinceMs,
+      retryMs: RETRY_MS[kind],
+      ...host,
+      ...(group && { group }),
+    }
   }
   if (policy.name === CLUSTER_POLICY)
     return policy.targets.map((target) => task('backup', target, '', anyHost(cluster)))
-  const project = cluster.projects.find(({ name }) => name === policy.name)
-  if (project === undefined || isRemoved(project)) return []
-  const copies = modeOf(project).hasDataPerCopy ? project.homes.map(({ node }) => node) : ['']
-  const backups = copies.flatMap((copy) =>
-    policy.targets.map((target) => task('backup', target, copy, savingHost(project, target, copy, cluster))),
-  )
-  const verifications = backups.map(({ key, target, copy, schedule, node }) => {
-    const { isRequested, lastOk } = taskStateOf(state, key)
-    const isEarly = node !== null && (isRequested || (schedule !== null && lastOk === null))
-    return task('verify', target, copy, isEarly ? hindered('it waits for a backup') : anyHost(cluster))
+  const backups = savedGroupsOf(policy.name, cluster.projects).flatMap((record) => {
+    const copies = modeOf(record).hasDataPerCopy ? record.homes.map(({ node }) => node) : ['']
+    return copies.flatMap((copy) =>
+      policy.targets.map((target) =>
+        task('backup', target, copy, savingHost(record, target, copy, cluster), record.partOf && record.name),
+      ),
+    )
   })
+  const isComing = ({ key, schedule, node }: BackupTask): boolean => {
+    const { isRequested, lastOk } = taskStateOf(state, key)
+    return node !== null && (isRequested || (schedule !== null && lastOk === null))
+  }
+  // A verification restores all groups, each with one of its copies.
+  const verifications = backups
+    .filter(({ group, copy }) => copy !== '' || group === backups[0]?.group)
+    .map(({ target, copy, group }) => {
+      const isEarly = backups.some(
+        (each) => each.target === target && (each.group !== group || each.copy === copy) && isComing(each),
+      )
+      return task(
+        'verify',
+        target,
+        copy,
+        isEarly ? hindered('it waits for a backup') : anyHost(cluster),
+        copy && group,
+      )
+    })
   return [...backups, ...verifications]
 }
 

@@ -8,6 +8,7 @@ import { reconcile } from '../schedule/reconcile.ts'
 import { secretChanged } from '../schedule/versions.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
 import { isSplit, splitOf } from './records.ts'
+import { advanceRestoreOfGroups } from './restoring.ts'
 import { advanceTogether, type ViewOfGroup, withFailureShared, withJobs } from './rollout.ts'
 
 /** As `reconcile`, for all records of one project, the main one first. The results have the same order. */
@@ -15,6 +16,8 @@ export function reconcileGroups(
   groups: readonly Project[],
   viewOf: ViewOfGroup,
 ): readonly (Project | null)[] {
+  const restored = advanceRestoreOfGroups(groups, viewOf)
+  if (restored !== groups) return restored
   if (!groups.some(isSplit)) return groups.map((each) => reconcile(each, viewOf(each)))
   // Each group sees where the others have just been placed.
   const alone = new Map<string, Project | null>()

@@ -52,8 +52,10 @@ export function awaitedBy(project: Project, name: string, cluster: Cluster): str
 function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): Orders {
   const idle = { ...NOTHING, prepare: [], isGuarded: assignment.isGuarded }
   if (isRemoved(project)) return idle
-  if (assignment.role === 'leaving') return leavingOrders(project, assignment, cluster) ?? idle
   const { current, rollout, move } = project
+  const stopsAllCopies = move?.backup?.together && (move.step === 'stopping' || move.step === 'copying')
+  if (stopsAllCopies && assignment.role !== 'spare') return idle
+  if (assignment.role === 'leaving') return leavingOrders(project, assignment, cluster) ?? idle
   // The version that a restore replaces may lack its files or images, which must not keep its host from reporting the stop.
   if (move?.backup !== undefined && move.step !== 'starting') {
     const mustStop = move.backup.hasData && move.from === assignment.node && move.step !== 'preparing'

@@ -67,7 +67,10 @@ export function awaitedByRemoval(project: Project, cluster: Cluster): readonly s
 }
 
 function decide(project: Project, cluster: SchedulerView): Project {
-  const skipped = isSplit(project) ? SHARED_DECISIONS : []
+  const skipped = [
+    ...(isSplit(project) ? SHARED_DECISIONS : []),
+    ...(project.move?.backup?.together ? [advanceRestore] : []),
+  ]
   let next = project
   for (let pass = 0; pass < PASSES_MAX; pass++) {
     const before = next

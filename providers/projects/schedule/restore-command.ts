@@ -30,6 +30,8 @@ export interface RestoreCommand {
   readonly saved: Pick<BackupManifest, 'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items'>
   /** The version of the backup, with the names that its files and secrets have in this cluster. */
   readonly content: VersionContent
+  /** The number that a new version gets in all groups of a split project. */
+  readonly number?: number
   readonly on?: string | undefined
   /** These hosts are chosen last, unless the project is there already. */
   readonly avoids: readonly string[]
@@ -45,7 +47,10 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
   const { id, saved, content, by, poolHosts } = command
   const { copy, ...backup } = command.backup
   const base = old === null ? created(command, cluster) : idle(old, cluster)
-  const hasData = saved.items.length > 0 || modeOf(base).hasLocalData
+  // Isolation makes shared data local, and a group needs places of its own for them.
+  const { split, isolation, data } = content.shape
+  const hasData =
+    saved.items.length > 0 || Boolean(split && isolation && data.length > 0) || modeOf(base).hasLocalData
   if (hasData && !modeOf(base).hasLocalData && base.placement.copies.max > 1)
     throw refused(
       `the backup has local data, and "${base.name}" has several copies without any; scale it to 1, or use --as`,
@@ -55,7 +60,7 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
       `the backup has no local data for the standby of "${base.name}"; choose a later one, or use --as`,
     )
   const current = versionOf(base, base.current)
-  const number = (base.versions.at(-1)?.number ?? 0) + 1
+  const number = command.number ?? (base.versions.at(-1)?.number ?? 0) + 1
   const made = {
     ...content,
     number,

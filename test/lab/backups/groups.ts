@@ -2,6 +2,7 @@ import type { Group } from '../projects/groups.ts'
 import { KILLS } from './kills.ts'
 import { SCHEDULE } from './schedule.ts'
 import { SIZE } from './size.ts'
+import { SPLIT } from './split.ts'
 import { TARGETS } from './targets.ts'
 import { WIPE } from './wipe.ts'
 import { WITH_STANDBY } from './with-standby.ts'
@@ -16,5 +17,6 @@ export const BACKUP_GROUPS: readonly Group[] = [
     scenes: [...KILLS, ...TARGETS, SCHEDULE, ...WITH_STANDBY],
   },
   { name: 'backup-size', what: '2 GB and 50,000 files, beside plain restic', scenes: [SIZE] },
+  { name: 'backup-split', what: 'a project with two groups that have data', scenes: [SPLIT] },
   { name: 'backup-wipe', what: 'Gitea comes back after the loss of one host, and of all', scenes: WIPE },
 ]

@@ -414,6 +414,10 @@ export type DeployAnswer = Static<typeof DeployAnswer>
 export const BackupRestoreAnswer = Type.Object({
   project: ProjectDetail,
   backup: BackupEntry,
+  others: Type.Array(BackupEntry, {
+    description:
+      'The backups of further groups. `backup` of a request takes all ids, with commas between them',
+  }),
   notes: Type.Array(text('What to know before agreeing')),
 })
 export type BackupRestoreAnswer = Static<typeof BackupRestoreAnswer>

@@ -5,7 +5,7 @@ import type { RepositoryProbe } from '../../../../providers/restic/repository.ts
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import type { BackupsContext } from './context.ts'
 import type { BackupListing, NamedTarget } from './operations.ts'
-import { askRepository, type ResolvedTarget, resolveTarget } from './targets.ts'
+import { askRepository, dataHostsOf, type ResolvedTarget, resolveTarget } from './targets.ts'
 
 /** A backup, and how it was reached. */
 export interface FoundBackup extends StoredBackup, ResolvedTarget {
@@ -29,12 +29,12 @@ export async function searchBackups(
   const targets = from
     ? [resolveTarget(context, name, from)]
     : (store.backups.values.get(name)?.targets ?? []).map((target) => ({ target }))
-  const homes = store.projects.values.get(name)?.homes ?? []
+  const homes = dataHostsOf(store, name)
   // Each copy writes to a path on its own host.
   const reads = targets.flatMap((resolved) => {
     const { address } = resolved.target
     const addresses =
-      address.startsWith('/') && homes.length > 1 ? homes.map(({ node }) => `${node}:${address}`) : [address]
+      address.startsWith('/') && homes.length > 1 ? homes.map((node) => `${node}:${address}`) : [address]
     return addresses.map((each) => ({ resolved, address: each }))
   })
   const problems: BackupListing['problems'][number][] = []
@@ -54,13 +54,14 @@ export async function searchBackups(
 /** Joins the targets that have the same backup, and leaves out how they were opened. */
 export function listingOf({ found, problems }: BackupSearch): BackupListing {
   const backups = [...Map.groupBy(found, ({ id }) => id).values()].map((same) => {
-    const { id, atMs, version, method, copy, bytes } = same[0] as FoundBackup
+    const { id, atMs, version, method, copy, group, bytes } = same[0] as FoundBackup
     return {
       id,
       atMs,
       version,
       method,
       copy,
+      ...(group && { group }),
       bytes,
       places: same.map(({ address, snapshot }) => ({ address, snapshot })),
     }

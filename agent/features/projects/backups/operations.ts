@@ -65,20 +65,27 @@ export interface BackupListing {
 export interface BackupRestoreOrder {
   /** Only this target is read. It need not be in a policy. */
   readonly from?: NamedTarget | undefined
-  /** The id of a backup. By default the newest that is not later than `atMs`. */
+  /** The id of a backup, or those of several groups with commas between them. By default the newest that is not later than `atMs`. */
   readonly backup?: string | undefined
   readonly atMs?: number | undefined
+  /** Of a split project: only these groups get their data back. */
+  readonly groups?: readonly string[] | undefined
   readonly on?: string | undefined
   /** The name of a new project, which takes no routes or ports. */
   readonly as?: string | undefined
+  /** Marks the restore of a verification. As `BackupTask.copy`. */
+  readonly verifies?: string
   readonly by: string
   readonly dryRun?: boolean | undefined
 }
 
 export interface BegunRestore {
-  /** The record with the move that restores. */
+  /** The record with the move that restores, or the main one of several. */
   readonly project: Project
+  readonly groups: readonly Project[]
   readonly backup: ListedBackup
+  /** The backups that further groups get. */
+  readonly others: readonly ListedBackup[]
   /** What the user should know before agreeing, in whole sentences. */
   readonly notes: readonly string[]
 }

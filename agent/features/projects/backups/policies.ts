@@ -1,22 +1,22 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
+import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
   type TargetAccess,
 } from '../../../../providers/projects/backups/policy.ts'
-import {
-  localKeysOf,
-  requireExcludable,
-  selectionOf,
-} from '../../../../providers/projects/backups/selection.ts'
-import { backupTasksOf, methodOf } from '../../../../providers/projects/backups/tasks.ts'
+import { requireExcludable, selectionOf } from '../../../../providers/projects/backups/selection.ts'
+import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import { dataHolderOf } from '../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import type { Version } from '../../../../providers/projects/version.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { NEW_JOB } from '../../../../providers/schedules/job.ts'
 import { byName } from '../../../../runtime/text.ts'
@@ -39,6 +39,8 @@ const DEFAULTS = {
   verifyEveryMs: null,
 } as const
 const TARGETS_MAX = 8
+/** The plan names the first of these that any group uses. */
+const METHODS = ['stop', 'dump', 'snapshot', 'version'] as const
 
 /** As `BackupOperations.configure`. */
 export async function configure(
@@ -128,7 +130,8 @@ function changedPolicy(
     )
   if (access && project?.current === null && project.rollout === null && project.move === null)
     throw refused(`no version of "${name}" has got healthy, so there is nothing to back up; deploy it first`)
-  if (project?.homes.length === 1 && access?.address === dataHolderOf(project))
+  const groups = savedGroupsOf(name, store.projects.values.values())
+  if (access && groups.some((each) => each.homes.length === 1 && access.address === dataHolderOf(each)))
     throw refused(
       `${access.address} has the data of "${name}", and would take its backups along; choose another host`,
     )
@@ -188,24 +191,43 @@ function outlineOf(
   policy: BackupPolicy,
   change: PolicyChange,
 ): Omit<PolicyOutline, 'needsPassword'> {
-  const project = store.projects.values.get(policy.name)
-  const shape = project && liveVersions(project)[0]?.shape
-  if (project === undefined || shape === undefined) return { policy, method: null, saved: [], omitted: [] }
+  const groups = savedGroupsOf(policy.name, store.projects.values.values())
+  if (groups.length === 0) return { policy, method: null, saved: [], omitted: [] }
+  for (const pattern of change.excludes ?? []) requireExcludable(pattern, groups.flatMap(presentKeysOf))
+  const outlines = groups.map((each) =>
+    outlineOfGroup(each, choicesFor(each, groups, policy), policy, change),
+  )
+  const unsaved = groupsOf(policy.name, store.projects.values.values())
+    .flatMap((each) => liveVersions(each)[0]?.shape.data ?? [])
+    .flatMap(({ key, scope }) => (scope === 'local' ? [] : [[key, { key, reason: scope }] as const]))
+  return {
+    policy,
+    method: METHODS.find((method) => outlines.some((each) => each.method === method)) ?? null,
+    saved: outlines.flatMap(({ saved }) => saved),
+    omitted: [...outlines.flatMap(({ omitted }) => omitted), ...new Map(unsaved).values()],
+  }
+}
+
+function outlineOfGroup(
+  project: Project,
+  choices: Pick<BackupPolicy, 'dumps' | 'excludes'>,
+  policy: BackupPolicy,
+  change: PolicyChange,
+): Pick<PolicyOutline, 'method' | 'saved' | 'omitted'> {
+  const { shape } = liveVersions(project)[0] as Version
   const method = methodOf({ ...project, wanted: 'running' }, policy)
-  if (method !== 'dump' && change.dumps?.length)
+  if (method !== 'dump' && change.dumps && choices.dumps.length > 0)
     throw refused(
       `"${project.name}" ${method === 'snapshot' ? 'is read from a snapshot of its standby' : 'has no local data'}, and needs no dump; leave out --dump`,
     )
-  const keys = localKeysOf(shape, project.homes[0])
-  for (const pattern of change.excludes ?? []) requireExcludable(pattern, keys)
-  const dumps = method === 'dump' && change.remove === undefined ? policy.dumps : []
-  const { items, dumpedFolders } = selectionOf(shape, keys, { ...policy, dumps })
+  const keys = presentKeysOf(project)
+  const dumps = method === 'dump' && change.remove === undefined ? choices.dumps : []
+  const { items, dumpedFolders } = selectionOf(shape, keys, { ...choices, dumps })
   const omitted: PolicyOutline['omitted'] = [
     ...items.flatMap(({ key, isExcluded }) => (isExcluded ? { key, reason: 'excluded' as const } : [])),
     ...items.flatMap(({ key, path }) =>
       dumpedFolders.includes(path) ? { key, reason: 'dumped' as const } : [],
     ),
-    ...shape.data.flatMap(({ key, scope }) => (scope === 'local' ? [] : { key, reason: scope })),
   ]
-  return { policy, method, saved: keys.filter((key) => !omitted.some((each) => each.key === key)), omitted }
+  return { method, saved: keys.filter((key) => !omitted.some((each) => each.key === key)), omitted }
 }

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type BackupManifest, outermost } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/backups/policy.ts'
-import { areAllOn } from '../../../../providers/projects/backups/tasks.ts'
+import { areAllOn, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { itemText } from '../../../../providers/projects/data/changes.ts'
 import { homeOf } from '../../../../providers/projects/data/settle.ts'
+import { projectOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
@@ -12,6 +13,7 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
 import { withAddress } from '../../../../providers/projects/wording.ts'
+import type { RestoreSource } from './groups.ts'
 import type { BackupListing } from './operations.ts'
 
 interface PlannedRestore extends Pick<BackupListing, 'problems'> {
@@ -27,6 +29,32 @@ interface PlannedRestore extends Pick<BackupListing, 'problems'> {
 
 /** Returns what a user should know before agreeing to a restore. */
 export function restoreNotes(
+  records: readonly Project[],
+  sources: readonly RestoreSource[],
+  shared: Pick<PlannedRestore, 'problems' | 'policy' | 'targets'>,
+  cluster: Cluster,
+): readonly string[] {
+  const notes = records.flatMap((project) => {
+    const { name, move } = project
+    const source = sources.find((each) => each.name === name)
+    if (source === undefined) return `The backup has no group "${name}", so that is removed. Its data stay.`
+    if (move === null) return []
+    const old = cluster.projects.find((each) => each.name === name) ?? null
+    const gets = source.isOfOtherGroup
+      ? 'only its version'
+      : `the data of the backup ${source.found.id} on ${move.to}`
+    return [
+      ...(records.length > 1 ? [`The group "${name}" gets ${gets}.`] : []),
+      ...notesOfRecord({ ...shared, old, project, manifest: source.manifest }, cluster),
+    ]
+  })
+  const spared = savedGroupsOf(projectOf(records[0] as Project), cluster.projects).filter(
+    ({ name }) => !records.some((each) => each.name === name && each.move),
+  )
+  return [...new Set(notes), ...spared.map(({ name }) => `The group "${name}" keeps its present data.`)]
+}
+
+function notesOfRecord(
   { old, project, manifest, problems, policy, targets }: PlannedRestore,
   cluster: Cluster,
 ): readonly string[] {
@@ -52,7 +80,8 @@ export function restoreNotes(
     modeOf(project).hasDataPerCopy &&
       manifest.version.number !== backup.version &&
       `The backup is of version ${manifest.version.number}. Its data will run with version ${backup.version}, which the other copies have.`,
-    old?.wanted === 'stopped' && `The project stays stopped until \`constellation projects start ${name}\`.`,
+    old?.wanted === 'stopped' &&
+      `The project stays stopped until \`constellation projects start ${projectOf(project)}\`.`,
     ...Object.keys(restoredSecrets).map(
       (secret) =>
         `The secret "${secret}" has changed since. The project uses the value of the backup until its next deploy or the next \`secrets set\`.`,
@@ -85,7 +114,7 @@ export function restoreNotes(
       !isDeepStrictEqual(project.placement, manifest.placement) &&
       'Its former --on does not fit, and is dropped.',
     policy !== null &&
-      `No backups are scheduled until you run \`constellation projects backup ${name} --every 1d\`.`,
+      `No backups are scheduled until you run \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
 }

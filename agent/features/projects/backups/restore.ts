@@ -4,7 +4,8 @@ import { poolBytesFor } from '../../../../providers/pools/pool.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { isSplit, projectOf } from '../../../../providers/projects/groups/records.ts'
+import { restoredTogether } from '../../../../providers/projects/groups/restore-command.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/project.ts'
@@ -14,30 +15,26 @@ import {
   type RestoreCommand,
   restoredFromBackup,
 } from '../../../../providers/projects/schedule/restore-command.ts'
-import { withAddress } from '../../../../providers/projects/wording.ts'
+import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
+import { chosenBackup } from './choice.ts'
 import type { BackupsContext } from './context.ts'
-import { type BackupSearch, type FoundBackup, listingOf, searchBackups } from './listing.ts'
+import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
+import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
 import type { BackupRestoreOrder, BegunRestore, ListedBackup } from './operations.ts'
 import { storingPolicy, withTarget } from './policies.ts'
 import { restoreNotes } from './restore-notes.ts'
 import { importVersion } from './saved-version.ts'
-import { askRepository, sealingPassword } from './targets.ts'
-
-/** What a verification adds to the order of a restore. */
-interface VerificationOrder extends BackupRestoreOrder {
-  /** As `BackupTask.copy`. */
-  readonly verifies?: string
-}
+import { askRepository, dataHostsOf, sealingPassword } from './targets.ts'
 
 /** As `BackupOperations.restore`. */
 export async function restoreBackup(
   context: BackupsContext,
   name: string,
-  order: VerificationOrder,
+  order: BackupRestoreOrder,
   call: CallOptions,
 ): Promise<BegunRestore> {
   const { store } = context
@@ -47,67 +44,63 @@ export async function restoreBackup(
   recordFor(context, newName, order)
   const search = await searchBackups(context, name, order.from, signal)
   const found = chosenBackup(context, name, search, order)
-  const { id, atMs, snapshot, bytes, copy, address } = found
-  const access = repositoryAccessOf(store, name, { ...found.target, address }, found.newPassword)
-  const { result: manifest } = await askRepository<BackupManifest>(
-    context,
-    { kind: 'manifest', access, snapshot },
-    signal,
+  const read = (each: FoundBackup): Promise<BackupManifest> => manifestOf(context, name, each, signal)
+  const chosen: RestoreSource = { name: found.group ?? name, found, manifest: await read(found) }
+  const owner = order.as === undefined ? store.projects.values.get(chosen.name) : undefined
+  // One of several copies is restored alone, since it keeps the current version.
+  const isOneCopy = owner !== undefined && projectOf(owner) === name && modeOf(owner).hasDataPerCopy
+  const spared = sparedGroups(context, name, order)
+  const sources = isOneCopy
+    ? [chosen]
+    : await sourcesOfGroups(chosen, { project: newName, order, search, spared, read })
+  const poolHosts = await Promise.all(
+    sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
-  const mayGetPool =
-    manifest.standby !== null && order.as === undefined && !store.projects.values.get(name)?.homes.length
-  const support = mayGetPool ? (await context.pools.inquire(name, undefined, signal)).support : []
-  // The data are written beside the pool first.
-  const poolHosts = [...support].flatMap(([node, { problem, freeBytes }]) =>
-    problem === null && freeBytes >= poolBytesFor(bytes) + bytes ? node : [],
-  )
-  if (!order.dryRun) await context.levels.require(LEVEL.backups, call)
+  if (!order.dryRun) await context.levels.require(chosen.manifest.split ? LEVEL.groups : LEVEL.backups, call)
   const decide = (): WriteDecision<BegunRestore> => {
-    const [old, cluster] = [recordFor(context, newName, order), context.clusterOf()]
+    const [old, cluster] = [recordFor(context, isOneCopy ? chosen.name : newName, order), context.clusterOf()]
     const isolation =
       order.verifies !== undefined ? 'verification' : order.as === undefined ? undefined : 'copy'
-    const { content, operations } = importVersion(context, manifest, { old, by, isolation })
-    const command: RestoreCommand = {
-      ...{
+    const { content, operations } = importVersion(context, chosen.manifest, { old, by, isolation })
+    const commands = sources.map((source, at): RestoreCommand => {
+      const { shape, images } = source.manifest.version
+      return {
         id: randomBytes(4).toString('hex'),
-        name: newName,
+        name: source.name,
         by,
-        content,
-        saved: manifest,
-        on: order.on,
-        poolHosts,
-      },
-      backup: {
-        id,
-        atMs,
-        snapshot,
-        bytes,
-        copy,
-        repository: name,
-        target: { ...found.target, address },
-        hasExclusions: manifest.excludes.length > 0,
-      },
-      avoids: isolation
-        ? (store.projects.values.get(name)?.homes ?? []).map(({ node }) => node)
-        : [parseTarget(address).node ?? ''],
-    }
-    const begun = restoredFromBackup(old, command, cluster)
-    const project = heldAt(
-      begun,
-      begun.follows && context.sources.get(begun.follows.source)?.revisions.at(-1),
+        content: { ...content, images, shape: isolation ? isolated(shape, isolation) : shape },
+        saved: source.manifest,
+        on: source.isOfOtherGroup && !isolation ? undefined : order.on,
+        poolHosts: poolHosts[at] ?? [],
+        backup: backupOf(source, name),
+        avoids: isolation ? dataHostsOf(store, name) : [parseTarget(source.found.address).node ?? ''],
+      }
+    })
+    const former = [...store.formerGroups.values.values()].filter(({ project }) => project === newName)
+    const hasGroups = chosen.manifest.split || former.length > 0 || (old && isSplit(old))
+    const begun =
+      hasGroups && !isOneCopy
+        ? restoredTogether({ project: newName, commands, spared, former }, cluster)
+        : commands.map((command) => restoredFromBackup(old, command, cluster))
+    const records = begun.map((each) =>
+      heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)),
     )
-    const policy = isolation ? null : policyAfter(context, name, found, manifest)
+    const [project, ...groups] = records as [Project, ...Project[]]
+    const policy = isolation ? null : policyAfter(context, name, found, sources)
     const targets = (policy ?? store.backups.values.get(name))?.targets ?? []
-    const backup = listingOf(search).backups.find((each) => each.id === id) as ListedBackup
+    const used = listingOf(search).backups.filter(({ id }) => sources.some((each) => each.found.id === id))
     const answer = {
       project,
-      backup,
-      notes: restoreNotes({ old, project, manifest, problems: search.problems, policy, targets }, cluster),
+      groups,
+      backup: used.find(({ id }) => id === found.id) as ListedBackup,
+      others: used.filter(({ id }) => id !== found.id),
+      notes: restoreNotes(records, sources, { problems: search.problems, policy, targets }, cluster),
     }
     if (order.dryRun) return { answer }
     return {
       answer,
       project,
+      groups,
       operations: [
         ...operations,
         ...sealingPassword(context, found),
@@ -116,6 +109,45 @@ export async function restoreBackup(
     }
   }
   return commit(context, newName, decide, call)
+}
+
+async function manifestOf(
+  context: BackupsContext,
+  name: string,
+  { target, address, newPassword, snapshot }: FoundBackup,
+  signal: AbortSignal,
+): Promise<BackupManifest> {
+  const access = repositoryAccessOf(context.store, name, { ...target, address }, newPassword)
+  return (await askRepository<BackupManifest>(context, { kind: 'manifest', access, snapshot }, signal)).result
+}
+
+/** As `RestoreCommand.poolHosts`. */
+async function poolHostsFor(
+  { store, pools }: BackupsContext,
+  { name, manifest, found: { bytes } }: RestoreSource,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  if (manifest.standby === null || store.projects.values.get(name)?.homes.length) return []
+  const { support } = await pools.inquire(name, undefined, signal)
+  // The data are written beside the pool first.
+  return [...support].flatMap(([node, { problem, freeBytes }]) =>
+    problem === null && freeBytes >= poolBytesFor(bytes) + bytes ? node : [],
+  )
+}
+
+function backupOf(
+  { found, manifest, isOfOtherGroup }: RestoreSource,
+  repository: string,
+): RestoreCommand['backup'] {
+  const { id, atMs, snapshot, bytes, copy, target, address } = found
+  const copyNumber = manifest.items.length > 0 && manifest.split?.copyNumber
+  return {
+    ...{ id, atMs, snapshot, bytes, copy, repository },
+    target: { ...target, address },
+    hasExclusions: manifest.excludes.length > 0,
+    ...(isOfOtherGroup && { isOfOtherGroup }),
+    ...(copyNumber && { copyNumber }),
+  }
 }
 
 /** Returns the record that the restore changes. `--as` replaces only an earlier copy. @throws ProjectError `PRJ_REFUSED` */
@@ -135,44 +167,6 @@ function recordFor({ store }: BackupsContext, name: string, order: BackupRestore
   return old
 }
 
-function chosenBackup(
-  { store }: BackupsContext,
-  name: string,
-  { found, problems }: BackupSearch,
-  order: VerificationOrder,
-): FoundBackup {
-  const { backup: id, atMs = Number.POSITIVE_INFINITY, on } = order
-  const project = store.projects.values.get(name)
-  const hosts = project && modeOf(project).hasDataPerCopy ? project.homes.map(({ node }) => node) : []
-  const copy = order.verifies || hosts.find((node) => node === on)
-  const list = `\`constellation projects backups ${name}\` lists them`
-  if (id === undefined && copy === undefined && hosts.length > 0)
-    throw refused(
-      `each of ${hosts.join(', ')} has its own data and backups; choose one of these hosts with --on, or a backup with --backup. ${list}`,
-    )
-  const chosen = found.findLast((each) =>
-    id === undefined ? each.atMs <= atMs && each.copy === (copy ?? each.copy) : each.id === id,
-  )
-  if (chosen !== undefined) return chosen
-  if (found.length === 0 && problems.length > 0)
-    throw refused(
-      `no target of "${name}" can be read: ${problems.map(withAddress).join('; ')}. If the backups are also elsewhere, name that place with --from`,
-    )
-  if (found.length === 0)
-    throw new ProjectError(
-      'PRJ_NOT_FOUND',
-      `no backup of "${name}" was found; name the target that has one with --from and --password-file`,
-    )
-  const unread = problems.map(({ address }) => `, but ${address} could not be read`).join('')
-  const what =
-    id !== undefined
-      ? `has the id ${JSON.stringify(id)}`
-      : order.atMs === undefined
-        ? `is of ${copy}`
-        : 'is that old'
-  throw new ProjectError('PRJ_NOT_FOUND', `no backup of "${name}" ${what}${unread}; ${list}`)
-}
-
 /**
  * Returns the first policy of a project that was restored from an unknown target; otherwise null. It has no schedule, because the
  * cluster that wrote the backup may still be writing there.
@@ -181,7 +175,7 @@ function policyAfter(
   context: BackupsContext,
   name: string,
   { target }: FoundBackup,
-  { dumps, excludes }: BackupManifest,
+  sources: readonly RestoreSource[],
 ): BackupPolicy | null {
   if (context.store.backups.values.has(name)) return null
   const policy = withTarget(
@@ -190,5 +184,9 @@ function policyAfter(
     { ...target, everyMs: null },
     { nowMs: context.clusterOf().nowMs, isEmpty: false },
   )
-  return { ...policy, dumps, excludes }
+  return {
+    ...policy,
+    dumps: sources.flatMap(({ manifest }) => manifest.dumps),
+    excludes: [...new Set(sources.flatMap(({ manifest }) => manifest.excludes))],
+  }
 }

@@ -7,7 +7,6 @@ import { mountedBy, versionOf } from '../../../../providers/projects/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'
 import { flawOf } from '../../../../providers/projects/spec/bounds.ts'
-import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import type { SecretRecord } from '../../../../providers/projects/store.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { refuseIf } from '../api/requests.ts'
@@ -16,7 +15,7 @@ import type { BackupsContext } from './context.ts'
 
 /** The version of a backup in terms of this cluster. */
 export interface ImportedVersion {
-  readonly content: VersionContent
+  readonly content: Omit<VersionContent, 'shape' | 'images'>
   /** They seal the files and the values that the cluster lacks. */
   readonly operations: readonly KvOperation[]
 }
@@ -36,7 +35,7 @@ export function importVersion(
   }: { readonly old: Project | null; readonly by: string; readonly isolation: ProjectShape['isolation'] },
 ): ImportedVersion {
   const { store, sources } = context
-  const { shape, images } = manifest.version
+  const { shape } = manifest.version
   const flaw = flawOf(manifest.bundle)
   if (flaw !== null) throw refused(`the files in that backup cannot be used: ${flaw}`)
   const gone = mountedBy([{ shape }]).find((name) => sources.get(name) === undefined)
@@ -68,8 +67,5 @@ export function importVersion(
     })
   }
   const held = Object.keys(restoredSecrets).length > 0 && { restoredSecrets }
-  return {
-    content: { bundle, images, secrets, ...held, shape: isolation ? isolated(shape, isolation) : shape },
-    operations,
-  }
+  return { content: { bundle, secrets, ...held }, operations }
 }

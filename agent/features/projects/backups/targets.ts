@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { backupJobOf, type TargetAccess } from '../../../../providers/projects/backups/policy.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
@@ -125,6 +126,15 @@ export function requirePeerUp(cluster: Cluster, address: string): void {
   )
 }
 
+/** Returns the hosts that have data of any group of a project. */
+export function dataHostsOf(store: BackupsContext['store'], name: string): readonly string[] {
+  return [
+    ...new Set(
+      groupsOf(name, store.projects.values.values()).flatMap(({ homes }) => homes.map(({ node }) => node)),
+    ),
+  ]
+}
+
 function hostsFor(
   { clusterOf, store, node }: BackupsContext,
   { address, name }: RepositoryAccess,
@@ -132,7 +142,7 @@ function hostsFor(
   const cluster = clusterOf()
   requirePeerUp(cluster, address)
   const up = upHostsOf(cluster)
-  const homes = store.projects.values.get(name)?.homes.map((home) => home.node) ?? []
+  const homes = dataHostsOf(store, name)
   const writers = Object.values(store.jobs.values.get(backupJobOf(name))?.tasks ?? {}).flatMap(
     ({ lastOk }) => lastOk?.node ?? [],
   )

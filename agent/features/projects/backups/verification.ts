@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
+import { groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import { removed } from '../../../../providers/projects/schedule/commands.ts'
@@ -42,7 +43,7 @@ export async function removeLeftovers(context: BackupsContext, signal: AbortSign
     store.backups.values
       .keys()
       .some((name) => copy === copyNameOf(name, store.jobs.values.get(backupJobOf(name))?.running?.id ?? ''))
-  for (const { name } of [...store.projects.values.values()].filter(isRemovable)) {
+  for (const name of new Set(store.projects.values.values().filter(isRemovable).map(projectOf))) {
     if (isInUse(name)) continue
     await store.refresh({ signal })
     if (!isInUse(name)) await removeCopy(context, name, signal)
@@ -52,33 +53,54 @@ export async function removeLeftovers(context: BackupsContext, signal: AbortSign
 async function tryBackup(
   context: BackupsContext,
   name: string,
-  { target, copy }: BackupTask,
-  { id, tell, signal }: RunContext,
+  { target, copy, group = name }: BackupTask,
+  run: RunContext,
 ): Promise<TaskOutcome> {
-  const { store } = context
+  const { id, tell, signal } = run
   const as = copyNameOf(name, id)
   tell(`opening ${target.address}`)
-  const order = { from: { address: target.address }, as, verifies: copy, by: 'a verification' }
-  const { project, backup } = await restoreBackup(context, name, order, { signal })
-  const move = project.move as Move
+  const order = {
+    from: { address: target.address },
+    as,
+    verifies: copy,
+    groups: copy ? [group] : undefined,
+    by: 'a verification',
+  }
+  const { project, groups, backup, others } = await restoreBackup(context, name, order, { signal })
+  const what = `backup ${[backup, ...others].map((each) => each.id).join(' with ')}`
+  for (const record of [project, ...groups]) {
+    const failure = await awaitRestore(context, record, run)
+    if (failure !== null) return failureOf(`${what}: ${failure}`)
+  }
+  const hosts = new Set([project, ...groups].map(({ move }) => move?.to))
+  return { isOk: true, text: `${what} was restored on ${[...hosts].join(', ')}, and got healthy` }
+}
+
+/** Returns why the restore of one record has failed; null if it has got healthy. */
+async function awaitRestore(
+  { store }: BackupsContext,
+  record: Project,
+  { tell, signal }: RunContext,
+): Promise<string | null> {
+  const [{ name }, move] = [record, record.move as Move]
   for (; ; await sleep(LOOK_MS, null, { signal })) {
-    const now = store.projects.values.get(as)
+    const now = store.projects.values.get(name)
     const outcome = now?.outcomes.find(({ of }) => of === move.id)
-    if (now?.wanted !== 'running') return failureOf(`the restored copy "${as}" was stopped or removed`)
-    if (outcome?.result === 'done')
-      return { isOk: true, text: `backup ${backup.id} was restored on ${move.to}, and got healthy` }
-    if (outcome !== undefined) return failureOf(`backup ${backup.id}: ${outcome.text}`)
+    if (now?.wanted !== 'running') return `the restored copy "${name}" was stopped or removed`
+    if (outcome !== undefined) return outcome.result === 'done' ? null : outcome.text
     tell(
-      `on ${move.to}: ${now.move?.step === 'preparing' ? (store.moves.values.get(as)?.text ?? 'restoring') : 'starting the restored copy'}`,
+      `on ${move.to}: ${now.move?.step === 'preparing' ? (store.moves.values.get(name)?.text ?? 'restoring') : 'starting the restored copy'}`,
     )
   }
 }
 
 function removeCopy(context: BackupsContext, name: string, signal: AbortSignal): Promise<null> {
   const decide = (): WriteDecision<null> => {
-    const project = context.store.projects.values.get(name)
-    if (project === undefined || !isRemovable(project)) return { answer: null }
-    return { answer: null, project: removed(project, { withData: true }, context.clusterOf()) }
+    const groups = groupsOf(name, context.store.projects.values.values()).filter(isRemovable)
+    return {
+      answer: null,
+      groups: groups.map((each) => removed(each, { withData: true }, context.clusterOf())),
+    }
   }
   return commit(context, name, decide, { signal })
 }

@@ -78,7 +78,8 @@ export function planOfRecord(
     images: structuredClone(inquiry.pinned.images),
   }
   const hasData = knownItems(inquiry, change.version).some(({ scope }) => scope === 'local')
-  const backup = hasData && backupGapOf(context.store.backups.values.get(name), name)
+  const backup =
+    hasData && backupGapOf(context.store.backups.values.get(group?.partOf ?? name), group?.partOf ?? name)
   const answer = { ...facts, ...(backup && { backup }), notes, refusals, confirmation } as DeployPlan
   if (facts.changesNothing) return { answer }
   const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []

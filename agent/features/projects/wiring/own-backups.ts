@@ -10,12 +10,11 @@ import {
 } from '../../../../providers/projects/backups/policy.ts'
 import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
 import { restoreSteps } from '../../../../providers/projects/backups/restore/steps.ts'
-import { ProjectBackup } from '../../../../providers/projects/backups/save/project-backup.ts'
+import { saveProject } from '../../../../providers/projects/backups/save/project-backup.ts'
 import { backupsIn } from '../../../../providers/projects/backups/tags.ts'
 import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
 import type { HostRestores } from '../../../../providers/projects/data/data-host.ts'
 import { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
 import type { Images } from '../../../../providers/projects/runner/collaborators.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
@@ -94,8 +93,7 @@ export function startOwnBackups(
       await cleared
       if (policy.name === CLUSTER_POLICY) return saveCluster(host, own, tasks, run)
       if (tasks[0]?.kind === 'verify') return verify(context, policy.name, tasks, run)
-      const project = cluster.projects.find(({ name }) => name === policy.name) as Project
-      return new ProjectBackup(own, project, policy, run).saveTo(tasks)
+      return saveProject(own, cluster.projects, policy, tasks, run)
     },
   })
   const jobs = new JobRunner(node, {

@@ -63,6 +63,7 @@ function Tasks({ name, status }: Props): VNode {
             <th scope="row">
               {task.kind === 'backup' ? 'Backup' : 'Verification'}
               {task.copy && ` of ${task.copy}`}
+              {task.group && ` of ${task.group}`}
             </th>
             <td>
               <State of={labelOf(task)} />
@@ -119,12 +120,12 @@ function Stored({ name, status }: Props): VNode {
               first={5}
               empty="No backup was found."
             >
-              {({ id, at, version, copy, bytes, places }) => (
+              {({ id, at, version, copy, group, bytes, places }) => (
                 <tr key={`${id} ${copy}`}>
                   <th scope="row">{id}</th>
                   <td>
                     <Time at={at} />{' '}
-                    {joined([`version ${version}`, copy && `data of ${copy}`, sizeText(bytes)])}
+                    {joined([`version ${version}`, group, copy && `data of ${copy}`, sizeText(bytes)])}
                     <small>{listed(places.map(({ address }) => address))}</small>
                   </td>
                 </tr>

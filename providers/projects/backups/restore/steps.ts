@@ -16,7 +16,7 @@ import type { DataPlace } from '../../project.ts'
 import { versionOf } from '../../record.ts'
 import type { Version } from '../../version.ts'
 import { repositoryAccessOf } from '../access.ts'
-import { dumpFilesOf, imageFilesOf } from '../manifest.ts'
+import { dumpFilesOf, imageFilesOf, withAllImages } from '../manifest.ts'
 import { transferMeter } from '../progress.ts'
 import type { RestoreAttempt } from './attempt.ts'
 import { offerStaged, stageInPool } from './into-pool.ts'
@@ -49,12 +49,14 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   await host.refresh(signal)
   const access = repositoryAccessOf(host.store, backup.repository, backup.target)
   const repository = host.restic.open(access)
-  const manifest = await host.readManifest(access, backup.snapshot, signal)
+  const stored = await host.readManifest(access, backup.snapshot, signal)
+  const manifest = backup.isOfOtherGroup ? { ...stored, items: [], dumps: [] } : stored
   const version = versionOf(project, backup.version) as Version
   const { mark, parts, written } = await layoutOf(attempt, manifest.items, version.shape)
   await requireNoOtherWriter(attempt, mark.swaps)
   await requireRoom(attempt, parts)
-  for (const [tag, path] of imageFilesOf(manifest.version)) {
+  for (const [tag, path] of imageFilesOf(withAllImages(manifest))) {
+    if (!imageFilesOf(version).has(tag)) continue
     if ((await host.engineImages.inspect(tag, signal)) !== null) continue
     const file = metered(
       repository.read(backup.snapshot, path, signal),
@@ -94,7 +96,7 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   const { host, pending, project, move, backup, signal } = attempt
   const mark = await pending.find(move.id, signal)
   if (mark?.state !== 'ready') throw refusal(`the restored data have gone from ${host.node}`)
-  const text = `it has the data of the backup ${backup.id}`
+  const text = `it has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup ${backup.id}`
   if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text)
   await requireNoOtherWriter(attempt, mark.swaps)
   const kept: Record<string, DataPlace> = { ...mark.replaced }

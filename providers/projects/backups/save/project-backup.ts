@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { ResticPart } from '../../../restic/repository.ts'
 import type { TaskOutcome } from '../../../schedules/job.ts'
@@ -14,7 +15,8 @@ import { refused } from '../../schedule/placement-change.ts'
 import type { Version } from '../../version.ts'
 import type { BackupHost } from '../backup-host.ts'
 import { withCurrentRecipe } from '../dumps/recipes.ts'
-import { dumpFilesOf, outermost } from '../manifest.ts'
+import { choicesFor, savedSplitOf } from '../groups.ts'
+import { dumpFilesOf, outermost, type SavedSplit, withAllImages } from '../manifest.ts'
 import type { BackupMethod, BackupPolicy } from '../policy.ts'
 import { transferMeter } from '../progress.ts'
 import { type BackupSelection, localKeysOf, selectionOf } from '../selection.ts'
@@ -29,8 +31,25 @@ const SIGNS_OF_DATABASES = ['postmaster.pid', 'ibtmp1', 'WiredTiger.lock', '*-sh
 
 type PassFiles = Pick<BackupPass, 'parts' | 'excludes'>
 
-/** One backup of a project on this host. */
-export class ProjectBackup {
+/** Backs up the groups that these tasks name, one after the other. Returns the outcome of each task. */
+export async function saveProject(
+  host: BackupHost,
+  records: readonly Project[],
+  policy: BackupPolicy,
+  tasks: readonly BackupTask[],
+  run: RunContext,
+): Promise<ReadonlyMap<string, TaskOutcome>> {
+  const outcomes: (readonly [string, TaskOutcome])[] = []
+  for (const [name, own] of Map.groupBy(tasks, ({ group }) => group ?? policy.name)) {
+    const record = records.find((each) => each.name === name) as Project
+    const id = outcomes.length === 0 ? run.id : randomBytes(4).toString('hex')
+    outcomes.push(...(await new ProjectBackup(host, record, records, policy, { ...run, id }).saveTo(own)))
+  }
+  return new Map(outcomes)
+}
+
+/** One backup of a project or a group on this host. */
+class ProjectBackup {
   readonly #host: BackupHost
   readonly #project: Project
   readonly #version: Version
@@ -39,19 +58,26 @@ export class ProjectBackup {
   readonly #run: RunContext
   readonly #uploads: Uploads
   readonly #spool: BackupSpool
+  readonly #records: readonly Project[]
+  #split: SavedSplit | undefined
 
   /** @param project has a current version, and neither a rollout nor a move */
-  constructor(host: BackupHost, project: Project, policy: BackupPolicy, run: RunContext) {
+  constructor(
+    host: BackupHost,
+    project: Project,
+    records: readonly Project[],
+    policy: BackupPolicy,
+    run: RunContext,
+  ) {
     this.#host = host
     this.#project = project
     this.#version = versionOf(project, project.current) as Version
     this.#method = methodOf(project, policy)
-    this.#choices = {
-      dumps: this.#method === 'dump' ? policy.dumps.map(withCurrentRecipe) : [],
-      excludes: policy.excludes,
-    }
+    this.#records = records
+    const { dumps, excludes } = choicesFor(project, records, policy)
+    this.#choices = { dumps: this.#method === 'dump' ? dumps.map(withCurrentRecipe) : [], excludes }
     this.#run = run
-    this.#uploads = new Uploads(host, project.name, run)
+    this.#uploads = new Uploads(host, policy.name, run)
     this.#spool = new BackupSpool(host, run.id)
   }
 
@@ -59,7 +85,14 @@ export class ProjectBackup {
   saveTo(tasks: readonly BackupTask[]): Promise<ReadonlyMap<string, TaskOutcome>> {
     return this.#uploads.perform(tasks, async () => {
       await using spool = this.#spool
-      await spoolImages(this.#host, spool, this.#version, this.#run)
+      const platform = await this.#host.engineImages.platform(this.#run.signal)
+      this.#split = savedSplitOf(this.#project, this.#records, this.#dataHost, platform)
+      await spoolImages(
+        this.#host,
+        spool,
+        withAllImages({ version: this.#version, split: this.#split }),
+        this.#run,
+      )
       await this.#write()
       return { version: this.#version.number, method: this.#method }
     })
@@ -151,6 +184,7 @@ export class ProjectBackup {
       node: this.#dataHost,
       version: this.#version,
       items,
+      split: this.#split,
     })
     return { parts: [...parts, ...this.#spool.parts], excludes }
   }

@@ -83,9 +83,12 @@ export class Uploads {
         this.#run.tell([...lines.set(upload, line).values()].join('; ')),
       )
       const parent =
-        passes.at(-1)?.id ?? backupsIn(earlier).findLast(({ copy }) => copy === task.copy)?.snapshot ?? null
+        passes.at(-1)?.id ??
+        backupsIn(earlier).findLast(({ copy, group }) => copy === task.copy && group === task.group)
+          ?.snapshot ??
+        null
       // A fixed host keeps the backups in one group for the retention, wherever the project runs.
-      const host = task.copy || this.#name
+      const host = [task.group, task.copy].filter(Boolean).join('.') || this.#name
       const saving = repository.save({ ...order, host, tags: [TAGS.incomplete], parent, onProgress }, signal)
       passes.push(await saving.finally(() => lines.delete(upload)))
     }, signal)
@@ -135,7 +138,11 @@ export class Uploads {
     const { id, signal } = this.#run
     const added = passes.reduce((sum, { addedBytes }) => sum + addedBytes, 0)
     const { id: snapshot, bytes } = passes.at(-1) as SavedSnapshot
-    await repository.setTags(snapshot, tagsOf({ id, ...facts, copy: task.copy, bytes }), signal)
+    await repository.setTags(
+      snapshot,
+      tagsOf({ id, ...facts, copy: task.copy, group: task.group, bytes }),
+      signal,
+    )
     passes.pop()
     const problem = await this.#tidy(upload, false)
     const text = `backup ${id} has ${sizeText(bytes)}, of which ${sizeText(Math.min(added, bytes))} were new`

@@ -59,6 +59,7 @@ function preparesItsHost(
   { name, joins }: ServicePlan,
 ): boolean {
   const mayBeFresh =
+    version.shape.isolation !== undefined ||
     modeOf(project).hasDataPerCopy ||
     project.homes.some(({ acceptedAt, restoredBy }) => acceptedAt && !restoredBy)
   const items = version.shape.data.filter((item) => item.services.includes(name) && item.services.length > 1)

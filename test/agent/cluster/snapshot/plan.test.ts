@@ -447,6 +447,19 @@ t.test('no record comes back that would undo or repeat the restore of a backup',
   t.same(projectsAfter([], { present: verification }), ['v'], 'its run still has to remove it')
 })
 
+t.test('the groups of a project are kept or replaced together', async (t) => {
+  const shop = (bundle: string, more: object = {}) => [
+    ...project('shop', bundle, KEY, {}, more),
+    ...project('shop--web', `${bundle}-web`, KEY, {}, { partOf: 'shop' }),
+  ]
+  const after = (saved: readonly KeyRecord[], present: readonly KeyRecord[]) =>
+    projectsAfter(saved, { present })[0]
+  t.match(after(shop('old'), shop('now')), /^old.+old-web$/)
+  t.match(after(shop('old'), shop('now', { standby: {} })), /^now.+now-web$/)
+  t.match(after(project('shop', 'old', KEY), shop('now')), /^now.+now-web$/)
+  t.equal(after(shop('old'), project('shop', 'now', KEY, {}, { standby: {} })), 'now')
+})
+
 t.test('the cluster keeps its backup policies with their passwords, and gains the others', async (t) => {
   const policy = (name: string, password: string, key: Uint8Array) => [
     record(

@@ -21,6 +21,9 @@ const Keep = Type.Object(
 const Method = Type.Enum(['snapshot', 'stop', 'dump', 'version'])
 const Kind = Type.Enum(['backup', 'verify'])
 const Copy = text('The host whose data it is about, if each copy has its own; otherwise empty')
+const Group = Type.Optional(
+  text('The group of a split project whose data it is about, unless that is the main one'),
+)
 const DryRun = Type.Optional(flag('Change nothing, and answer what would happen'))
 const mayBeStale = flag('This node has no leader, so it may have missed changes')
 
@@ -74,6 +77,13 @@ export const BackupRestoreRequest = Type.Object(
     from: Type.Optional(Target),
     backup: Type.Optional(given('The id of a backup. By default the newest')),
     atMs: Type.Optional(Moment('Instead: the latest backup up to this time')),
+    groups: Type.Optional(
+      Type.Array(given('The name of a group'), {
+        minItems: 1,
+        maxItems: 12,
+        description: 'Of a split project: only these groups get their data back',
+      }),
+    ),
     on: Type.Optional(given('The host that receives the data')),
     as: Type.Optional(given('The name of a new project, which takes no routes or ports')),
     dryRun: DryRun,
@@ -95,6 +105,7 @@ const BackupTaskStatus = Type.Object({
   kind: Kind,
   address: text('Of its target'),
   copy: Copy,
+  group: Group,
   state: Type.Enum(['idle', 'requested', 'running']),
   obstacle: nullable(text('Why it cannot run now')),
   next: nullable(Time),
@@ -146,6 +157,7 @@ export const BackupEntry = Type.Object({
   version: Type.Integer(),
   method: Method,
   copy: Copy,
+  group: Group,
   bytes: Type.Number(),
   places: Type.Array(Type.Object({ address: Type.String(), snapshot: text('The id that restic knows') })),
 })
@@ -164,6 +176,7 @@ export const BackedUpProjects = Type.Object({
     Type.Object({
       name: Type.String(),
       damage: nullable(text('Why it needs a restore')),
+      groups: Type.Optional(Type.Array(text('A group of a split project that needs it'))),
       isPending: flag('None of its hosts has reported a result yet'),
     }),
   ),

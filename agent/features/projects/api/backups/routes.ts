@@ -1,3 +1,4 @@
+import type { FastifyRequest } from 'fastify'
 import { authorOf, bodyOf } from '../../../../http/base/api-requests.ts'
 import { badRequest } from '../../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../../http/base/leader-call.ts'
@@ -13,12 +14,15 @@ import { addPolicyRoutes, BACKUP_REFUSALS } from './policy-routes.ts'
 /** Adds the routes about the backups of projects. `projectName` keeps them away from the cluster's own policy. */
 export function addBackupRoutes(routes: Routes, context: ProjectsContext): void {
   const url = '/api/v1/projects/:name/backups'
+  // All groups of a split project have one policy.
+  const nameOf = (request: FastifyRequest): string =>
+    context.store.projects.values.get(projectName(request))?.partOf ?? projectName(request)
   addPolicyRoutes(routes, context, {
     url,
     subject: 'a project',
     read: { permission: 'project:read' },
     write: { permission: 'project:write' },
-    nameOf: projectName,
+    nameOf,
   })
   routes.add({
     method: ['POST'],
@@ -35,12 +39,18 @@ export function addBackupRoutes(routes: Routes, context: ProjectsContext): void 
       const order = { ...(await bodyOf(request, BackupRestoreRequest)), by: authorOf(request) }
       if (order.backup !== undefined && order.atMs !== undefined)
         throw badRequest('backup and atMs exclude each other')
-      const { project, backup, notes } = await context.backups.restore(
-        projectName(request),
-        order,
+      const [name, given] = [nameOf(request), projectName(request)]
+      const { project, groups, backup, others, notes } = await context.backups.restore(
+        name,
+        name === given ? order : { groups: [given], ...order },
         operationCall(reply),
       )
-      return { project: await detailOf(context, project), backup: backupEntryOf(backup), notes: [...notes] }
+      return {
+        project: await detailOf(context, project, false, groups),
+        backup: backupEntryOf(backup),
+        others: others.map(backupEntryOf),
+        notes: [...notes],
+      }
     }),
   })
   routes.add({

@@ -3,7 +3,8 @@ import {
   backupJobOf,
   CLUSTER_POLICY,
 } from '../../../../../providers/projects/backups/policy.ts'
-import { backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
+import { backupTasksOf, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
+import { groupsOf } from '../../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { copiesOf, isRemoved } from '../../../../../providers/projects/record.ts'
 import {
@@ -30,13 +31,14 @@ export function backupStatusOf(
   const [job, cluster] = [store.jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB, clusterOf()]
   const { running } = job
   const tasks = backupTasksOf(policy, job, cluster).map((task): BackupTaskStatus => {
-    const { key, kind, copy, obstacle, target } = task
+    const { key, kind, copy, group, obstacle, target } = task
     const state = taskStateOf(job, key)
     const nextMs = nextRunMs(task, state, cluster.nowMs)
     // A new schedule asks for its first run at once.
     const isRequested = state.isRequested || (state.last === null && nextMs !== null)
     return {
       ...{ key, kind, copy, obstacle, address: target.address },
+      ...(group && { group }),
       state: running?.tasks.includes(key) ? 'running' : isRequested ? 'requested' : 'idle',
       next: nextMs === null ? null : time(nextMs),
       last: resultOf(state.last),
@@ -59,8 +61,17 @@ export function backupStatusOf(
   }
 }
 
-export function backupEntryOf({ id, atMs, version, method, copy, bytes, places }: ListedBackup): BackupEntry {
-  return { id, at: time(atMs), version, method, copy, bytes, places: [...places] }
+export function backupEntryOf({
+  id,
+  atMs,
+  version,
+  method,
+  copy,
+  group,
+  bytes,
+  places,
+}: ListedBackup): BackupEntry {
+  return { id, at: time(atMs), version, method, copy, ...(group && { group }), bytes, places: [...places] }
 }
 
 /** Returns the projects that have a target, including removed projects. */
@@ -69,12 +80,15 @@ export function backedUpProjects({ store, clusterOf }: ProjectsContext): BackedU
   return [...store.backups.values.values()]
     .filter(({ name, targets }) => name !== CLUSTER_POLICY && targets.length > 0)
     .map(({ name }) => {
-      const project = store.projects.values.get(name)
-      const damage = damageOf(project, cluster)
+      const records = groupsOf(name, cluster.projects)
+      const damaged = records.filter((each) => damageOf(each, cluster) !== null)
+      // A group without data may be waiting for the damaged one.
+      const awaited = damaged.length > 0 ? savedGroupsOf(name, records) : records
       return {
         name,
-        damage,
-        isPending: damage === null && project !== undefined && isPending(project, cluster),
+        damage: damageOf(damaged[0], cluster),
+        ...(records.length > 1 && { groups: damaged.map((each) => each.name) }),
+        isPending: awaited.some((each) => !damaged.includes(each) && isPending(each, cluster)),
       }
     })
     .sort(byName)

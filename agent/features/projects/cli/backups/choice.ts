@@ -45,13 +45,16 @@ export async function chooseRestore(
   }
   const pools = id !== undefined || needsBackup ? null : await snapshotsOf(api, name)
   if (pools === null) return { kind: 'backup', id }
-  const { targets } = await call<BackupStatusAnswer>(api, pathOf(name, 'backups/policy'))
+  const { targets, tasks } = await call<BackupStatusAnswer>(api, pathOf(name, 'backups/policy'))
   if (targets.length === 0) return { kind: 'snapshot' }
   if (atMs === undefined) return { kind: 'backup' }
   const held = pools.snapshots.filter(({ places }) => places.some(({ node }) => node === pools.holder))
   const snapshot = snapshotAt(snapshotsIn(held.map((each) => each.id)), atMs)
   if (snapshot === undefined) return { kind: 'backup' }
-  const backup = (await backupsAtHand(io, api, name)).findLast(({ at }) => Date.parse(at) <= atMs)
+  const isGroup = tasks.some(({ group }) => group === name)
+  const backup = (await backupsAtHand(io, api, name)).findLast(
+    ({ at, group }) => (group === undefined ? !isGroup : group === name) && Date.parse(at) <= atMs,
+  )
   return backup !== undefined && Date.parse(backup.at) > snapshot.atMs
     ? { kind: 'backup', id: backup.id }
     : { kind: 'snapshot', id: snapshot.name }

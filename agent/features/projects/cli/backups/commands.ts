@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { nonEmpty, repeated } from '../../../../cli/argument-values.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { about, changing, YES_OPTION } from '../about.ts'
+import { about, changing, forGroup, YES_OPTION } from '../about.ts'
 import { JSON_OPTION } from '../deploy-command.ts'
 import { pastMoment } from '../moment.ts'
 import { projectName } from '../values.ts'
@@ -99,7 +99,7 @@ export function restoreCommand(io: CliIo): Command {
       ).conflicts(['backup', 'snapshot', 'as', 'from', 'secret', 'hostKey', 'passwordFile']),
     )
   command.registeredArguments[0]?.argOptional()
-  return withSourceOptions(command)
+  return withSourceOptions(forGroup(command))
     .option(...YES_OPTION)
     .action(async (name: string | undefined, options: ProjectRestoreOptions) => {
       if ((name === undefined) !== (options.all === true))

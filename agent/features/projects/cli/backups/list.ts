@@ -67,7 +67,7 @@ function tableOf(
   const rows = [
     ...backups.map((each) => ({
       ...each,
-      kind: `backup${each.copy && ` of ${each.copy}`}${each.method === 'dump' ? ', with dumps' : ''}`,
+      kind: `backup${each.copy && ` of ${each.copy}`}${each.group ? ` of ${each.group}` : ''}${each.method === 'dump' ? ', with dumps' : ''}`,
       size: sizeText(each.bytes),
       where: each.places.map(({ address }) => address),
     })),

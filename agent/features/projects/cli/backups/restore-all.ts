@@ -9,10 +9,10 @@ import type { BackupRestoreAnswer } from '../../api/answers.ts'
 import type { BackedUpProjects } from '../../api/backups/answers.ts'
 import { call } from '../calls.ts'
 import { warnAndConfirm } from '../changes.ts'
-import { goalAfter } from '../goals.ts'
 import { watchAndTell } from '../watch.ts'
 import type { ProjectRestoreOptions } from './choice.ts'
-import { postRestore, previewLines } from './restore.ts'
+import { idsOf, postRestore, previewLines } from './restore.ts'
+import { restoreGoal } from './restore-goal.ts'
 
 const PENDING_MS = 45_000
 const POLL_MS = 500
@@ -32,7 +32,11 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
     name: string,
     order: Parameters<typeof postRestore>[2],
   ): Promise<BackupRestoreAnswer | null> =>
-    postRestore(api, name, { ...order, on: options.on }).catch((error) => {
+    postRestore(api, name, {
+      ...order,
+      on: options.on,
+      groups: projects.find((each) => each.name === name)?.groups,
+    }).catch((error) => {
       if (!(error instanceof CliError)) throw error
       io.note(`Failed: ${name}: ${error.message}`)
       io.exitCode = 1
@@ -46,7 +50,7 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
     if (preview !== null)
       previews.push({
         name,
-        backup: preview.backup.id,
+        backup: idsOf(preview),
         lines: [`${name}: ${damage}`, ...previewLines(name, preview)],
       })
   }
@@ -69,7 +73,7 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
       const end =
         options.detach === true
           ? { project }
-          : await watchAndTell(io, api, project, goalAfter(project), options, signal)
+          : await watchAndTell(io, api, project, restoreGoal(project), options, signal)
       results.set(name, { name, backup, ...end })
     }
   })

@@ -7,28 +7,31 @@ import type { BackupRestoreAnswer } from '../../api/answers.ts'
 import type { BackupRestoreOrder } from '../../backups/operations.ts'
 import { call, pathOf } from '../calls.ts'
 import { warnAndConfirm } from '../changes.ts'
-import { goalAfter } from '../goals.ts'
+import { resolveGroup } from '../groups.ts'
 import { restoreSnapshot } from '../snapshots.ts'
 import { watchChange } from '../watch.ts'
 import { connectWithTarget } from './access.ts'
 import type { ProjectRestoreOptions } from './choice.ts'
 import { chooseRestore } from './choice.ts'
+import { restoreGoal } from './restore-goal.ts'
 
-/** `projects restore NAME`. */
-export async function runRestore(io: CliIo, name: string, options: ProjectRestoreOptions): Promise<void> {
+/** `projects restore NAME`, or `NAME/SERVICE` for the data of one group. */
+export async function runRestore(io: CliIo, address: string, options: ProjectRestoreOptions): Promise<void> {
   const [api, from] = await connectWithTarget(io, options, 'from')
-  const { kind, id } = await chooseRestore(io, api, name, options)
+  const [name = '', service] = address.split('/')
+  const record = service === undefined ? name : await resolveGroup(io, options, address, 'main')
+  const { kind, id } = await chooseRestore(io, api, record, options)
   const atMs = id === undefined ? options.at : undefined
-  if (kind === 'snapshot') return restoreSnapshot(io, name, options, { atMs, snapshot: id })
-  const order = { from, on: options.on, as: options.as }
+  if (kind === 'snapshot') return restoreSnapshot(io, record, options, { atMs, snapshot: id })
+  const order = { from, on: options.on, as: options.as, groups: service === undefined ? undefined : [record] }
   // Each request reads the targets, so there is a dry run only for a person who is asked.
   const dryRun = options.yes !== true
   const preview = await postRestore(api, name, { ...order, backup: id, atMs, dryRun })
   await warnAndConfirm(io, options.as ?? name, options, previewLines(name, preview))
   const { project, backup } = dryRun
-    ? await postRestore(api, name, { ...order, backup: preview.backup.id })
+    ? await postRestore(api, name, { ...order, backup: idsOf(preview) })
     : preview
-  await watchChange(io, api, project, goalAfter(project), options, { backup })
+  await watchChange(io, api, project, restoreGoal(project), options, { backup })
 }
 
 export function postRestore(
@@ -39,16 +42,24 @@ export function postRestore(
   return call(api, pathOf(name, 'backups/restore'), { method: 'POST', json })
 }
 
+/** Names exactly the backups that a preview has shown. */
+export function idsOf({ backup, others }: BackupRestoreAnswer): string {
+  return [backup, ...others].map(({ id }) => id).join()
+}
+
 /** Describes what a restore is going to do. */
 export function previewLines(
   name: string,
-  { project, backup, notes }: BackupRestoreAnswer,
+  { project, backup, others, notes }: BackupRestoreAnswer,
 ): readonly string[] {
   const { id, at, version, bytes } = backup
   const as = project.summary.name === name ? '' : ` as ${project.summary.name}`
   const when = `${localTime(at)}, ${lasting(Math.max(0, Date.now() - Date.parse(at)))} ago`
   return [
-    `${name} will be restored${as}${project.move ? ` on ${project.move.to}` : ''} from the backup ${id} of ${when} (version ${version}, ${sizeText(bytes)}).`,
+    `${name} will be restored${as}${project.move && !project.groups ? ` on ${project.move.to}` : ''} from the backup ${id} of ${when} (version ${version}, ${sizeText(bytes)}).`,
+    ...others.map(
+      (each) => `With it comes the backup ${each.id} of ${localTime(each.at)} (${sizeText(each.bytes)}).`,
+    ),
     ...notes,
   ]
 }

@@ -11,7 +11,7 @@ export function backupStatusLines(status: BackupStatus): readonly string[] {
     return [
       `${address}: ${intervalText(everyMs)}, keeps ${retentionText(keep)}`,
       ...tasks.map((task) => {
-        const name = `${task.kind === 'backup' ? 'backup' : 'verification'}${task.copy && ` of ${task.copy}`}`
+        const name = `${task.kind === 'backup' ? 'backup' : 'verification'}${task.copy && ` of ${task.copy}`}${task.group ? ` of ${task.group}` : ''}`
         return `  ${name}: ${lastRunText(task, localTime)}; next: ${nextRunText(task, status, localTime)}`
       }),
     ]

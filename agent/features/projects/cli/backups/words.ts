@@ -21,7 +21,7 @@ export function retentionText(keep: Retention): string {
 }
 
 /** "backup to n3", "verification of n1's data from n3". */
-export function taskName({ kind, address, copy }: BackupTaskStatus): string {
-  const data = copy && ` of ${copy}'s data`
+export function taskName({ kind, address, copy, group }: BackupTaskStatus): string {
+  const data = `${copy && ` of ${copy}'s data`}${group ? ` of ${group}` : ''}`
   return kind === 'backup' ? `backup${data} to ${address}` : `verification${data} from ${address}`
 }

@@ -1,5 +1,11 @@
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
-import { areAllOn, type BackupTask, backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
+import {
+  areAllOn,
+  type BackupTask,
+  backupTasksOf,
+  savedGroupsOf,
+} from '../../../../../providers/projects/backups/tasks.ts'
+import { projectOf } from '../../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
@@ -18,10 +24,9 @@ const CODES = {
 
 /** Reports what is wrong with the backups of one policy. The findings name no node, because notifications keep silent about an absent one. */
 export function policyFindings(policy: BackupPolicy, job: JobState, cluster: Cluster): readonly Finding[] {
-  const project = cluster.projects.find((each) => each.name === policy.name && !isRemoved(each))
   return [
     ...backupTasksOf(policy, job, cluster).flatMap((task) => taskFinding(policy, task, job, cluster) ?? []),
-    ...(project === undefined ? [] : besideData(project, policy)),
+    ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy)),
   ].map((each) => withNames(each, policy.name))
 }
 
@@ -34,9 +39,10 @@ export function backupHints(
     (project) =>
       project.homes.length > 0 && !isRemoved(project) && !liveVersions(project)[0]?.shape.isolation,
   )
-  return [...Map.groupBy(originals, ({ name }) => backupGapOf(policies.get(name), 'NAME'))].flatMap(
-    ([gap, same]) =>
-      gap === null ? [] : hint('projects', `${listed(same.map(({ name }) => `"${name}"`))}: ${gap}`),
+  return [
+    ...Map.groupBy(new Set(originals.map(projectOf)), (name) => backupGapOf(policies.get(name), 'NAME')),
+  ].flatMap(([gap, same]) =>
+    gap === null ? [] : hint('projects', `${listed(same.map((name) => `"${name}"`))}: ${gap}`),
   )
 }
 
@@ -58,11 +64,14 @@ function taskFinding(
   job: JobState,
   { nowMs }: Cluster,
 ): Finding | null {
-  const { kind, key, copy, target, obstacle } = task
+  const { kind, key, copy, group, target, obstacle } = task
   const { last, lastOk } = taskStateOf(job, key)
   const lateMs = overdueMs(task, job, nowMs)
   const codes = CODES[name === CLUSTER_POLICY ? 'cluster' : kind]
-  const owner = name === CLUSTER_POLICY ? 'the cluster' : `the project "${name}"${copy && ` on ${copy}`}`
+  const owner =
+    name === CLUSTER_POLICY
+      ? 'the cluster'
+      : `the ${group ? `group "${group}"` : `project "${name}"`}${copy && ` on ${copy}`}`
   const what = `${kind === 'verify' ? 'the verification of a' : 'the'} backup of ${owner}`
   const good =
     lastOk === null

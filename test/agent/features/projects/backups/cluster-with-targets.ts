@@ -16,8 +16,12 @@ import { projectServer } from '../api/server.ts'
 type ModelRepositories = Map<string, { readonly password: string; readonly manifests: BackupManifest[] }>
 
 /** The real operations and records, with hosts that answer from `repositories`. */
-export async function clusterWithTargets(t: Test, repositories: ModelRepositories = new Map()) {
-  const server = await projectServer(t)
+export async function clusterWithTargets(
+  t: Test,
+  repositories: ModelRepositories = new Map(),
+  given?: Awaited<ReturnType<typeof projectServer>>,
+) {
+  const server = given ?? (await projectServer(t))
   const { store } = server.context
   const ask = async (
     _id: string,
@@ -32,13 +36,14 @@ export async function clusterWithTargets(t: Test, repositories: ModelRepositorie
     if (found === undefined) return { code: 'RESTIC_MISSING', message: 'no repository' }
     if (question.kind === 'manifest') return { result: found.manifests[Number(question.snapshot)] }
     return {
-      result: found.manifests.map(({ version }, at) => ({
+      result: found.manifests.map(({ version, split }, at) => ({
         id: `b${at}`,
         atMs: at,
         snapshot: `${at}`,
         version: version.number,
         method: 'stop',
         copy: '',
+        ...(split && split.group !== name && { group: split.group }),
         bytes: 1,
       })),
     }
@@ -52,21 +57,22 @@ export async function clusterWithTargets(t: Test, repositories: ModelRepositorie
   return {
     ...{ ...server, ...backupOperations(() => context), store, repositories },
     /** Adds a backup of the newest version of `shop` to the target n3, whose password is `right`. */
-    async backUp(): Promise<void> {
+    async backUp(record = server.record(), more = {}): Promise<void> {
       const { manifests } = repositories.getOrInsert('n3/shop', { password: 'right', manifests: [] })
       const writeSecret = async (path: string, text: string) =>
         void (path === MANIFEST_PATH && manifests.push(JSON.parse(text)))
       const contents = {
         node: 'n1',
-        version: server.record().versions.at(-1) as Version,
+        version: record.versions.at(-1) as Version,
         items: [],
         dumps: [],
         excludes: ['*.log'],
+        ...more,
       }
       await spoolManifest(
         { store } as BackupHost,
         { writeSecret } as unknown as BackupSpool,
-        server.record(),
+        record,
         contents,
       )
     },

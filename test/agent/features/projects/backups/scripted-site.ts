@@ -83,7 +83,13 @@ export async function backupSite(t: Test, addresses = ['n3'], isDeployed = true)
       )
       if (backup === undefined || name !== 'shop') throw new ProjectError('PRJ_NOT_FOUND', 'no backup')
       const move = { id: 'm', from: 'n1', to: 'n2', step: 'preparing', sinceMs: 0, backup }
-      return { project: { ...record(), name: order.as ?? name, move }, backup, notes: ['A note.'] }
+      return {
+        project: { ...record(), name: order.as ?? name, move },
+        backup,
+        groups: [],
+        others: [],
+        notes: ['A note.'],
+      }
     },
   }
   Object.assign(context, { backups })

@@ -1,0 +1,58 @@
+import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { withAddress } from '../../../../providers/projects/wording.ts'
+import type { BackupsContext } from './context.ts'
+import type { BackupSearch, FoundBackup } from './listing.ts'
+import type { BackupRestoreOrder } from './operations.ts'
+
+/** Returns the backup that an order means, which decides the version. @throws ProjectError */
+export function chosenBackup(
+  { store }: BackupsContext,
+  name: string,
+  { found, problems }: BackupSearch,
+  order: BackupRestoreOrder,
+): FoundBackup {
+  const { atMs = Number.POSITIVE_INFINITY, on, groups } = order
+  const ids = order.backup?.split(',')
+  const id = ids?.find((given) => !found.some((each) => each.id === given)) ?? ids?.[0]
+  const saved = savedGroupsOf(name, store.projects.values.values())
+  const named = saved.filter((each) => groups?.includes(each.name))
+  const meant = named.length > 0 ? named : saved
+  // A group with data in each copy is restored by itself, so any other goes first.
+  const single = meant.filter((each) => !modeOf(each).hasDataPerCopy)
+  const wanted = single.length > 0 ? single : meant.slice(0, 1)
+  const isWanted = ({ group = name }: FoundBackup): boolean =>
+    wanted.length === saved.length || wanted.some((each) => each.name === group)
+  const hosts = single.length > 0 ? [] : (meant[0]?.homes ?? []).map(({ node }) => node)
+  const copy = order.verifies || hosts.find((node) => node === on)
+  const list = `\`constellation projects backups ${name}\` lists them`
+  if (id === undefined && copy === undefined && hosts.length > 0)
+    throw refused(
+      `each of ${hosts.join(', ')} has its own data and backups; choose one of these hosts with --on, or a backup with --backup. ${list}`,
+    )
+  const chosen = found.findLast((each) =>
+    id === undefined
+      ? isWanted(each) && each.atMs <= atMs && each.copy === (copy ?? each.copy)
+      : each.id === id,
+  )
+  if (chosen !== undefined) return chosen
+  if (found.length === 0 && problems.length > 0)
+    throw refused(
+      `no target of "${name}" can be read: ${problems.map(withAddress).join('; ')}. If the backups are also elsewhere, name that place with --from`,
+    )
+  if (found.length === 0)
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `no backup of "${name}" was found; name the target that has one with --from and --password-file`,
+    )
+  const unread = problems.map(({ address }) => `, but ${address} could not be read`).join('')
+  const what =
+    id !== undefined
+      ? `has the id ${JSON.stringify(id)}`
+      : order.atMs === undefined
+        ? `is of ${copy ?? wanted[0]?.name}`
+        : 'is that old'
+  throw new ProjectError('PRJ_NOT_FOUND', `no backup of "${name}" ${what}${unread}; ${list}`)
+}

@@ -1,0 +1,68 @@
+/* What the backup of one group needs to know about the others. */
+
+import { projectOf } from '../groups/records.ts'
+import { modeOf } from '../mode.ts'
+import type { Project } from '../project.ts'
+import { liveVersions, versionOf } from '../record.ts'
+import { refused } from '../schedule/placement-change.ts'
+import type { SavedGroup, SavedSplit } from './manifest.ts'
+import type { BackupPolicy } from './policy.ts'
+import { localKeysOf } from './selection.ts'
+import { savedGroupsOf } from './tasks.ts'
+
+type Choices = Pick<BackupPolicy, 'dumps' | 'excludes'>
+
+/** Returns the keys of the local data that a record has now. */
+export function presentKeysOf(record: Project): readonly string[] {
+  return liveVersions(record)
+    .slice(0, 1)
+    .flatMap(({ shape }) => localKeysOf(shape, record.homes[0]))
+}
+
+/**
+ * Leaves out the dumps and exclusions that are meant for another group. The name of another group's volume would otherwise exclude
+ * all files with that name.
+ */
+export function choicesFor(
+  record: Project,
+  records: Iterable<Project>,
+  { dumps, excludes }: Choices,
+): Choices {
+  const others = savedGroupsOf(projectOf(record), records).filter(({ name }) => name !== record.name)
+  const services = others.flatMap((each) => liveVersions(each)[0]?.shape.services ?? [])
+  const keys = others.flatMap(presentKeysOf)
+  return {
+    dumps: dumps.filter(({ service }) => !services.some(({ name }) => name === service)),
+    excludes: excludes.filter((pattern) => !keys.includes(`volume:${pattern.split('/')[0]}`)),
+  }
+}
+
+/**
+ * Describes the current version of all groups for a manifest.
+ * @param node the host that has the data
+ * @param platform of the host that writes the backup, which can export no other images
+ * @throws ProjectError `PRJ_REFUSED` if a group has no version
+ */
+export function savedSplitOf(
+  record: Project,
+  records: readonly Project[],
+  node: string,
+  platform: string,
+): SavedSplit | undefined {
+  const groups = versionOf(record, record.current)?.shape.split?.groups.map(({ name }): SavedGroup => {
+    const group = records.find((each) => each.name === name)
+    const version = group && versionOf(group, group.current)
+    if (!group || !version) throw refused(`the group "${name}" has no version; deploy the project again`)
+    return { name, version, placement: group.placement, hasData: modeOf(group).hasLocalData }
+  })
+  if (groups === undefined) return undefined
+  const images = groups
+    .flatMap(({ hasData, version }) => (hasData ? [] : Object.entries(version.images)))
+    .filter(([, { platforms }]) => platforms.includes(platform))
+  return {
+    group: record.name,
+    copyNumber: record.copyNumbers?.[node],
+    groups,
+    images: Object.fromEntries(images),
+  }
+}
