@@ -37,7 +37,17 @@ const SOURCES: Readonly<Record<string, Source>> = {
       return [...new Set([...known, locked ?? []].flat())]
     },
   },
-  project: { path: () => '/api/v1/projects', names: (answer) => named(record(answer).projects) },
+  project: {
+    path: (typed) =>
+      `/api/v1/projects${typed.includes('/') ? `/${encodeURIComponent(typed.replace(/\/.*/s, ''))}` : ''}`,
+    names(answer) {
+      const { projects, summary, groups = [] } = record(answer)
+      if (projects !== undefined) return named(projects)
+      return records(groups)
+        .flatMap(({ services }) => named(services))
+        .map((service) => `${record(summary).name}/${service}`)
+    },
+  },
   source: { path: () => '/api/v1/files?hosts=false', names: (answer) => named(record(answer).sources) },
   secret: { path: () => '/api/v1/secrets', names: (answer) => named(record(answer).secrets) },
   lease: { path: () => '/api/v1/leases', names: named },

@@ -12,9 +12,9 @@ import { MetricGroup, type Series } from '../../../runtime/metrics.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 
-const summaryModule = onFirstUse<typeof import('../../../providers/projects/schedule/summary.ts')>(
+const summaryModule = onFirstUse<typeof import('../../../providers/projects/groups/summary.ts')>(
   import.meta,
-  '../../../providers/projects/schedule/summary.ts',
+  '../../../providers/projects/groups/summary.ts',
 )
 const tasksModule = onFirstUse<typeof import('../../../providers/projects/backups/tasks.ts')>(
   import.meta,
@@ -33,10 +33,10 @@ export function setUpMetrics(
   /** Series with the same label add up. */
   const summed = (seriesOf: (summary: ProjectStatus, name: string) => Series) => (): readonly Series[] => {
     if (store.projects.values.size === 0) return []
-    const cluster = clusterOf()
-    return cluster.projects
-      .filter((each) => !isVerification(each))
-      .map((each) => seriesOf(summaryModule().summaryOf(each, cluster), host.isAccessOff() ? each.name : ''))
+    return summaryModule()
+      .summariesOf(clusterOf())
+      .filter(({ main }) => !isVerification(main))
+      .map(({ main, summary }) => seriesOf(summary, host.isAccessOff() ? main.name : ''))
   }
   const unnamed = 'With access control the label is empty, and the value is the sum.'
   group.readGauges(
@@ -70,7 +70,8 @@ export function setUpMetrics(
   store.onChange(() => {
     const before = counted
     counted = new Map()
-    for (const { name, outcomes } of store.projects.values.values()) {
+    for (const { name, partOf, outcomes } of store.projects.values.values()) {
+      if (partOf !== undefined) continue
       const sinceMs = before.get(name) ?? startedMs
       const fresh = outcomes.filter(({ of, atMs }) => typeof of === 'number' && atMs > sinceMs)
       for (const { result } of fresh) rollouts.inc({ result })

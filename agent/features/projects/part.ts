@@ -24,9 +24,13 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const store = new ProjectStore(host)
   host.run('the records of projects', store)
   host.views.projectsUsing = (source) =>
-    [...store.projects.values.values()]
-      .flatMap((project) => (sourcesOf(project).includes(source) ? [project.name] : []))
-      .sort()
+    [
+      ...new Set(
+        store.projects.values
+          .values()
+          .flatMap((each) => (sourcesOf(each).includes(source) ? [each.partOf ?? each.name] : [])),
+      ),
+    ].sort()
   const scheduling = setUpScheduling(host, store, (lease, signal) =>
     followModule().followLoop(host, context, lease, signal),
   )

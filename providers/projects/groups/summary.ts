@@ -1,8 +1,9 @@
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
-import type { ProjectStatus } from '../schedule/summary.ts'
+import type { Cluster } from '../schedule/cluster.ts'
+import { type ProjectStatus, summaryOf } from '../schedule/summary.ts'
 import { upstreamOf } from './dependencies.ts'
-import { labelOf } from './records.ts'
+import { byProject, labelOf } from './records.ts'
 
 /** A project has the first of these states that one of its groups has. */
 const STATES: readonly ProjectStatus['state'][] = [
@@ -61,4 +62,14 @@ export function summaryOfGroups(
     copies: all.flatMap(({ copies }) => copies),
     missing: all.find(({ missing }) => missing !== null)?.missing ?? null,
   }
+}
+
+/** Summarises each project of the cluster. */
+export function summariesOf(
+  cluster: Cluster,
+): readonly { readonly main: Project; readonly summary: ProjectStatus }[] {
+  return byProject(cluster.projects).map((groups) => ({
+    main: groups[0],
+    summary: summaryOfGroups(groups, (each) => summaryOf(each, cluster)),
+  }))
 }

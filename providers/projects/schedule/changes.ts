@@ -1,3 +1,4 @@
+import { isSplit, labelOf } from '../groups/records.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, copiesWanted, kindOfMove, versionOf } from '../record.ts'
 import { POOL_MOVE_NAMES } from '../standby.ts'
@@ -15,43 +16,51 @@ const WANTED: Readonly<Record<Project['wanted'], string>> = {
   'removed-with-data': 'is being removed with its data',
 }
 
-/** Describes the changes between two records of a project as events. Null stands for no record. */
+/**
+ * Describes the changes between two records of a project as events. Null stands for no record.
+ * What happens to all groups of a project alike is told only for the main one.
+ */
 export function eventsBetween(before: Project | null, after: Project | null): readonly ProjectEvent[] {
-  if (after === null) return before === null ? [] : [{ type: 'project-changed', text: 'is removed' }]
+  if (after === null)
+    return before === null || before.partOf !== undefined
+      ? []
+      : [{ type: 'project-changed', text: 'is removed' }]
   const changed = (text: string): ProjectEvent => ({ type: 'project-changed', text })
+  const isMain = after.partOf === undefined
+  const group = isSplit(after) ? ` (the group of ${labelOf(after)})` : ''
   const { rollout, move } = after
   const moveKind = move === null ? undefined : kindOfMove(move)
   const events: ProjectEvent[] = []
-  if (before !== null && before.wanted !== after.wanted) events.push(changed(WANTED[after.wanted]))
+  if (isMain && before !== null && before.wanted !== after.wanted) events.push(changed(WANTED[after.wanted]))
   for (const { of, kind, result, text } of after.outcomes) {
-    if (before?.outcomes.some((each) => each.of === of)) continue
+    if (before?.outcomes.some((each) => each.of === of) || (!isMain && typeof of === 'number')) continue
     const what =
       typeof of === 'number' ? 'a rollout' : kind && result === 'done' ? POOL_MOVE_NAMES[kind] : 'a move'
     events.push({
       type: result === 'failed' ? 'project-failed' : 'project-changed',
-      text: `has ended ${what}: ${text}`,
+      text: `has ended ${what}: ${text}${typeof of === 'number' && result !== 'done' ? '' : group}`,
     })
   }
-  if (rollout !== null && rollout.to !== before?.rollout?.to)
+  if (isMain && rollout !== null && rollout.to !== before?.rollout?.to)
     events.push(changed(`rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`))
   if (move !== null && move.id !== before?.move?.id)
     events.push(
       changed(
         moveKind === undefined
-          ? `moves from ${move.from} to ${move.to}`
-          : `begins ${POOL_MOVE_NAMES[moveKind]} on ${move.to}`,
+          ? `moves from ${move.from} to ${move.to}${group}`
+          : `begins ${POOL_MOVE_NAMES[moveKind]} on ${move.to}${group}`,
       ),
     )
   if (before !== null && copiesWanted(before) !== copiesWanted(after))
-    events.push(changed(`scales from ${copiesWanted(before)} to ${copiesWanted(after)}`))
+    events.push(changed(`scales from ${copiesWanted(before)} to ${copiesWanted(after)}${group}`))
   if (after.standby?.node && after.standby.node !== before?.standby?.node)
-    events.push(changed(`has its standby on ${after.standby.node}`))
+    events.push(changed(`has its standby on ${after.standby.node}${group}`))
   const had = before === null ? [] : hostsOf(before)
   const added = hostsOf(after).filter((node) => !had.includes(node))
   const dropped = had.filter((node) => !hostsOf(after).includes(node))
   if (added.length > 0 && after.wanted === 'running') {
     const instead = dropped.length > 0 ? ` instead of ${dropped.join(', ')}` : ''
-    events.push({ type: 'project-placed', text: `goes to ${added.join(', ')}${instead}` })
+    events.push({ type: 'project-placed', text: `goes to ${added.join(', ')}${instead}${group}` })
   }
   return events
 }

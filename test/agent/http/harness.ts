@@ -181,7 +181,7 @@ function featuresOver(
     copyHosts ?? { self: 'n1', isAlive: () => false, connect: () => Promise.reject(new Error('no mesh')) },
   )
   addLogsRoute(routes, {
-    project: (name) => projects?.store.projects.values.get(name),
+    records: (name) => [projects?.store.projects.values.get(name) ?? []].flat(),
     isMember: () => true,
     read: () => [],
   })

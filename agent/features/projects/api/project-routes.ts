@@ -15,15 +15,9 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { FromSource } from '../deploy/from-source.ts'
 import { commit, isCurrent, refresh } from '../deploy/records.ts'
-import {
-  DeployAnswer,
-  DeployRefusal,
-  DeployRequest,
-  ProjectDetail,
-  ProjectList,
-  RouteAnswers,
-} from './answers.ts'
+import { ProjectDetail, ProjectList, RouteAnswers } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
+import { DeployAnswer, DeployRefusal, DeployRequest } from './deploy/answers.ts'
 import { answering, refusalText } from './requests.ts'
 
 const detailModule = onFirstUse<typeof import('./whole-project.ts')>(import.meta, './whole-project.ts')
@@ -96,7 +90,10 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
 export function projectAt({ store }: ProjectsContext, name: string, mayBeStale = false): Project {
   const project = store.projects.values.get(name)
   if (project !== undefined) return project
-  const meant = suggest(name, [...store.projects.values.keys()])
+  const meant = suggest(
+    name,
+    [...store.projects.values.values()].map((each) => each.partOf ?? each.name),
+  )
   const what = PROJECT_NAME.test(name) ? `project "${name}"` : 'such project'
   throw new ProjectError(
     'PRJ_NOT_FOUND',

@@ -1,7 +1,7 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { withErrorStatus } from '../../../http/base/api-requests.ts'
 import type { Handler } from '../../../http/route-table.ts'
-import type { Refusal } from './answers.ts'
+import type { Refusal } from './deploy/answers.ts'
 
 const STATUS: Readonly<Record<ProjectError['code'], number>> = {
   PRJ_NOT_FOUND: 404,

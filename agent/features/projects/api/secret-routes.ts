@@ -187,7 +187,10 @@ function usersOf({ store }: ProjectRecords, secret: string): readonly Project[] 
     )
     return isUsed && !wanted.startsWith('removed')
   }
-  return [...store.projects.values.values()].filter(uses).sort(byName)
+  // The main group names all secrets of a split project.
+  return [...store.projects.values.values()]
+    .filter((each) => each.partOf === undefined && uses(each))
+    .sort(byName)
 }
 
 /** Returns the names of the backup policies with a target that logs in with this secret. */

@@ -1,20 +1,18 @@
-import { unmetDependencies } from '../../../../providers/projects/groups/dependencies.ts'
 import {
   byProject,
   groupsOf,
   isSplit,
   labelOf,
   projectOf,
-  splitOf,
 } from '../../../../providers/projects/groups/records.ts'
 import { presentGroups, summaryOfGroups } from '../../../../providers/projects/groups/summary.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { liveVersions } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { GroupDetail, ProjectDetail, ProjectSummary } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
 import { LAST_KNOWN, projectDetail, projectSummary, shownSummary, sourcesDetail } from './detail.ts'
+import { serviceMapOf } from './service-map.ts'
 
 /* Shows the records of a project as one, however many groups it has. */
 
@@ -51,8 +49,8 @@ export async function wholeDetail(
     mayBeStale,
   }
   const records = [project, ...others] as const
-  if (project.partOf !== undefined || !records.some(isSplit)) return main
   const present = presentGroups(records)
+  if (project.partOf !== undefined || !present.some(isSplit)) return main
   const groups = parts
     .filter(({ record }) => present.includes(record))
     .map(({ record, detail }) => groupDetail(record, detail))
@@ -74,7 +72,7 @@ export async function wholeDetail(
     })),
     outcomes: joinedOutcomes(groups),
     groups,
-    dependencies: dependenciesOf(project, present, cluster),
+    serviceMap: serviceMapOf(project, groups, { ...cluster, projects: present }),
   }
 }
 
@@ -133,31 +131,12 @@ function joinedData(items: ProjectDetail['data']): ProjectDetail['data'] {
 function joinedOutcomes(groups: readonly GroupDetail[]): ProjectDetail['outcomes'] {
   const all = groups.flatMap(({ label, outcomes }) => outcomes.map((outcome) => ({ label, outcome })))
   return [...Map.groupBy(all, ({ outcome }) => outcome.of).values()]
-    .flatMap((same) =>
-      same
-        .slice(0, 1)
-        .map(({ outcome }) =>
-          outcome.result === 'done' && same.length > 1
-            ? { ...outcome, text: same.map((each) => `${each.label}: ${each.outcome.text}`).join('; ') }
-            : outcome,
-        ),
-    )
+    .flatMap((same) => {
+      const first = same[0]?.outcome
+      if (first?.result !== 'done' || typeof first.of !== 'number' || same.length === 1) return first ?? []
+      const start = `version ${first.of} runs `
+      const parts = same.map(({ label, outcome }) => `${label} ${outcome.text.replace(start, '')}`)
+      return { ...first, text: `${start}with ${parts.join('; ')}` }
+    })
     .sort((a, b) => compareText(a.at, b.at))
-}
-
-function dependenciesOf(
-  main: Project,
-  groups: readonly Project[],
-  cluster: Cluster,
-): NonNullable<ProjectDetail['dependencies']> {
-  const number =
-    (main.rollout?.step === 'updating' ? null : main.current) ?? liveVersions(main).at(-1)?.number ?? null
-  const unmet =
-    main.wanted === 'running' ? groups.flatMap((each) => unmetDependencies(each, number, cluster)) : []
-  return (splitOf(main)?.dependencies ?? []).map(({ service, on, condition }) => ({
-    service,
-    on,
-    condition,
-    isUnmet: unmet.some((each) => each.service === service && each.on === on),
-  }))
 }

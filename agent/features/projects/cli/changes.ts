@@ -1,14 +1,20 @@
 import type { Placement } from '../../../../providers/projects/project.ts'
-import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
-import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
+import type {
+  MoveRequest,
+  ProjectDetail,
+  ProjectRollbackRequest,
+  RecordDetail,
+  ScaleRequest,
+} from '../api/answers.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
+import { groupIn, resolveGroup } from './groups.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
 export interface ScaleOptions extends ProjectWatchOptions {
@@ -40,7 +46,11 @@ export async function runChange(
 ): Promise<void> {
   const api = await connect(options, io)
   const project = await call<ProjectDetail>(api, pathOf(name, verb), { method: 'POST', json })
-  await watchChange(io, api, project, goalAfter(project), options)
+  // Trouble in another group is no failure of `scale`.
+  const concerned = (detail: ProjectDetail): ProjectDetail =>
+    (verb === 'scale' && groupIn(detail, name)) || detail
+  const goal = goalAfter(concerned(project))
+  await watchChange(io, api, project, (now) => goal(now && concerned(now)), options)
 }
 
 /** `projects rollback`. */
@@ -54,25 +64,27 @@ export function runRollback(
 }
 
 /** `projects scale`. */
-export function runScale(
+export async function runScale(
   io: CliIo,
-  name: string,
+  address: string,
   copies: Placement['copies'],
   options: ScaleOptions,
 ): Promise<void> {
-  return runChange(io, name, 'scale', options, {
+  await runChange(io, await resolveGroup(io, options, address, 'without-data'), 'scale', options, {
     copies,
     ...(options.cpu === undefined ? {} : { cpu: options.cpu }),
   })
 }
 
 /** `projects move`. */
-export async function runMove(io: CliIo, name: string, to: string, options: MoveOptions): Promise<void> {
+export async function runMove(io: CliIo, address: string, to: string, options: MoveOptions): Promise<void> {
+  const name = await resolveGroup(io, options, address, 'main')
   const { from, empty = false, existing = false } = options
   if ((empty || existing) && options.yes !== true) {
-    const data = await dataLines(await connect(options, io), name, 'Leaves')
-    await confirm(io, name, [
-      `${name} will start on ${to} with ${empty ? 'empty data' : 'the data that lie there, however old'}. Nothing is copied or deleted.`,
+    const project = await call<ProjectDetail>(await connect(options, io), pathOf(name))
+    const data = dataLines(groupIn(project, name) ?? project, 'Leaves')
+    await confirm(io, address, [
+      `${address} will start on ${to} with ${empty ? 'empty data' : 'the data that lie there, however old'}. Nothing is copied or deleted.`,
       ...data,
     ])
   }
@@ -98,7 +110,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const { volumes = false } = options
   const api = await connect(options, io)
   // Afterwards no record says where they are.
-  const data = await dataLines(api, name, volumes ? 'Deletes' : 'Keeps')
+  const data = dataLines(await call<ProjectDetail>(api, pathOf(name)), volumes ? 'Deletes' : 'Keeps')
   const warning = `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions and restores have left on its hosts. Its backups stay.`
   const lines = volumes && data.length > 0 ? [warning, ...data] : data
   if (volumes && options.yes !== true) await confirm(io, name, [warning, ...data])
@@ -108,17 +120,23 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   await watchChange(io, api, project, goalAfter(project), options)
 }
 
-async function dataLines(api: ApiClient, name: string, label: string): Promise<readonly string[]> {
-  const { data, standby } = await call<ProjectDetail>(api, pathOf(name))
+function dataLines(project: ProjectDetail, label: string): readonly string[] {
+  return section(
+    label,
+    (project.groups ?? [project]).flatMap((each) => dataRows(each, label)),
+  )
+}
+
+function dataRows({ data, standby }: RecordDetail, label: string): readonly string[][] {
   // A path of the host is never deleted, but the data of an absolute bind in a pool are.
   const items = data.filter(
     ({ key, scope }) =>
       scope === 'local' && (label !== 'Deletes' || standby?.epoch || !key.startsWith('path:')),
   )
-  return section(label, [
+  return [
     ...items.flatMap(({ places }) => places.map(({ node, place }) => [node, place])),
     ...(standby?.epoch && standby.node ? [[standby.node, "the standby's copy"]] : []),
-  ])
+  ]
 }
 
 /** Shows a warning, and asks for the project's name unless `--yes` is given. @throws CliError if the user does not agree */

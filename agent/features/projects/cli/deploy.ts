@@ -10,13 +10,8 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
 import { section } from '../../../cli/table.ts'
-import type {
-  DeployAnswer,
-  DeployPlan,
-  DeployRequest,
-  ProjectDetail,
-  ProjectFollowRequest,
-} from '../api/answers.ts'
+import type { ProjectDetail } from '../api/answers.ts'
+import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/deploy/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter, type WatchGoal } from './goals.ts'
 import { groupIn } from './groups.ts'

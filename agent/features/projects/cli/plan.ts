@@ -3,7 +3,7 @@ import { dataName } from '../../../../providers/projects/version.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { section } from '../../../cli/table.ts'
-import type { DeployPlan, Refusal } from '../api/answers.ts'
+import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
 import { placementText, shortDigests } from './words.ts'
 
 type GroupPlan = NonNullable<DeployPlan['groups']>[number]

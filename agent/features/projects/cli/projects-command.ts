@@ -4,7 +4,7 @@ import { nonEmpty } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { about, changing, YES_OPTION } from './about.ts'
+import { about, changing, forGroup, YES_OPTION } from './about.ts'
 import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
 import { CPU_OPTION, JSON_OPTION } from './deploy-command.ts'
@@ -116,7 +116,9 @@ function promoteCommand(io: CliIo): Command {
 }
 
 function scaleCommand(io: CliIo): Command {
-  return changing('scale', 'Change the number of copies.', 'shop 3', 'shop 2..5 --cpu 70')
+  return forGroup(
+    changing('scale', 'Change the number of copies.', 'shop 3', 'shop/web 3', 'shop 2..5 --cpu 70'),
+  )
     .argument('<copies>', 'a number, or a range such as 2..5', copies)
     .option(...CPU_OPTION)
     .action(async (name: string, count: Placement['copies'], options: ScaleOptions) =>
@@ -125,13 +127,16 @@ function scaleCommand(io: CliIo): Command {
 }
 
 function moveCommand(io: CliIo): Command {
-  return changing(
-    'move',
-    'Move a copy to another host. With local data it stops, they are copied and compared, and it starts there; the old host keeps its data. With a standby it stops only to send the last writes, and the old host becomes the standby.',
-    'wiki n2',
-    'shop n3 --from n1',
-    'wiki n2 --existing',
-    'wiki n2 --empty',
+  return forGroup(
+    changing(
+      'move',
+      'Move a copy to another host. With local data it stops, they are copied and compared, and it starts there; the old host keeps its data. With a standby it stops only to send the last writes, and the old host becomes the standby.',
+      'wiki n2',
+      'shop n3 --from n1',
+      'wiki n2 --existing',
+      'wiki n2 --empty',
+      'shop/db n2',
+    ),
   )
     .argument('<to>', 'the new host', nonEmpty)
     .option('--from <node>', 'the host that it leaves, if there are several copies', nonEmpty)
@@ -156,13 +161,13 @@ function stopCommand(io: CliIo): Command {
 }
 
 function startCommand(io: CliIo): Command {
-  return changing('start', 'Start a project that was stopped.', 'shop', 'gitea --without-quorum')
+  return forGroup(changing('start', 'Start a project that was stopped.', 'shop', 'gitea --without-quorum'))
     .option('--without-quorum', 'with a standby: run it on this host although the other hosts are off')
     .option(...YES_OPTION)
     .action(async (name: string, options: AskingOptions & { withoutQuorum?: boolean }) =>
       options.withoutQuorum
         ? (await import('./takeover.ts')).runWithoutQuorum(io, name, options)
-        : (await changes()).runChange(io, name, 'start', options),
+        : (await changes()).runChange(io, name.replace(/\/.*/, ''), 'start', options),
     )
 }
 

@@ -1,6 +1,6 @@
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import type { ProjectDetail } from '../api/answers.ts'
+import type { ProjectDetail, RecordDetail } from '../api/answers.ts'
 import type { RestartAnswer } from '../exec/requests.ts'
 import { call, hostRefusalOf, pathOf } from './calls.ts'
 
@@ -19,18 +19,28 @@ export async function runRestart(
   options: RestartOptions,
 ): Promise<void> {
   const api = await connect(options, io)
-  const nodes =
-    options.node === undefined ? inTurn(await call<ProjectDetail>(api, pathOf(name))) : [options.node]
-  // If no host runs the project, the agent says why.
-  for (const [turn, node] of (nodes.length === 0 ? [undefined] : nodes).entries()) {
-    if (node !== undefined) io.print(`Restarting ${service ?? name} on ${node}`)
-    const response = await api.send(pathOf(name, 'restart'), {
+  const project = await call<ProjectDetail>(api, pathOf(name))
+  const groups = project.groups?.filter(
+    ({ services }) => service === undefined || services.some((each) => each.name === service),
+  )
+  const copies = (groups ?? [{ ...project, label: name }])
+    .flatMap((group) =>
+      inTurn(group).map((node) => ({ record: group.summary.name, label: group.label, node })),
+    )
+    .filter(({ node }) => node === (options.node ?? node))
+  // If there is no such copy, the agent says why.
+  const turns = copies.length === 0 ? [{ record: name, label: name, node: options.node }] : copies
+  for (const [turn, { record, label, node }] of turns.entries()) {
+    if (node !== undefined) io.print(`Restarting ${service ?? label} on ${node}`)
+    const response = await api.send(pathOf(record, 'restart'), {
       method: 'POST',
       json: { service, node },
       timeoutMs: RESTART_MS_MAX,
     })
     if (response.status !== 200) {
-      const rest = nodes.slice(turn + 1)
+      const rest = copies
+        .slice(turn + 1)
+        .map((each) => (groups ? `${each.label} on ${each.node}` : each.node))
       if (rest.length > 0) io.note(`Not restarted: ${rest.join(', ')}. --node restarts a single copy.`)
       throw hostRefusalOf(api, response)
     }
@@ -39,7 +49,7 @@ export async function runRestart(
 }
 
 /** Sick copies come first, so that a healthy one serves meanwhile. Hosts that are down come last, so that they hold up no other. */
-function inTurn({ copies }: ProjectDetail): string[] {
+function inTurn({ copies }: RecordDetail): string[] {
   const rank = (state: string): number => ['ready', 'unreachable'].indexOf(state)
   return copies
     .filter(({ version }) => version !== null)

@@ -6,9 +6,10 @@ import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { printPossiblyStale } from '../../../cli/no-leader.ts'
 import { cell, localTime, renderTable, section } from '../../../cli/table.ts'
-import type { ProjectDetail, ProjectList, ProjectSummary } from '../api/answers.ts'
+import type { ProjectDetail, ProjectList, ProjectSummary, RecordDetail } from '../api/answers.ts'
 import { backupStatusLines } from './backups/status.ts'
 import { call, PROJECTS_PATH, pathOf } from './calls.ts'
+import { serviceMapRows } from './service-map.ts'
 import { placementText, shortDigests } from './words.ts'
 
 /** `projects` and `projects NAME`. */
@@ -60,27 +61,32 @@ function readyText({ ready, hosts, wanted, placement, copies }: ProjectSummary):
 }
 
 function detailLines(project: ProjectDetail): readonly string[] {
-  const { summary, copies, services, data, history, outcomes, urls } = project
+  const { summary, groups, services, data, history, outcomes, urls } = project
   const secrets = (history.find(({ isCurrent }) => isCurrent) ?? history.at(-1))?.secrets ?? []
-  const spares = copies.filter(({ role, state }) => role === 'spare' && state === 'ready')
+  const ofEachGroup = (rowsOf: (part: RecordDetail) => readonly (string | string[])[]) =>
+    groups?.flatMap((group) =>
+      rowsOf(group).map((row, index) => [index === 0 ? group.label : '', row].flat()),
+    ) ?? rowsOf(project)
   const last = outcomes.at(-1)
   return [
     ...section('Project', [
       summary.version === null ? summary.name : `${summary.name}, version ${summary.version}`,
     ]),
     ...section('State', [`${summary.state}: ${summary.text}`]),
-    ...section('Wanted', [placementText(summary.placement)]),
-    ...section('Standby', standbyLines(project)),
+    ...section('Runs', serviceMapRows(project)),
+    ...section(
+      'Wanted',
+      groups?.map((each) => [
+        each.services.map(({ name }) => name).join(', ') || each.label,
+        placementText(each.summary.placement),
+      ]) ?? [placementText(summary.placement)],
+    ),
+    ...section('Standby', ofEachGroup(standbyLines)),
     ...section('Backups', backupLines(project)),
     ...section('Follows', followsLines(project)),
     ...section('URL', urls),
-    ...section(
-      'Copies',
-      copies
-        .filter((copy) => !spares.includes(copy))
-        .map(({ node, role, state, text }) => [node, role === 'copy' ? state : role, shortDigests(text)]),
-    ),
-    ...section('Spares', spares.length === 0 ? [] : [spares.map(({ node }) => node).join(', ')]),
+    ...section('Copies', ofEachGroup(copyRows)),
+    ...section('Spares', ofEachGroup(spareLines)),
     ...section(
       'Services',
       services.map(({ name, image, stopsFirst, isJob }) => [
@@ -106,7 +112,22 @@ function detailLines(project: ProjectDetail): readonly string[] {
   ]
 }
 
-function standbyLines({ standby }: ProjectDetail): readonly string[] {
+function copyRows({ copies }: RecordDetail): readonly string[][] {
+  return copies
+    .filter((copy) => !isReadySpare(copy))
+    .map(({ node, role, state, text }) => [node, role === 'copy' ? state : role, shortDigests(text)])
+}
+
+function spareLines({ copies }: RecordDetail): readonly string[] {
+  const nodes = copies.filter(isReadySpare).map(({ node }) => node)
+  return nodes.length === 0 ? [] : [nodes.join(', ')]
+}
+
+function isReadySpare({ role, state }: RecordDetail['copies'][number]): boolean {
+  return role === 'spare' && state === 'ready'
+}
+
+function standbyLines({ standby }: RecordDetail): readonly string[] {
   if (standby === undefined) return []
   const { state, text, ageMs, pauseMs, receivedBytes, space } = standby
   const figures = [

@@ -9,6 +9,7 @@ import type { ProjectDetail } from '../api/answers.ts'
 import type { DataSnapshotList } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { type AskingOptions, runChange, warnAndConfirm } from './changes.ts'
+import { resolveGroup } from './groups.ts'
 import { show } from './show.ts'
 import { SNAPSHOT_KINDS } from './words.ts'
 
@@ -17,7 +18,8 @@ export interface DataSnapshotsOptions extends ClientOptions {
 }
 
 /** `projects snapshots`. */
-export async function runSnapshots(io: CliIo, name: string, options: DataSnapshotsOptions): Promise<void> {
+export async function runSnapshots(io: CliIo, address: string, options: DataSnapshotsOptions): Promise<void> {
+  const name = await resolveGroup(io, options, address, 'with-standby')
   const { delete: id } = options
   if (id === undefined) return show(io, options, pathOf(name, 'snapshots'), listLines)
   // The id becomes part of a URL, where ".." would address the project itself.

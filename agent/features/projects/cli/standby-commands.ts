@@ -1,16 +1,19 @@
 import type { Command } from 'commander'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { about, changing, YES_OPTION } from './about.ts'
+import { about, changing, forGroup, YES_OPTION } from './about.ts'
 import type { AskingOptions } from './changes.ts'
 import { JSON_OPTION } from './deploy-command.ts'
 import type { DataSnapshotsOptions } from './snapshots.ts'
 
 export function takeoverCommand(io: CliIo): Command {
-  return changing(
-    'takeover',
-    'Start a project on its standby after its host has died. Writes since the last copy are missing there. While both hosts are up, use `move`, which loses nothing.',
-    'gitea',
+  return forGroup(
+    changing(
+      'takeover',
+      'Start a project on its standby after its host has died. Writes since the last copy are missing there. While both hosts are up, use `move`, which loses nothing.',
+      'gitea',
+      'shop/db',
+    ),
   )
     .option(...YES_OPTION)
     .action(async (name: string, options: AskingOptions) =>
@@ -19,11 +22,13 @@ export function takeoverCommand(io: CliIo): Command {
 }
 
 export function snapshotsCommand(io: CliIo): Command {
-  return about(
-    'snapshots',
-    'List the snapshots of the data of a project with a standby.',
-    'gitea',
-    'gitea --delete 1-20260131T120000000Z-v3-unsent',
+  return forGroup(
+    about(
+      'snapshots',
+      'List the snapshots of the data of a project with a standby.',
+      'gitea',
+      'gitea --delete 1-20260131T120000000Z-v3-unsent',
+    ),
   )
     .option('--delete <id>', 'delete this snapshot for good', nonEmpty)
     .option(...JSON_OPTION)

@@ -7,40 +7,43 @@ import type { StandbyDetail } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { type AskingOptions, warnAndConfirm } from './changes.ts'
 import { moveGoal } from './goals.ts'
+import { resolveGroup } from './groups.ts'
 import { watchChange } from './watch.ts'
 
 /** `projects takeover`. */
-export async function runTakeover(io: CliIo, name: string, options: AskingOptions): Promise<void> {
+export async function runTakeover(io: CliIo, address: string, options: AskingOptions): Promise<void> {
+  const name = await resolveGroup(io, options, address, 'with-standby')
   const api = await connect(options, io)
   const { standby, mayBeStale } = await call<ProjectDetail>(api, pathOf(name))
   if (mayBeStale && standby?.node) {
-    io.note([ageLine(standby), ...quorumLines(name, standby)])
+    io.note([ageLine(standby), ...quorumLines(address, standby)])
     throw new CliError('CLI_FAILED', 'a takeover needs a quorum, and this node has none; nothing has changed')
   }
   const post = (dryRun: boolean): Promise<ProjectDetail> =>
     call(api, pathOf(name, 'takeover'), { method: 'POST', json: { dryRun } })
   const { move } = await post(true)
-  await warnAndConfirm(io, name, options, [
+  await warnAndConfirm(io, address, options, [
     ...(standby ? [ageLine(standby)] : []),
-    `${name} starts on ${move?.to} without the writes that ${move?.from} has accepted since. Those are kept aside on ${move?.from}, and never merged.`,
+    `${address} starts on ${move?.to} without the writes that ${move?.from} has accepted since. Those are kept aside on ${move?.from}, and never merged.`,
     // A holder that answers is stopped first.
     ...(move?.step === 'stopping'
       ? []
-      : [`Make sure that ${move?.from} is off. If it is only cut off, ${name} may run twice.`]),
+      : [`Make sure that ${move?.from} is off. If it is only cut off, ${address} may run twice.`]),
   ])
   const project = await post(false)
   await watchChange(io, api, project, moveGoal(project.move?.id ?? ''), options)
 }
 
 /** `projects start --without-quorum`. No host can report without a quorum, so there is nothing to watch. */
-export async function runWithoutQuorum(io: CliIo, name: string, options: AskingOptions): Promise<void> {
+export async function runWithoutQuorum(io: CliIo, address: string, options: AskingOptions): Promise<void> {
+  const name = await resolveGroup(io, options, address, 'with-standby')
   const api = await connect(options, io)
   const { standby, mayBeStale } = await call<ProjectDetail>(api, pathOf(name))
   if (!mayBeStale) throw new CliError('CLI_FAILED', 'this node has a quorum; leave out --without-quorum')
   if (standby === undefined)
     throw new CliError('CLI_FAILED', `"${name}" has no standby; bring the other hosts back`)
   const { holder, node } = standby
-  await warnAndConfirm(io, name, options, [
+  await warnAndConfirm(io, address, options, [
     `${holder} cannot tell whether ${node ?? 'another host'} has taken over. Go ahead only if that host is off.`,
     `If it has taken over, ${name} runs twice, and all that is written on ${holder} is set aside when the hosts meet again.`,
   ])

@@ -7,7 +7,7 @@ import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cl
 import { candidates, isAmong, spread } from '../../../../providers/projects/schedule/eligibility.ts'
 import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
 import { abridged } from '../../../../runtime/text.ts'
-import type { DeployPlan, Refusal } from '../api/answers.ts'
+import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
 import { placeName } from '../api/detail.ts'
 import type { DeployInquiry } from './inquiry.ts'
 

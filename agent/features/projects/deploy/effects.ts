@@ -6,7 +6,7 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { DataItem, ServiceShape, Version } from '../../../../providers/projects/version.ts'
-import type { DeployPlan } from '../api/answers.ts'
+import type { DeployPlan } from '../api/deploy/answers.ts'
 import { placeName } from '../api/detail.ts'
 import { declaredVolumes, knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
@@ -51,7 +51,7 @@ export function serviceEffects(
         other ? `keeps running; it is replaced only if "${other}" gets another address` : 'keeps running',
       )
     }
-    const obstacle = stopsFirst ?? (isOnce ? 'the project runs only once' : null)
+    const obstacle = stopsFirst ?? (isOnce ? `${subjectOf(version)} runs only once` : null)
     if (obstacle === null)
       return effect('side-by-side', `${why}; the new container gets healthy before the old one stops`)
     const others = hosts.length > 1 ? ', on one host after the other' : ''
@@ -136,7 +136,7 @@ export function dataEffects(
       : `begins empty on ${node}`
   }
   const textOf = (item: DataItem): string => {
-    if (item.scope === 'shared') return 'is declared the same on all hosts, so the project may move'
+    if (item.scope === 'shared') return `is declared the same on all hosts, so ${subjectOf(version)} may move`
     if (item.scope === 'disposable') return 'is declared disposable, so it begins empty on another host'
     const service = serviceOf(item.key)
     const isOfImage = service !== '' && !version.shape.data.some(({ key }) => key === item.key)
@@ -145,8 +145,15 @@ export function dataEffects(
     const places = hosts.map((node) => onHost(node, item)).join(', ')
     const origin = `is a VOLUME of the image of "${service}"${others.includes(item.key) ? ' so far' : ''}, and `
     const tie =
-      hosts.length > 1 ? 'each copy has its own, and stays with its host' : 'the project stays with that host'
+      hosts.length > 1
+        ? 'each copy has its own, and stays with its host'
+        : `${subjectOf(version)} stays with that host`
     return `${isOfImage ? origin : ''}${places}; ${next.standby?.isWanted ? 'the standby keeps a copy' : tie}`
   }
   return items.map((item) => ({ key: item.key, scope: item.scope, text: textOf(item) }))
+}
+
+/** Returns what a plan calls the services that are placed together. */
+export function subjectOf({ shape }: DeployChange['version']): string {
+  return shape.split === undefined ? 'the project' : 'the group'
 }

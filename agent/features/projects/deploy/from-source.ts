@@ -3,8 +3,8 @@ import { collect } from '../../../../providers/projects/spec/collect.ts'
 import { offered } from '../../../../providers/projects/spec/environment.ts'
 import type { CallerEnvironment } from '../../../../providers/projects/version.ts'
 import type { Revision, Source } from '../../../../providers/sources/source.ts'
-import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { DeployRequest } from '../api/deploy/answers.ts'
 
 /** The revision that a deploy takes its files from, and how the project is to follow the later ones. */
 export interface FromSource extends Pick<FollowedSource, 'path' | 'files' | 'strategy'> {

@@ -50,7 +50,7 @@ export function dataRemarks(
     message: `no host has the image of ${abridged(unseen, NAMED_MAX)} yet, so this plan cannot show its VOLUMEs`,
     remedy: before
       ? 'the host refuses the version if a VOLUME with data has moved or gone'
-      : `each VOLUME counts as data, and ${next.standby ? 'is copied to the standby' : 'ties the project to its host'}`,
+      : `each VOLUME counts as data, and ${next.standby ? 'is copied to the standby' : `ties the ${version.shape.split ? 'group' : 'project'} to its host`}`,
   }
   return {
     refusals: [

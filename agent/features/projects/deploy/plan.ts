@@ -10,8 +10,8 @@ import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { packed } from '../../../../providers/projects/spec/bounds.ts'
 import { notesOnChecks } from '../../../../providers/projects/spec/health.ts'
 import { sealedNamesOf } from '../../../../providers/projects/store.ts'
-import type { DeployPlan, Refusal } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
 import { backupGapOf } from '../findings/rules/backups.ts'
 import {
   type PlanRemarks,
@@ -160,7 +160,7 @@ function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluste
     ),
     next.placement.isOnce &&
       change.version.shape.data.length > 0 &&
-      `with --once a container is started again after \`docker stop\`, so for a backup by another program use \`constellation projects stop ${next.name}\``,
+      `with --once a container is started again after \`docker stop\`, so for a backup by another program use \`constellation projects stop ${next.partOf ?? next.name}\``,
     old?.wanted === 'stopped' && 'the project is stopped, and this starts it',
     old?.follows !== undefined &&
       old.follows.source !== next.follows?.source &&

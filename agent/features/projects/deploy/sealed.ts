@@ -3,7 +3,7 @@ import { isRemoved, liveVersions } from '../../../../providers/projects/record.t
 import { SEALED, sealedNamesOf } from '../../../../providers/projects/store.ts'
 import type { Clock } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'
-import type { Refusal } from '../api/answers.ts'
+import type { Refusal } from '../api/deploy/answers.ts'
 import { commit, type ProjectRecords } from './records.ts'
 
 /** All bundles and secrets together, compressed. Each node holds them in memory. */

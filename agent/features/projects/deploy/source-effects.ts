@@ -5,8 +5,8 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { without } from '../../../../providers/projects/record.ts'
 import { revisionText, withTaken } from '../../../../providers/projects/schedule/following.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
-import type { DeployPlan } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { DeployPlan } from '../api/deploy/answers.ts'
 import type { DeployInquiry } from './inquiry.ts'
 
 /** What the history says about a version. */

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto'
 import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { StandbyOrder } from '../../../../providers/projects/schedule/standby/wish.ts'
-import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { DeployRequest } from '../api/deploy/answers.ts'
 
 /** The standby flags of a deploy, with what the hosts have answered. */
 export interface StandbyInquiry extends StandbyOrder {

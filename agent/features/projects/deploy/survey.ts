@@ -3,8 +3,8 @@ import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved } from '../../../../providers/projects/record.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
-import type { DeployRequest } from '../api/answers.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { DeployRequest } from '../api/deploy/answers.ts'
 
 /** Asks the hosts which data they have for a record. Returns null if the record says that itself, or nothing is to be found. */
 export async function surveyFor(

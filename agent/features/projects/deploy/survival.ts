@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { poolBytesFor } from '../../../../providers/pools/pool.ts'
+import { addressOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
@@ -8,7 +9,7 @@ import { isAutomatic } from '../../../../providers/projects/schedule/standby/tak
 import { ROUND_MS, type Standby } from '../../../../providers/projects/standby.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import type { SurvivalPlan } from '../api/standby-answers.ts'
-import type { DeployChange } from './effects.ts'
+import { type DeployChange, subjectOf } from './effects.ts'
 import { knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
 
@@ -41,17 +42,17 @@ export function survivalOf(
   return items.length === 0 ? null : { ...withoutLocalData(next, cluster), node: null, isChanged }
 }
 
-function tiedLines({ next, hosts }: DeployChange): string[] {
+function tiedLines({ next, hosts, version }: DeployChange): string[] {
   if (hosts.length > 1)
     return [
       'no; each copy has its own data, which no other host has. --standby protects a project with one copy',
     ]
-  const verdict = `no; if ${hosts[0] ?? 'its host'} dies, the project is down until that host returns`
+  const verdict = `no; if ${hosts[0] ?? 'its host'} dies, ${subjectOf(version)} is down until that host returns`
   if (next.standby === undefined)
     return [`${verdict}. --standby keeps a copy on a second host, which takes over`]
   return [
     verdict,
-    'the project stops briefly while its data are copied out of the pool',
+    `${subjectOf(version)} stops briefly while its data are copied out of the pool`,
     'the pools on all hosts are then deleted, with all snapshots',
     ...next.standby.includes.map(
       (path) =>
@@ -76,7 +77,7 @@ function withoutLocalData(project: Project, cluster: Cluster): SurvivalVerdict {
 
 function withStandby(
   { standby: { dataBytes } }: DeployInquiry,
-  { old, next, hosts }: DeployChange,
+  { old, next, hosts, version }: DeployChange,
   standby: Standby,
   cluster: Cluster,
 ): SurvivalVerdict {
@@ -87,7 +88,7 @@ function withStandby(
   const lines = [
     isAuto
       ? `yes; ${takes} by itself`
-      : `by hand; ${takes} when you run \`constellation projects takeover ${next.name}\``,
+      : `by hand; ${takes} when you run \`constellation projects takeover ${addressOf(next)}\``,
     !isAuto &&
       standby.takeover === 'auto' &&
       'a third agent, even without Docker, makes the takeover automatic',
@@ -95,10 +96,10 @@ function withStandby(
     `the data and their snapshots take disk space on both hosts${size}`,
     'database commits are slower, and the containers pause briefly for each snapshot',
     isAuto
-      ? 'the project stops while its host has no quorum; --takeover manual avoids that'
-      : 'the project keeps running without a quorum',
+      ? `${subjectOf(version)} stops while its host has no quorum; --takeover manual avoids that`
+      : `${subjectOf(version)} keeps running without a quorum`,
     !isPooled(next) &&
-      'the project stops briefly while its data are copied into a btrfs pool; the old volumes and folders stay, and are no longer written',
+      `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the old volumes and folders stay, and are no longer written`,
     ...included.map(
       (path) => `${JSON.stringify(path)} is kept in the pool, and that path of the host is no longer written`,
     ),

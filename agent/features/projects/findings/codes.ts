@@ -166,6 +166,15 @@ export const PROJECT_CODES = {
     remedy:
       '`constellation projects NAME` says what is wrong, and `sudo constellation projects logs NAME` what the containers print.',
   },
+  'project-dependency-failing': {
+    check: 'projects',
+    severity: 'fail',
+    afterMs: 10_000,
+    dependsOn: STALE,
+    meaning:
+      'Copies of a group are unhealthy or wait, while a service that they need in another group does not serve. It takes the place of `project-copy-sick` for them, and is a warning while one of them serves.',
+    remedy: 'Repair the service that is needed. `constellation projects NAME` says what is wrong with it.',
+  },
   'project-version-failed': {
     check: 'projects',
     severity: 'warn',

@@ -38,8 +38,10 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
         return projectFindingsModule().projectFindings(project, cluster, source?.revisions.at(-1))
       })
     },
-    summaries: () =>
-      projects.values.size === 0 ? [] : [ok('projects', counted(projects.values.size, 'project'))],
+    summaries: () => {
+      const { size } = new Set(projects.values.values().map(({ name, partOf }) => partOf ?? name))
+      return size === 0 ? [] : [ok('projects', counted(size, 'project'))]
+    },
     onChange: (listener) => store.onChange(listener),
   })
   host.findings.add({

@@ -1,3 +1,4 @@
+import { projectOf } from '../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -7,10 +8,14 @@ import type { Revision } from '../../../../providers/sources/source.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
 import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
+import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision } from './rules/following.ts'
+import { aboutGroup, failingDependency } from './rules/groups.ts'
 import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
 import { withNames } from './rules/with-names.ts'
+
+type Rule = (facts: ProjectFacts) => readonly Finding[]
 
 /** What is wrong with one project. What a user has asked for is no finding. @param revision the current one of the source that it follows */
 export function projectFindings(project: Project, cluster: Cluster, revision?: Revision): readonly Finding[] {
@@ -27,13 +32,20 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
   const shouldRun = isWanted && (project.current !== null || project.rollout !== null)
   // Without the files every copy has the same trouble, which one finding tells.
   const hasFiles = whyUnreadable(project, project.current, cluster) === null
+  const dependency = shouldRun && hasFiles ? failingDependency(facts) : []
+  const isSymptom = ({ code }: Finding): boolean => dependency.length > 0 && code === 'project-copy-sick'
+  const ofGroup = (...rules: readonly Rule[]): readonly Finding[] =>
+    rules.flatMap((rule) => rule(facts)).map((each) => aboutGroup(each, project))
+  // Files, versions and rollouts are the same in all groups, so only the main one tells of them.
+  const ofProject = (rule: Rule): readonly Finding[] => (project.partOf === undefined ? rule(facts) : [])
   return [
-    missingFiles,
-    ...(shouldRun ? [awayHosts, missingCopies, waitingTakeover, unprotected, standbyInSameZone] : []),
-    ...(shouldRun && hasFiles ? [troubledCopies] : []),
-    ...(isWanted && !isTold ? [failedVersion] : []),
-    () => behind,
-    troubledPools,
-    ...[stuckRemoval, stuckMove, stuckRollout],
-  ].flatMap((rule) => rule(facts).map((each) => withNames(each, project.name)))
+    ...ofProject(missingFiles),
+    ...(shouldRun ? ofGroup(awayHosts, missingCopies, waitingTakeover, unprotected, standbyInSameZone) : []),
+    ...dependency,
+    ...(shouldRun && hasFiles ? ofGroup(troubledCopies).filter((each) => !isSymptom(each)) : []),
+    ...(isWanted && !isTold ? ofProject(failedVersion) : []),
+    ...behind,
+    ...ofGroup(troubledPools, stuckRemoval, stuckMove),
+    ...ofProject(stuckRollout),
+  ].map((each) => withNames(each, projectOf(project)))
 }

@@ -167,7 +167,12 @@ export function setUpRunning(
 
 /** Names what plain Compose does to deployed projects. It looks at each change, because such containers may last only a moment. */
 function watchPlainCompose({ node, clock, findings }: Host, store: ProjectStore, source: DockerSource): void {
-  const plain = new PlainCompose(node, (name) => store.projects.values.get(name))
+  const plain = new PlainCompose(node, (name) => {
+    const record = store.projects.values.get(name)
+    // Plain Compose uses the project's name, also on a host that runs only another group.
+    const others = [...store.projects.values.values()].filter(({ partOf }) => partOf === name)
+    return record && { ...record, assignments: [record, ...others].flatMap((each) => each.assignments) }
+  })
   const find = (): Finding[] =>
     plain.look(
       source.fates().map(({ translation }) => translation.container),

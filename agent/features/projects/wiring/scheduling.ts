@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { type HeldLease, whileHeld } from '../../../../consensus/client.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { eventsBetween } from '../../../../providers/projects/schedule/changes.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { Loop } from '../../../../runtime/loop.ts'
@@ -17,6 +16,10 @@ const schedulerModule = onFirstUse<typeof import('../../../../providers/projects
 const switchingModule = onFirstUse<
   typeof import('../../../../providers/projects/schedule/standby/switching.ts')
 >(import.meta, '../../../../providers/projects/schedule/standby/switching.ts')
+const changesModule = onFirstUse<typeof import('../../../../providers/projects/schedule/changes.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/changes.ts',
+)
 const placingModule = onFirstUse<typeof import('../../../../providers/projects/schedule/placing.ts')>(
   import.meta,
   '../../../../providers/projects/schedule/placing.ts',
@@ -54,13 +57,12 @@ export function setUpScheduling(
   host.views.leavingProjects = (node) => {
     if (store.projects.values.size === 0) return []
     const cluster = view.now()
-    return cluster.projects
-      .filter(
-        (project) =>
-          placingModule().isLeaving(project, node, cluster) ||
-          switchingModule().isSwitchingFrom(project, node, cluster),
-      )
-      .map(({ name }) => name)
+    const leaving = cluster.projects.filter(
+      (project) =>
+        placingModule().isLeaving(project, node, cluster) ||
+        switchingModule().isSwitchingFrom(project, node, cluster),
+    )
+    return [...new Set(leaving.map(({ name, partOf }) => partOf ?? name))]
   }
   // A cluster that has never had a project gets no lease for them.
   const stopWaiting = store.onChange(() => {
@@ -124,8 +126,8 @@ function announceChanges({ events, readiness }: Host, store: ProjectStore): void
     if (!readiness.ready()) return
     for (const project of new Set([...before.keys(), ...known.keys()])) {
       const [old = null, now = null] = [before.get(project), known.get(project)]
-      for (const { type, text } of old === now ? [] : eventsBetween(old, now))
-        events.add(type, { project, text })
+      for (const { type, text } of old === now ? [] : changesModule().eventsBetween(old, now))
+        events.add(type, { project: (now ?? old)?.partOf ?? project, text })
     }
   })
 }

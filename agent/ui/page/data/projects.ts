@@ -1,6 +1,7 @@
 import type { Placement } from '../../../../providers/projects/project.ts'
 import { dataName } from '../../../../providers/projects/version.ts'
-import type { DeployPlan, SecretList } from '../../../features/projects/api/answers.ts'
+import type { SecretList } from '../../../features/projects/api/answers.ts'
+import type { DeployPlan } from '../../../features/projects/api/deploy/answers.ts'
 import type { Api } from './api.ts'
 import { clock, counted, joined, listed, type StatusLabel } from './words.ts'
 
@@ -26,6 +27,11 @@ const TONES: Readonly<Record<string, StatusLabel['tone']>> = {
 
 export function standingOf(state: string): StatusLabel {
   return { tone: TONES[state] ?? 'off', word: state.replace('-', ' ') }
+}
+
+/** A standby waits only while its project is down. */
+export function standbyStandingOf(state: string): StatusLabel {
+  return state === 'waiting' ? { tone: 'bad', word: state } : standingOf(state)
 }
 
 /** Such as "2 to 5 copies on any host · scales at 70 % CPU". */
@@ -66,15 +72,25 @@ function hostsOf(words: readonly string[]): Placement['on'] {
 }
 
 /** One line for each thing that a deploy will do. */
-export function planLines({ services, images, data, survival, backup, notes }: DeployPlan): string[] {
+export function planLines(plan: DeployPlan): string[] {
+  const { services, images, data, groups, notes } = plan
   return [
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
     ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),
+    ...(groups?.flatMap((group) => [
+      `${listed(group.services)} on ${listed(group.hosts)}:`,
+      ...[...group.reasons, ...protectionLines(group)].map((line) => `  ${line}`),
+    ]) ?? protectionLines(plan)),
+    ...notes.map(remarkText),
+  ]
+}
+
+function protectionLines({ survival, backup }: Pick<DeployPlan, 'survival' | 'backup'>): string[] {
+  return [
     ...(survival?.lines ?? []).map((line, index) =>
       index === 0 ? `Survives its host: ${line}` : `  ${line}`,
     ),
     ...(backup === undefined ? [] : [`Backup: ${backup}`]),
-    ...notes.map(remarkText),
   ]
 }
 

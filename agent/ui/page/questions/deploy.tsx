@@ -1,4 +1,4 @@
-import type { DeployPlan } from '../../../features/projects/api/answers.ts'
+import type { DeployPlan } from '../../../features/projects/api/deploy/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
 import { placementOf, planLines, remarkText } from '../data/projects.ts'
@@ -71,7 +71,7 @@ export function deploy(api: Api, name = ''): Question {
 function confirm(api: Api, project: string, request: object, plan: DeployPlan): Question {
   return {
     title: `Deploy version ${plan.version} of ${project}?`,
-    says: `It will run on ${listed(plan.hosts)}.`,
+    says: `It will run on ${listed([...new Set((plan.groups ?? [plan]).flatMap(({ hosts }) => hosts))])}.`,
     verb: 'Deploy',
     fields: <pre>{planLines(plan).join('\n')}</pre>,
     async run() {

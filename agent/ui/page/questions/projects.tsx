@@ -1,4 +1,4 @@
-import type { ProjectDetail, ProjectSummary } from '../../../features/projects/api/answers.ts'
+import type { ProjectDetail, ProjectSummary, RecordDetail } from '../../../features/projects/api/answers.ts'
 import type { BackupTaskStatus } from '../../../features/projects/api/backups/answers.ts'
 import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
@@ -39,9 +39,13 @@ export function rollBack(api: Api, name: string, to?: number): Question {
   }
 }
 
-export function scale(api: Api, { name, placement: { copies, cpu } }: ProjectSummary): Question {
+export function scale(
+  api: Api,
+  { name, placement: { copies, cpu } }: ProjectSummary,
+  shown = name,
+): Question {
   return {
-    title: `Scale ${name}`,
+    title: `Scale ${shown}`,
     says: 'Each copy runs on a host of its own. With a range such as 2..5, their load decides.',
     verb: 'Scale',
     fields: (
@@ -58,20 +62,21 @@ export function scale(api: Api, { name, placement: { copies, cpu } }: ProjectSum
       const placement = placementOf('', field('copies'))
       const isRange = placement.copies?.min !== placement.copies?.max
       await post(api, name, 'scale', { ...placement, cpu: (isRange && Number(field('cpu'))) || null })
-      return `${name} is being scaled.`
+      return `${shown} is being scaled.`
     },
   }
 }
 
 export function move(
   api: Api,
-  { summary, data, standby }: ProjectDetail,
+  { summary, data, standby }: RecordDetail,
   from: string,
   hosts: readonly string[],
+  shown = summary.name,
 ): Question {
   const hasData = data.some(({ scope }) => scope === 'local')
   return {
-    title: `Move ${summary.name} from ${from}?`,
+    title: `Move ${shown} from ${from}?`,
     says: standby
       ? 'It stops briefly to send its last writes, and starts on the other host. Nothing is lost.'
       : hasData
@@ -90,7 +95,7 @@ export function move(
       </Field>
     ),
     run: (field) =>
-      post(api, summary.name, 'move', { from, to: field('to') }).then(() => `${summary.name} is moving.`),
+      post(api, summary.name, 'move', { from, to: field('to') }).then(() => `${shown} is moving.`),
   }
 }
 

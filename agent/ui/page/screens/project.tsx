@@ -1,19 +1,20 @@
-import type { VNode } from 'preact'
+import { Fragment, type VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { dataName } from '../../../../providers/projects/version.ts'
-import { lasting } from '../../../../runtime/words.ts'
 import type { ProjectDetail, ProjectList } from '../../../features/projects/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
-import { placementText, readLogs, standingOf } from '../data/projects.ts'
+import { readLogs, standingOf } from '../data/projects.ts'
 import { joined } from '../data/words.ts'
 import { Backups } from '../parts/backups.tsx'
+import { Copies, Standby } from '../parts/copies.tsx'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Facts, Head, Section, Table } from '../parts/layout.tsx'
-import { Named, Prose, State, Time } from '../parts/text.tsx'
+import { ServiceDiagram } from '../parts/service-map.tsx'
+import { Prose, State, Time } from '../parts/text.tsx'
 import { deploy } from '../questions/deploy.tsx'
-import { move, projectOrder, remove, rollBack, scale } from '../questions/projects.tsx'
+import { projectOrder, remove, rollBack, scale } from '../questions/projects.tsx'
 import { STALE } from './projects.tsx'
 
 /** Each read of the logs asks all hosts. */
@@ -32,8 +33,13 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
       <Await loaded={loaded}>
         {(project) => (
           <>
-            <Copies project={project} hosts={hosts} />
-            <Standby project={project} />
+            <ServiceDiagram project={project} />
+            {(project.groups ?? [{ ...project, label: undefined }]).map((each) => (
+              <Fragment key={each.summary.name}>
+                <Copies project={each} group={each.label && `${name}/${each.label}`} hosts={hosts} />
+                <Standby project={each} group={each.label && `${name}/${each.label}`} />
+              </Fragment>
+            ))}
             <Sources project={project} />
             {project.data.length > 0 && <Data project={project} />}
             <Backups project={project} />
@@ -67,66 +73,10 @@ function Actions({ project }: Props): VNode {
       )}
       {rollout !== null && <Action label="Roll back" ask={(api) => rollBack(api, name)} />}
       <Action label="Update" ask={(api) => deploy(api, name)} />
-      <Action label="Scale" ask={(api) => scale(api, summary)} />
+      {project.groups === undefined && <Action label="Scale" ask={(api) => scale(api, summary)} />}
       <Action label={verb} ask={(api) => projectOrder(api, verb, name)} />
       <Action label="Remove" ask={(api) => remove(api, project)} />
     </>
-  )
-}
-
-function Copies({ project, hosts }: Props & { readonly hosts: readonly string[] }): VNode {
-  const { summary, copies } = project
-  const canMove = hosts.some((host) => !summary.hosts.includes(host))
-  return (
-    <Section title="Copies" note={placementText(summary.placement)}>
-      <Table
-        kind="states"
-        columns={['Host', 'State', 'Details', 'Action']}
-        rows={copies}
-        empty="No host has it."
-      >
-        {({ node, role, state, text }) => (
-          <tr key={node}>
-            <th scope="row">
-              <Named kind="hosts" name={node} />
-            </th>
-            <td>
-              <State of={standingOf(role === 'copy' ? state : role)} />
-            </td>
-            <td>
-              <Prose text={text} />
-            </td>
-            <td class="end">
-              {role === 'copy' && canMove && (
-                <Action label="Move" about={`from ${node}`} ask={(api) => move(api, project, node, hosts)} />
-              )}
-            </td>
-          </tr>
-        )}
-      </Table>
-    </Section>
-  )
-}
-
-function Standby({ project: { standby } }: Props): VNode | null {
-  if (standby === undefined) return null
-  return (
-    <Section title="Standby" note={`The data are on ${standby.holder}`}>
-      <Table kind="states" columns={['Host', 'State', 'Details']} rows={[standby]}>
-        {({ node, state, text, ageMs }) => (
-          <tr>
-            <th scope="row">{node === null ? 'none' : <Named kind="hosts" name={node} />}</th>
-            <td>
-              <State of={state === 'waiting' ? { tone: 'bad', word: state } : standingOf(state)} />
-            </td>
-            <td>
-              <Prose text={text} />
-              {ageMs !== null && <small>The copy is {lasting(ageMs)} old</small>}
-            </td>
-          </tr>
-        )}
-      </Table>
-    </Section>
   )
 }
 
@@ -175,7 +125,11 @@ function Data({ project }: Props): VNode {
     <Section
       title="Data"
       note={
-        project.standby ? 'Local data are copied to the standby' : 'Local data keep a project on their host'
+        project.groups
+          ? 'Local data stay with their group'
+          : project.standby
+            ? 'Local data are copied to the standby'
+            : 'Local data keep a project on their host'
       }
     >
       <Facts facts={facts} />

@@ -57,7 +57,11 @@ function Projects({ projects, hosts }: ProjectList): VNode {
             </td>
             <td>
               <Prose text={row.text} />
-              <small>{placementText(row.placement)}</small>
+              <small>
+                {row.copies === undefined
+                  ? placementText(row.placement)
+                  : `Its groups have ${counted(row.copies, 'copy', 'copies')}`}
+              </small>
             </td>
           </tr>
         )}

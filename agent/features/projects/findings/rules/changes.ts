@@ -1,9 +1,11 @@
+import { summaryOfGroups } from '../../../../../providers/projects/groups/summary.ts'
 import { isPooled } from '../../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions, versionOf } from '../../../../../providers/projects/record.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
+import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { POOL_MOVE_NAMES } from '../../../../../providers/projects/standby.ts'
 import { failureIn } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
@@ -77,17 +79,19 @@ export function stuckMove(facts: ProjectFacts): readonly Finding[] {
 
 /** A step of a rollout that takes too long, or a version that seems forgotten. */
 export function stuckRollout(facts: ProjectFacts): readonly Finding[] {
-  const { project, summary, cluster } = facts
+  const { project, cluster } = facts
   const { name, rollout } = project
   if (rollout === null) return []
   const { to, step, sinceMs } = rollout
   const ms = cluster.nowMs - sinceMs
-  const eachHostMs = Math.max(1, summary.wanted) * startingMs(project)
+  const groups = [project, ...cluster.projects.filter(({ partOf }) => partOf === name)]
+  const summary = summaryOfGroups(groups, (each) => summaryOf(each, cluster))
+  const eachHostMs = Math.max(1, summary.wanted) * Math.max(...groups.map(startingMs))
   if (ms < { waiting: DAY_MS, preparing: STEP_MS, updating: eachHostMs, 'rolling-back': eachHostMs }[step])
     return []
   const what = `version ${to} of the project "${name}" has been ${step.replace('-', ' ')} for ${lasting(ms)}`
   if (step === 'waiting') return [finding('project-unpromoted', { node: null, subject: name, seen: what })]
-  return [stuck(facts, what, step === 'rolling-back' ? null : 'rollback NAME')]
+  return [stuck({ ...facts, summary }, what, step === 'rolling-back' ? null : 'rollback NAME')]
 }
 
 function stuck({ project, summary }: ProjectFacts, what: string, givingUp: string | null): Finding {

@@ -5,7 +5,7 @@ import {
   type DeployPlan,
   DeployRefusal,
   type DeployRequest,
-} from '../../../../../agent/features/projects/api/answers.ts'
+} from '../../../../../agent/features/projects/api/deploy/answers.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import type { CopyReport } from '../../../../../providers/projects/report.ts'
 import { assign } from '../../../../../providers/projects/schedule/assigning.ts'

@@ -1,0 +1,198 @@
+import { type Static, Type } from 'typebox'
+import type { Bundle } from '../../../../../providers/projects/version.ts'
+import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
+import { nullable } from '../../../../http/base/schemas.ts'
+import { ProjectDetail } from '../answers.ts'
+import { exactly, flag, Names, PLACEMENT, PlacementSchema, StrategySchema, text, typed } from '../schemas.ts'
+import { StandbyRequest, SurvivalPlan } from '../standby-answers.ts'
+
+/* The bodies of a deploy's request and answer. No answer holds a file, a variable or a secret. */
+
+const Variables = Type.Record(Type.String(), Type.String())
+const Logins = Type.Array(
+  Type.Object(
+    { registry: Type.String(), username: Type.String(), password: Type.String({ maxLength: 16_384 }) },
+    exactly,
+  ),
+  { maxItems: 100 },
+)
+const BundleSchema = typed<Bundle>(
+  Type.Object(
+    {
+      composeFiles: Type.Array(Type.String(), { minItems: 1 }),
+      files: Type.Array(
+        Type.Object(
+          { path: Type.String(), base64: Type.String(), isExecutable: Type.Optional(Type.Literal(true)) },
+          exactly,
+        ),
+      ),
+      variables: Variables,
+      logins: Logins,
+    },
+    exactly,
+  ),
+)
+const PinnedImage = Type.Object(
+  {
+    reference: text('What the hosts run'),
+    digest: Type.Optional(text('Of an image that a registry has')),
+    platforms: Names,
+    origin: Type.Optional(text('The node that has an image that no registry has')),
+  },
+  exactly,
+)
+const Confirmation = Type.Object(
+  { digest: Type.String(), images: Type.Record(Type.String(), PinnedImage) },
+  { ...exactly, description: 'Send it with the same request to deploy this plan, or nothing' },
+)
+
+const Refusal = Type.Object({
+  where: nullable(text('Such as compose.yaml:12')),
+  message: Type.String(),
+  remedy: Type.String(),
+})
+export type Refusal = Static<typeof Refusal>
+
+const DEPLOY_OPTIONS = {
+  placement: Type.Optional(
+    Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
+  ),
+  services: Type.Optional(
+    Type.Record(
+      Type.String(),
+      Type.Partial(
+        Type.Object({ ...PLACEMENT, standby: Type.Union([Type.Boolean(), text('A host')]) }),
+        exactly,
+      ),
+      {
+        maxProperties: 100,
+        description: 'By service. Each of these services gets a group with its own placement',
+      },
+    ),
+  ),
+  ungroup: Type.Optional(flag('Forget which services earlier deploys have placed')),
+  strategy: Type.Optional(StrategySchema),
+  standby: Type.Optional(StandbyRequest),
+  healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
+  dryRun: Type.Optional(flag('Only answer the plan')),
+  confirmation: Type.Optional(Confirmation),
+}
+
+export const DeployRequest = Type.Object(
+  {
+    bundle: BundleSchema,
+    filledFolders: Type.Optional(
+      Type.Array(
+        Type.Object(
+          {
+            key: text('Of its data item'),
+            path: Type.Optional(text("On the caller's side")),
+            ...Refusal.properties,
+          },
+          exactly,
+        ),
+        {
+          description:
+            "Folders that are bound writable and have files on the caller's side. Each is refused unless a host has it",
+        },
+      ),
+    ),
+    folder: Type.Optional(
+      Type.String({
+        maxLength: 4096,
+        description: 'Where the files lie on the host of this agent, to find data beside them',
+      }),
+    ),
+    ...DEPLOY_OPTIONS,
+  },
+  exactly,
+)
+export type DeployRequest = Static<typeof DeployRequest>
+
+const PathInSource = (description: string) => Type.String({ minLength: 1, maxLength: 1024, description })
+
+export const ProjectFollowRequest = Type.Object(
+  {
+    source: Type.String({ pattern: SOURCE_NAME.source }),
+    path: Type.Optional(PathInSource('The folder of the project within the source, or its Compose file')),
+    files: Type.Optional(Type.Array(PathInSource('A Compose file, as with -f'), { maxItems: 20 })),
+    variables: Type.Optional(Variables),
+    logins: Type.Optional(Logins),
+    ...DEPLOY_OPTIONS,
+  },
+  {
+    ...exactly,
+    description: 'The variables, the logins and the strategy also count for each later revision',
+  },
+)
+export type ProjectFollowRequest = Static<typeof ProjectFollowRequest>
+
+export const DeployPlan = Type.Object({
+  project: Type.String(),
+  from: nullable(Type.Integer({ description: 'The version that runs' })),
+  version: Type.Integer({ description: 'The version that will run. The same as `from` if its content is' }),
+  changesNothing: Type.Boolean(),
+  placement: PlacementSchema,
+  strategy: StrategySchema,
+  healthyWithinMs: Type.Optional(
+    Type.Integer({ description: 'How long a new container may take to get healthy' }),
+  ),
+  hosts: Type.Array(Type.String(), { description: 'Where copies will run' }),
+  services: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      action: Type.Enum(['start', 'unchanged', 'side-by-side', 'stop-first', 'run', 'remove']),
+      text: text('What happens to it and why, in one line'),
+      downMs: nullable(Type.Integer({ description: 'How long the last update that stopped first took' })),
+    }),
+  ),
+  images: Type.Array(
+    Type.Object({ name: text('As in the file'), reference: Type.String(), text: text('How it was pinned') }),
+  ),
+  data: Type.Array(
+    Type.Object({
+      key: Type.String(),
+      scope: Type.Enum(['local', 'shared', 'disposable']),
+      text: text('Where it is or will be, and whether it ties the project to that host'),
+    }),
+  ),
+  survival: Type.Optional(SurvivalPlan),
+  backup: Type.Optional(Type.String({ description: 'What the backups of its local data lack' })),
+  groups: Type.Optional(
+    Type.Array(
+      Type.Object({
+        name: Type.String(),
+        services: Names,
+        reasons: Type.Array(text('Why its services stay together')),
+        placement: PlacementSchema,
+        hosts: Names,
+        survival: Type.Optional(SurvivalPlan),
+        backup: Type.Optional(Type.String()),
+      }),
+      { description: 'Of a split project. The fields of the same names above are those of the first group' },
+    ),
+  ),
+  adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
+  secrets: Names,
+  sources: Type.Optional(
+    Type.Array(
+      Type.Object({ name: Type.String(), use: Type.Enum(['follows', 'mounts']), text: Type.String() }),
+    ),
+  ),
+  notes: Type.Array(Type.Object({ where: nullable(Type.String()), message: Type.String() })),
+  refusals: Type.Array(Refusal, {
+    description: 'With any, nothing is deployed, and the rest may be incomplete',
+  }),
+  confirmation: nullable(Confirmation),
+})
+export type DeployPlan = Static<typeof DeployPlan>
+
+/** `project` is null after a dry run. */
+export const DeployAnswer = Type.Object({ plan: DeployPlan, project: nullable(ProjectDetail) })
+export type DeployAnswer = Static<typeof DeployAnswer>
+
+export const DeployRefusal = Type.Object({
+  error: Type.Object({ code: Type.String(), message: Type.String() }),
+  plan: DeployPlan,
+})
+export type DeployRefusal = Static<typeof DeployRefusal>

@@ -1,0 +1,47 @@
+import { type TSchema, Type } from 'typebox'
+import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import { nullable } from '../../../http/base/schemas.ts'
+
+/* The parts that the bodies of requests and answers share. */
+
+export const text = (description: string) => Type.String({ description })
+export const flag = (description: string) => Type.Boolean({ description })
+export const exactly = { additionalProperties: false }
+/** A schema for a type that is declared elsewhere. */
+export const typed = <T>(schema: TSchema) => Type.Unsafe<T>(schema)
+export const Names = Type.Array(Type.String())
+export const Time = text('ISO 8601')
+export const VersionNumber = Type.Integer({ minimum: 1 })
+
+const HostsSchema = typed<HostSelector>(
+  Type.Union([
+    Type.Object({ kind: Type.Literal('any') }, exactly),
+    Type.Object(
+      { kind: Type.Literal('nodes'), nodes: Type.Array(Type.String(), { minItems: 1, uniqueItems: true }) },
+      exactly,
+    ),
+    Type.Object(
+      { kind: Type.Literal('meta'), meta: Type.Record(Type.String(), Type.String(), { minProperties: 1 }) },
+      exactly,
+    ),
+  ]),
+)
+const Count = Type.Integer({ minimum: 1, maximum: 100 })
+export const PLACEMENT = {
+  on: HostsSchema,
+  copies: Type.Object({ min: Count, max: Count }, exactly),
+  cpu: nullable(Type.Number({ exclusiveMinimum: 0, description: 'Percent of one core to scale towards' })),
+  isOnce: flag('Two copies must never run at the same time'),
+  failsBack: flag('A copy goes back to a preferred host when that returns'),
+}
+export const PlacementSchema = typed<Placement>(Type.Object(PLACEMENT))
+export const StrategySchema = typed<Strategy>(
+  Type.Union([
+    Type.Object({ kind: Type.Enum(['rolling', 'keep-old']) }, exactly),
+    Type.Object(
+      { kind: Type.Literal('canary'), percent: Type.Integer({ minimum: 1, maximum: 99 }) },
+      exactly,
+    ),
+  ]),
+)
+export const mayBeStale = flag('This node has no leader, so it may have missed changes')

@@ -1,0 +1,83 @@
+import type { VNode } from 'preact'
+import { lasting } from '../../../../runtime/words.ts'
+import type { RecordDetail } from '../../../features/projects/api/answers.ts'
+import { placementText, standbyStandingOf, standingOf } from '../data/projects.ts'
+import { joined } from '../data/words.ts'
+import { move, scale } from '../questions/projects.tsx'
+import { Action } from './dialog.tsx'
+import { Section, Table } from './layout.tsx'
+import { Named, Prose, State } from './text.tsx'
+
+interface Props {
+  readonly project: RecordDetail
+  /** `PROJECT/SERVICE`, if this is one group of a split project. */
+  readonly group: string | undefined
+}
+
+export function Copies({ project, group, hosts }: Props & { readonly hosts: readonly string[] }): VNode {
+  const { summary, copies } = project
+  const canMove = hosts.some((host) => !summary.hosts.includes(host))
+  return (
+    <Section
+      title={joined(['Copies', group], ' of ')}
+      note={
+        <>
+          {placementText(summary.placement)}{' '}
+          {group && <Action label="Scale" about={group} ask={(api) => scale(api, summary, group)} />}
+        </>
+      }
+    >
+      <Table
+        kind="states"
+        columns={['Host', 'State', 'Details', 'Action']}
+        rows={copies}
+        empty="No host has it."
+      >
+        {({ node, role, state, text }) => (
+          <tr key={node}>
+            <th scope="row">
+              <Named kind="hosts" name={node} />
+            </th>
+            <td>
+              <State of={standingOf(role === 'copy' ? state : role)} />
+            </td>
+            <td>
+              <Prose text={text} />
+            </td>
+            <td class="end">
+              {role === 'copy' && canMove && (
+                <Action
+                  label="Move"
+                  about={joined([group, `from ${node}`], ' ')}
+                  ask={(api) => move(api, project, node, hosts, group)}
+                />
+              )}
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}
+
+export function Standby({ project: { standby }, group }: Props): VNode | null {
+  if (standby === undefined) return null
+  return (
+    <Section title={joined(['Standby', group], ' of ')} note={`The data are on ${standby.holder}`}>
+      <Table kind="states" columns={['Host', 'State', 'Details']} rows={[standby]}>
+        {({ node, state, text, ageMs }) => (
+          <tr>
+            <th scope="row">{node === null ? 'none' : <Named kind="hosts" name={node} />}</th>
+            <td>
+              <State of={standbyStandingOf(state)} />
+            </td>
+            <td>
+              <Prose text={text} />
+              {ageMs !== null && <small>The copy is {lasting(ageMs)} old</small>}
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}

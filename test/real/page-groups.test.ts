@@ -1,0 +1,32 @@
+// @long: it starts Chromium.
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
+import t from 'tap'
+import { SHOP, SPLIT, splitSite } from '../agent/features/projects/groups/site.ts'
+import { unavailable } from './docker/own-namespace.ts'
+import { launch, Visitor } from './page/visitor.ts'
+
+const skip = unavailable(['chromium']) ?? false
+
+t.setTimeout(120_000)
+
+t.test('the web UI draws a split project, and scales one group', { skip, timeout: 120_000 }, async (t) => {
+  const site = await splitSite(t)
+  await site.deploy(SHOP, { ...SPLIT, standby: { on: 'n2', takeover: 'manual' } })
+  const tunnel = createServer((client) => pipeline(client, connect(site.root.socketPath), client, () => {}))
+  await once(tunnel.listen(0, '127.0.0.1'), 'listening')
+  using _ = { [Symbol.dispose]: () => tunnel.close() }
+  await using browser = await launch()
+  const visitor = new Visitor(await browser.newPage(), (tunnel.address() as AddressInfo).port)
+  await visitor.go('projects/shop')
+  await visitor.sees(/web-3 on n3.*db-1 on n1.*standby on n2/, '.service-map')
+  await visitor.inspect(t, 'groups')
+  await visitor.press('Scale shop/web')
+  await visitor.confirm('Scale', { copies: '2' })
+  await visitor.sees('shop/web is being scaled', 'body')
+  t.equal(site.record('shop--web').placement.copies.max, 2)
+  await site.report('n1', { state: 'sick' })
+  await visitor.sees('db healthy (not met)')
+  await visitor.inspect(t, 'groups-unmet')
+})
