@@ -105,7 +105,7 @@ t.test('commands and their flags exist', async (t) => {
   for (const line of new Set(lines)) {
     const words = line.split(' ').slice(1)
     const [command = '', next = ''] = words
-    const isVerb = /^[a-z]/.test(next) && !(command === 'projects' && next === 'shop')
+    const isVerb = /^[a-z]/.test(next) && !(command === 'projects' && ['shop', 'miniflux'].includes(next))
     const optional = ['services', 'maint', 'projects', 'secrets', 'files'].includes(command) && isVerb
     const path =
       optional || ['kv', 'raft', 'snapshot', 'access', 'engine', 'certificates'].includes(command)

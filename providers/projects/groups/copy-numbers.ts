@@ -1,3 +1,4 @@
+import { compareText } from '../../../runtime/text.ts'
 import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, without } from '../record.ts'
@@ -10,7 +11,7 @@ import { isSplit } from './records.ts'
 export function withCopyNumbers(record: Project): Project {
   if (!isSplit(record)) return without(record, 'copyNumbers')
   const before = new Map(Object.entries(record.copyNumbers ?? {}))
-  const copies = copiesOf(record).toSorted((a, b) => a.sinceMs - b.sinceMs)
+  const copies = copiesOf(record).toSorted((a, b) => a.sinceMs - b.sinceMs || compareText(a.node, b.node))
   if (copies.length === 0) return record
   const numbers = new Map<string, number>()
   const isFree = (number: number | undefined): number is number =>

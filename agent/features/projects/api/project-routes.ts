@@ -54,7 +54,7 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     method: 'GET',
     url: '/api/v1/projects/:name',
     permission: 'project:read',
-    summary: 'One project with its copies, data and history.',
+    summary: 'One project with its groups, copies, data and history.',
     responses: { 200: { description: 'OK', json: ProjectDetail }, 404: 'There is no such project' },
     answer: answering(async (request, reply) => {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))

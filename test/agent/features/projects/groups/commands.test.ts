@@ -26,7 +26,7 @@ async function user(t: Test) {
     async watched(line: string, failing?: RegExp) {
       const changed = Promise.withResolvers<void>()
       const before = JSON.stringify(site.groups())
-const stop = store.onChange(() => JSON.stringify(site.groups()) !== before && changed.resolve())
+      const stop = store.onChange(() => JSON.stringify(site.groups()) !== before && changed.resolve())
       const result = cli(line)
       await Promise.race([changed.promise, result])
       stop()
