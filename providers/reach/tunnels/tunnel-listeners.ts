@@ -160,10 +160,11 @@ export class TunnelListeners {
   }
 }
 
+/** The labels below `constellation.project.` differ between equal copies: they tell when and from what a host created a container. */
 function routingOf(service: ServiceCopy['service']): ReadonlyMap<string, string> {
   return new Map(
     wishesOf(service)
       .entries()
-      .filter(([label]) => /^(traefik|constellation)\./.test(label)),
+      .filter(([label]) => /^(traefik\.|constellation\.(?!project\.))/.test(label)),
   )
 }

@@ -170,13 +170,14 @@ t.test('only the port for retries leads to another copy, and only to an equal on
   const named = async (name) => (await serve(t, (socket) => socket.end(name))).port
   const dead = await serve(t, () => {})
   dead.server.close()
-  const tunnel = await announce(b, 'web', { port: dead.port, tags: ROUTED })
+  const ofCopy = (n) => [...ROUTED, `constellation.project.inputs=${n}`, `constellation.project.version=${n}`]
+  const tunnel = await announce(b, 'web', { port: dead.port, tags: ofCopy(1) })
   await announce(c, 'web-canary', {
     port: await named('canary'),
     tags: [...ROUTED, 'constellation.canary=5'],
   })
   t.equal((await outcome(tunnel.dial(tunnel.retryPort))).end, 'ECONNRESET')
-  await announce(c, 'web', { port: await named('c'), tags: ROUTED })
+  await announce(c, 'web', { port: await named('c'), tags: ofCopy(2) })
   t.same(await outcome(tunnel.dial(tunnel.retryPort)), { text: 'c', end: 'fin' })
   t.equal((await outcome(tunnel.dial())).end, 'ECONNRESET')
   t.equal(await a.metric('retries_total'), 1)
