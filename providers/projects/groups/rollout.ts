@@ -1,3 +1,4 @@
+import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, versionOf } from '../record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
@@ -5,6 +6,8 @@ import { abortRollout, advanceRollout } from '../schedule/rollout.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { upstreamOf } from './dependencies.ts'
 import { isStoppingToRegroup } from './records.ts'
+
+const HEAD_START_MS = 30_000
 
 /** Returns the scheduler's view for a record, with that record's timers. */
 export type ViewOfGroup = (record: Project) => SchedulerView
@@ -30,7 +33,9 @@ export function advanceTogether(groups: readonly Project[], viewOf: ViewOfGroup)
     )
   if (groups.every(isDone)) return groups.map(nextOf)
   return groups.map((each) =>
-    isDone(each) || !upstreamOf(each, groups).every(isDone) ? each : withAllStarting(nextOf(each)),
+    isDone(each) || !upstreamOf(each, groups).every(isDone)
+      ? each
+      : withAllStarting(nextOf(each), viewOf(each)),
   )
 }
 
@@ -83,11 +88,16 @@ function advanceStop(groups: readonly Project[], viewOf: ViewOfGroup): readonly 
   )
 }
 
-/** Where nothing runs yet, all copies start at once, since those that form a cluster may not get healthy alone. */
-function withAllStarting(record: Project): Project {
+/**
+ * Where nothing runs yet, the copies do not wait for each other, since those that form a cluster may not get healthy alone. Copies
+ * without data of their own may all try to migrate one database, so the first starts alone until it is ready or `HEAD_START_MS` is over.
+ */
+function withAllStarting(record: Project, cluster: SchedulerView): Project {
   const { rollout } = record
   if (rollout?.step !== 'updating' || !(rollout.from === null || rollout.wasStopped || rollout.regrouping))
     return record
+  const isFirstAlone = !modeOf(record).hasDataPerCopy && (rollout.updated?.length ?? 0) < 2
+  if (isFirstAlone && cluster.lasted(`head start ${rollout.to}`) < HEAD_START_MS) return record
   return { ...record, rollout: { ...rollout, updated: copiesOf(record).map(({ node }) => node) } }
 }
 
