@@ -63,7 +63,7 @@ export async function keepUp(
     ['holders [SECONDS]', 'who had the address lately', holders],
     [
       'images HOST NAME...',
-      'create images there: gitea, postgres, mariadb, redis, busybox',
+      'create images there: gitea, postgres, mariadb, redis, busybox, miniflux, rabbitmq',
       (name = '', ...images) => makeImages(lab.host(name), ...images),
     ],
     ['whole', 'wait until all is well', () => lab.whole()],

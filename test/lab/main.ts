@@ -22,6 +22,7 @@ import { playRented, RENTED } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, plays, runAll } from './run.ts'
 import { type Outcome, scenesText } from './scenes.ts'
+import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
 import { DATABASES } from './standby/compose.ts'
 import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
 import { figuresText, tableText } from './table.ts'
@@ -45,6 +46,8 @@ const PLAYS = [
   ...GROUPS,
   STANDBY,
   ...STANDBY_GROUPS,
+  SPLIT,
+  ...SPLIT_GROUPS,
   BACKUP,
   ...BACKUP_GROUPS,
 ]
@@ -93,6 +96,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
   const withDisks = [
     ...STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group)),
+    ...SPLIT_GROUPS.filter((group) => has(SPLIT) || has(group)),
     ...BACKUP_GROUPS.filter((group) => has(BACKUP) || has(group)),
   ]
   const diskLack = withDisks.length > 0 ? disksUnavailable() : null

@@ -20,6 +20,12 @@ begin() {
   [ $# = 0 ] || ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp -L --parents -t . "$@"
 }
 
+# from_debian_13 PATH...: adds these files and folders of the system in $DEBIAN_13, and the libraries of the programs among them.
+from_debian_13() {
+  chroot "$DEBIAN_13" sh -c 'libraries=$(find "$@" -type f \( -perm -100 -o -name "*.so" \) | xargs ldd 2>&- | grep -o "[[:space:]]/[^ ]*" | sort -u)
+    tar -c "$@"; tar -ch $libraries' sh "$@" | tar -xi
+}
+
 busybox() {
   begin
   tar -c . | "$@" docker import -c 'ENV PATH=/bin' -c 'CMD ["sh"]' - busybox:stable
@@ -35,7 +41,7 @@ redis() {
 postgres() {
   pg=/usr/lib/postgresql/15
   begin $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_isready $pg/bin/pg_amcheck $pg/bin/pgbench \
-    $pg/bin/pg_dump $pg/bin/pg_dumpall $pg/bin/vacuumdb $pg/lib/plpgsql.so $pg/lib/dict_snowball.so $pg/lib/amcheck.so
+    $pg/bin/pg_dump $pg/bin/pg_dumpall $pg/bin/vacuumdb $pg/lib/plpgsql.so $pg/lib/dict_snowball.so $pg/lib/amcheck.so $pg/lib/hstore.so
   cp -r --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC /usr/share/zoneinfo/Etc .
   install -d -o 70 -g 70 var/lib/postgresql/data var/run/postgresql
   cat >entrypoint.sh <<'END'
@@ -114,6 +120,25 @@ END
   chmod 755 entrypoint.sh
   tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/bin:/bin GITEA_CUSTOM=/data/gitea' -c 'VOLUME /data' -c 'EXPOSE 22 3000' \
     -c 'ENTRYPOINT ["/entrypoint.sh"]' -c 'CMD ["web"]' - gitea/gitea:1.25
+}
+
+miniflux() {
+  begin
+  from_debian_13 usr/bin/miniflux
+  tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/bin:/bin LISTEN_ADDR=0.0.0.0:8080' -c 'EXPOSE 8080' -c 'USER 65534' \
+    -c 'CMD ["/usr/bin/miniflux"]' - miniflux/miniflux:latest
+}
+
+rabbitmq() {
+  begin
+  from_debian_13 usr/lib/erlang usr/lib/rabbitmq usr/bin/bash usr/lib/locale/C.utf8
+  sed -i 's|^redis|rabbitmq|; s|:/data:|:/var/lib/rabbitmq:|' etc/passwd etc/group
+  install -d -o 999 -g 999 var/lib/rabbitmq var/log/rabbitmq etc/rabbitmq etc/rabbitmq/conf.d
+  echo '[rabbitmq_management].' >etc/rabbitmq/enabled_plugins
+  echo 'log.console = true' >etc/rabbitmq/conf.d/10-defaults.conf
+  tar --numeric-owner -c . |
+    "$@" docker import -c 'ENV PATH=/usr/lib/rabbitmq/bin:/usr/lib/erlang/bin:/usr/bin:/bin HOME=/var/lib/rabbitmq LANG=C.UTF-8' \
+      -c 'VOLUME /var/lib/rabbitmq' -c 'EXPOSE 4369 5672 15672 25672' -c 'CMD ["rabbitmq-server"]' - rabbitmq:4-management
 }
 
 for name in $names; do "$name" "$@"; done

@@ -1,22 +1,25 @@
 /*
- * The visitor's process, which runs in the visitor's network namespace: `visit.ts ADDRESS NAME`. It prints one `Visit` a
+ * The visitor's process, which runs in the visitor's network namespace: `visit.ts ADDRESS NAME REQUESTS`. It prints one `Visit` a
  * line, and ends with its input. Each line of the input is a host name that it then asks for until that has a route.
  */
 import { request } from 'node:http'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { EVERY_MS, nowMs, TIMEOUT_MS, type Visit } from './visitor.ts'
+import { EVERY_MS, nowMs, type Requests, TIMEOUT_MS, type Visit } from './visitor.ts'
 
 const POST_EVERY_MS = 200
 const ROUTE_EVERY_MS = 20
 const ROUTE_MS_MAX = 60_000
-const [address = '', site = ''] = process.argv.slice(2)
+const [address = '', site = '', json = ''] = process.argv.slice(2)
+const requests: Requests = JSON.parse(json)
 const counts = new Map<string, number>()
 
 function visit(method: Visit['method'], name: string): Promise<Visit> {
   const number = (counts.get(method + name) ?? 0) + 1
   counts.set(method + name, number)
-  const path = `/visit-${number}`
+  const numbered = (text: string) => text.replace('NUMBER', String(number))
+  const path = numbered(requests.paths[method])
+  const headers = { ...requests.headers, host: name }
   const at = nowMs()
   let connectedAt: number | null = null
   return new Promise((resolve) => {
@@ -25,13 +28,13 @@ function visit(method: Visit['method'], name: string): Promise<Visit> {
     const signal = AbortSignal.timeout(TIMEOUT_MS)
     const fail = (error: NodeJS.ErrnoException) =>
       end(signal.aborted ? 'timeout' : (error.code ?? error.message))
-    request({ host: address, method, path, headers: { host: name }, agent: false, signal }, (response) => {
+    request({ host: address, method, path, headers, agent: false, signal }, (response) => {
       response.on('error', fail).on('end', () => end(String(response.statusCode)))
       response.resume()
     })
       .on('socket', (socket) => socket.once('connect', () => (connectedAt = nowMs())))
       .on('error', fail)
-      .end(method === 'POST' ? 'order=1' : undefined)
+      .end(method === 'POST' ? numbered(requests.body) : undefined)
   })
 }
 

@@ -26,9 +26,18 @@ export interface Visit {
   readonly at: number
   readonly connectedAt: number | null
   readonly endedAt: number
-  /** The status of the answer, `timeout`, or the code of the error. Only `200` is a success. */
+  /** The status of the answer, `timeout`, or the code of the error. For a GET request, only `200` is a success. */
   readonly result: string
 }
+
+/** What a visitor sends. `NUMBER` in a path or in the body of a POST request stands for {@link Visit.number}. */
+export interface Requests {
+  readonly paths: Readonly<Record<Visit['method'], string>>
+  readonly body: string
+  readonly headers?: Readonly<Record<string, string>>
+}
+
+const ORDERS: Requests = { paths: { GET: '/visit-NUMBER', POST: '/visit-NUMBER' }, body: 'order=1' }
 
 /** What the GET requests of a period have met. */
 export interface Outage {
@@ -46,14 +55,19 @@ export interface Outage {
 export class Visitor {
   /** The GET requests for the site, in the order of their ends. */
   readonly #visits: Visit[] = []
-  /** When each POST request began that has failed. */
-  readonly #failedPosts: number[] = []
+  readonly #posts: Visit[] = []
   readonly #routes = new Map<string, number>()
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
 
   /** @param enter the words that run a program in the visitor's network namespace */
-  constructor([program = '', ...words]: readonly string[], address: string, site: string) {
-    const command = [process.execPath, join(import.meta.dirname, 'visit.ts'), address, site]
+  constructor([program = '', ...words]: readonly string[], address: string, site: string, requests = ORDERS) {
+    const command = [
+      process.execPath,
+      join(import.meta.dirname, 'visit.ts'),
+      address,
+      site,
+      JSON.stringify(requests),
+    ]
     // Linux may share the processors out by session, and the visitor must not wait for what the lab does.
     this.#child = spawn(program, [...words, ...command], {
       stdio: ['pipe', 'pipe', 'inherit'],
@@ -64,9 +78,8 @@ export class Visitor {
       const visit: Visit = JSON.parse(line)
       if (visit.name !== site) this.#routes.set(visit.name, visit.endedAt)
       else if (visit.method === 'GET') this.#visits.push(visit)
-      else if (visit.result !== '200') this.#failedPosts.push(visit.at)
-      for (const kept of [this.#visits, this.#failedPosts])
-        if (kept.length > KEPT_MAX) kept.splice(0, KEPT_MAX / 2)
+      else this.#posts.push(visit)
+      for (const kept of [this.#visits, this.#posts]) if (kept.length > KEPT_MAX) kept.splice(0, KEPT_MAX / 2)
     })
   }
 
@@ -81,7 +94,12 @@ export class Visitor {
 
   /** How many POST requests have failed that began at this time or later. */
   failedPostsSince(from: number): number {
-    return this.#failedPosts.filter((at) => at >= from).length
+    return this.#posts.filter(({ at, result }) => at >= from && !result.startsWith('2')).length
+  }
+
+  /** The POST requests that have succeeded. */
+  acknowledgedPosts(): Visit[] {
+    return this.#posts.filter(({ result }) => result.startsWith('2'))
   }
 
   /** Waits until the requests of the last `forMs` have all ended, and with success. They all begin after this call. */

@@ -16,22 +16,18 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
     what: 'one host gets the examples and their images',
     async play({ lab }) {
       const [host] = lab.hosts
-      const copy = 'tar -c . | "$@" tar -xC /home/admin && "$@" chown -R admin /home/admin'
       await makeImages(host, 'busybox', 'redis', 'postgres', 'nginx')
-      const { code, err } = await runCommand('sh', ['-ec', copy, 'sh', ...host.enter()], {
-        cwd: EXAMPLES_FOLDER,
-      })
-      if (code !== 0) throw new Error(err)
+      await copyExamples(host)
     },
   },
   {
     what: 'static-site serves its shipped folder from two hosts, and then a changed page',
     async play(site) {
-      await type(site, 'static-site')
+      await typeExample(site, 'static-site')
       await hostsOf(site, 'static-site', 2)
       await served(site, 'site', /Hello from two hosts/)
       await site.write('static-site', { 'site/index.html': 'A new page' })
-      await type(site, 'static-site')
+      await typeExample(site, 'static-site')
       await served(site, 'site', /^A new page$/)
     },
   },
@@ -40,7 +36,7 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
     async play(site) {
       const [first] = site.lab.hosts
       const count = async () => Number(/^Visit (\d+)$/m.exec(await page(first, 'counter'))?.[1])
-      await type(site, 'counter')
+      await typeExample(site, 'counter')
       await served(site, 'counter', /^Visit \d+$/)
       const before = await count()
       const [host] = await hostsOf(site, 'counter', 1)
@@ -57,15 +53,15 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
   {
     what: 'price-list shows what its job has migrated, and keeps it when a migration fails',
     async play(site) {
-      await type(site, 'price-list')
+      await typeExample(site, 'price-list')
       await served(site, 'prices', /Coffee.*Tea/s)
       await site.write('price-list', {
         'migrations/002-cocoa.sql': "INSERT INTO prices VALUES ('Cocoa', 3);",
       })
-      await type(site, 'price-list')
+      await typeExample(site, 'price-list')
       await served(site, 'prices', /Cocoa.*Coffee/s)
       await site.write('price-list', { 'migrations/003-wrong.sql': 'DELETE FROM prices; SELECT 1/0;' })
-      const said = await type(site, 'price-list').then(
+      const said = await typeExample(site, 'price-list').then(
         () => 'it was deployed',
         (error: Error) => error.message,
       )
@@ -77,7 +73,7 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
   {
     what: 'cached-clock answers from the caches of two hosts, and of three when scaled',
     async play(site) {
-      await type(site, 'cached-clock')
+      await typeExample(site, 'cached-clock')
       await hostsOf(site, 'cached-clock', 2)
       await served(site, 'clock', /^X-Cache: HIT.*^\d\d:\d\d:\d\d in \w+$/ms, '-i')
       await site.command('projects scale cached-clock 3')
@@ -95,7 +91,7 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
         host.must(
           'docker logs $(docker ps -q -f label=com.docker.compose.project=worker) | grep "^working in"',
         )
-      await type(site, 'worker')
+      await typeExample(site, 'worker')
       const [first] = await hostsOf(site, 'worker', 1)
       await eventually('it works', () => works(first))
       await first.cutPower()
@@ -106,13 +102,24 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
   },
 ]
 
+/** Copies all examples into the home of `admin`. */
+export async function copyExamples(host: Host): Promise<void> {
+  const copy = 'tar -c . | "$@" tar -xC /home/admin && "$@" chown -R admin /home/admin'
+  const { code, err } = await runCommand('sh', ['-ec', copy, 'sh', ...host.enter()], { cwd: EXAMPLES_FOLDER })
+  if (code !== 0) throw new Error(err)
+}
+
 /** Types the commands that the Compose file of an example names. @throws Error with the output of one that fails */
-async function type({ lab }: ProjectSite, example: string): Promise<void> {
+export async function typeExample(
+  { lab }: ProjectSite,
+  example: string,
+  edit = (command: string) => command,
+): Promise<void> {
   const commands = readFileSync(join(EXAMPLES_FOLDER, example, 'compose.yaml'), 'utf8').match(
     /(?<=^# +\$ ).+/gm,
   )
   if (commands === null) throw new Error(`${example} names no command`)
-  for (const command of commands) await asAdmin(lab.hosts[0], command)
+  for (const command of commands) await asAdmin(lab.hosts[0], edit(command))
 }
 
 /** The hosts that run containers of a project. @throws Error unless they are so many */

@@ -16,7 +16,7 @@ import { VERSIONS } from './versions.ts'
 
 /** Scenes that build on each other. Each group begins with whole hosts and no project. */
 export interface Group {
-  /** For the command line. It begins with `projects-`, `standby-` or `backup-`. */
+  /** For the command line. It begins with `projects-`, `standby-`, `split-` or `backup-`. */
   readonly name: string
   readonly what: string
   readonly scenes: readonly Scene<ProjectSite>[]
@@ -58,7 +58,7 @@ export const GROUPS: readonly Group[] = [
     scenes: COMMANDS,
   },
   { name: 'projects-access', what: 'who may deploy, with access control and without', scenes: ACCESS },
-  { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
+  { name: 'projects-examples', what: 'the projects of examples/ that are not split', scenes: EXAMPLES },
   { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
 ]
