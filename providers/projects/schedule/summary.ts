@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { addressOf } from '../groups/records.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
 import { copiesOf, copiesWanted, isRemoved, kindOfMove } from '../record.ts'
@@ -224,10 +225,10 @@ function health(project: Project, facts: Omit<ProjectStatus, keyof Headline>, cl
 function adviceFor(project: Project, copy: CopySummary, cluster: Cluster): string {
   if (copy.state !== 'unreachable') return ''
   const { kind, hasDataPerCopy } = modeOf(project)
-  const move = `constellation projects move ${project.name} NODE${hasDataPerCopy ? ` --from ${copy.node}` : ''}`
+  const move = `constellation projects move ${addressOf(project)} NODE${hasDataPerCopy ? ` --from ${copy.node}` : ''}`
   switch (kind) {
     case 'local-data':
-      return ` and has its data, so it starts nowhere else. If only its agent is down, the project may still serve there. Bring ${copy.node} back; if it is lost for good, \`constellation projects restore ${project.name}\` brings back the newest backup. Or put your own copy of the data on another host and run \`${move} --existing\`; --empty instead begins without the data`
+      return ` and has its data, so it starts nowhere else. If only its agent is down, the project may still serve there. Bring ${copy.node} back; if it is lost for good, \`constellation projects restore ${addressOf(project)}\` brings back the newest backup. Or put your own copy of the data on another host and run \`${move} --existing\`; --empty instead begins without the data`
     case 'standby':
     case 'armed-standby':
       return `; ${standbyStatusOf(project, cluster)?.text}`

@@ -4,13 +4,7 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
-import type {
-  MoveRequest,
-  ProjectDetail,
-  ProjectRollbackRequest,
-  RecordDetail,
-  ScaleRequest,
-} from '../api/answers.ts'
+import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
@@ -121,22 +115,17 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
 }
 
 function dataLines(project: ProjectDetail, label: string): readonly string[] {
-  return section(
-    label,
-    (project.groups ?? [project]).flatMap((each) => dataRows(each, label)),
-  )
-}
-
-function dataRows({ data, standby }: RecordDetail, label: string): readonly string[][] {
+  const pooled = (project.groups ?? [project]).filter(({ standby }) => standby?.epoch)
   // A path of the host is never deleted, but the data of an absolute bind in a pool are.
-  const items = data.filter(
-    ({ key, scope }) =>
-      scope === 'local' && (label !== 'Deletes' || standby?.epoch || !key.startsWith('path:')),
+  const isDeleted = (key: string): boolean =>
+    !key.startsWith('path:') || pooled.some(({ data }) => data.some((item) => item.key === key))
+  const items = project.data.filter(
+    ({ key, scope }) => scope === 'local' && (label !== 'Deletes' || isDeleted(key)),
   )
-  return [
+  return section(label, [
     ...items.flatMap(({ places }) => places.map(({ node, place }) => [node, place])),
-    ...(standby?.epoch && standby.node ? [[standby.node, "the standby's copy"]] : []),
-  ]
+    ...pooled.flatMap(({ standby }) => (standby?.node ? [[standby.node, "the standby's copy"]] : [])),
+  ])
 }
 
 /** Shows a warning, and asks for the project's name unless `--yes` is given. @throws CliError if the user does not agree */

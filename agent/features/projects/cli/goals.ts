@@ -146,7 +146,9 @@ function hindrance({
   if (troubled !== undefined) {
     const { node, text, state, version } = troubled
     const suspect = version === null || state === 'no-data' ? {} : { suspect: version }
-    return { result: 'failed', text: `${node}: ${text}`, ...suspect }
+    // A group may be sick only because another one has just restarted.
+    const doubt = groups && state === 'sick' && ({ isDoubtful: true } as const)
+    return { result: 'failed', text: `${node}: ${text}`, ...suspect, ...doubt }
   }
   if (
     move !== null ||

@@ -75,7 +75,10 @@ export async function runDataRollback(
   options: AskingOptions,
 ): Promise<void> {
   const request = { withData: true, ...(to !== undefined && { to }) }
-  const [{ summary, rollout, history }, snapshot] = await preview(io, name, 'rollback', options, request)
+  // The data need not be in the main group. If several groups have some, the agent refuses.
+  const { groups } = await call<ProjectDetail>(await connect(options, io), pathOf(name))
+  const record = groups?.find(({ standby }) => standby)?.summary.name ?? name
+  const [{ summary, rollout, history }, snapshot] = await preview(io, record, 'rollback', options, request)
   const version =
     rollout === null
       ? `${name} keeps version ${summary.version}`
@@ -84,7 +87,7 @@ export async function runDataRollback(
     `${version}, with the data from before version ${snapshot.version} started.`,
     ...lossLines(name, snapshot),
   ])
-  await runChange(io, name, 'rollback', options, { ...request, snapshot: snapshot.name })
+  await runChange(io, record, 'rollback', options, { ...request, snapshot: snapshot.name })
 }
 
 /** Asks the agent which snapshot a request would restore. */

@@ -22,7 +22,11 @@ export async function runRestore(io: CliIo, address: string, options: ProjectRes
   const record = service === undefined ? name : await resolveGroup(io, options, address, 'main')
   const { kind, id } = await chooseRestore(io, api, record, options)
   const atMs = id === undefined ? options.at : undefined
-  if (kind === 'snapshot') return restoreSnapshot(io, record, options, { atMs, snapshot: id })
+  if (kind === 'snapshot')
+    return restoreSnapshot(io, await resolveGroup(io, options, address, 'with-standby'), options, {
+      atMs,
+      snapshot: id,
+    })
   const order = { from, on: options.on, as: options.as, groups: service === undefined ? undefined : [record] }
   // Each request reads the targets, so there is a dry run only for a person who is asked.
   const dryRun = options.yes !== true

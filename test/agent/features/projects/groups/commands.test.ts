@@ -5,6 +5,7 @@ import { groupFor } from '../../../../../agent/features/projects/exec/choice.ts'
 import { projectFindings } from '../../../../../agent/features/projects/findings/project-findings.ts'
 import { eventsBetween } from '../../../../../providers/projects/schedule/changes.ts'
 import { runInProcess } from '../../../cli/run.ts'
+import { scriptedAgent } from '../cli/scripted.ts'
 import { copies, SHOP, SPLIT, splitSite } from './site.ts'
 
 const NEXT = SHOP.replace('image: nginx\n', 'image: nginx\n    command: next\n')
@@ -141,4 +142,25 @@ t.test('a finding names the dependency in place of the symptom', async (t) => {
     (await cli('projects shop')).out,
     /down: db: n1: "db" is unhealthy.*\[web-1: sick\].*db healthy \(not met\)/s,
   )
+})
+
+t.test('restart goes through the copies of the groups concerned', async (t) => {
+  const { root, deploy } = await user(t)
+  await deploy(SHOP, SPLIT)
+  const { address, seen } = await scriptedAgent(t, {
+    'GET projects/shop': [(await root('GET /api/v1/projects/shop')).json()],
+    'POST projects/shop/restart': [{ services: ['db'] }],
+    'POST projects/shop--web/restart': [{ services: ['web'] }],
+  })
+  const restarted = async (...words: string[]): Promise<string[]> => {
+    await runInProcess(['projects', 'restart', 'shop', ...words], {
+      env: { CONSTELLATION_HTTP_ADDR: address },
+    })
+    return seen
+      .splice(0)
+      .slice(1)
+      .map(({ line, body }) => `${line.split('/')[1]} ${JSON.parse(String(body)).node}`)
+  }
+  t.same(await restarted('web'), ['shop--web n1', 'shop--web n2', 'shop--web n3'])
+  t.same(await restarted('--node', 'n1'), ['shop n1', 'shop--web n1'])
 })
