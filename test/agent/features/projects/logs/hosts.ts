@@ -111,6 +111,7 @@ export interface LoggingCluster {
   readonly hosts: readonly [LoggingHost, LoggingHost, LoggingHost]
   readonly app: FastifyInstance
   readonly address: string
+  readonly records: Map<string, object>
   assign(...nodes: readonly string[]): void
 }
 
@@ -180,5 +181,5 @@ export async function loggingCluster(t: {
     changes.notify()
   }
   assign('n1', 'n2')
-  return { hosts, app, address, assign }
+  return { hosts, app, address, assign, records: store.projects.values }
 }

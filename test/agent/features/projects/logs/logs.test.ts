@@ -6,6 +6,7 @@ import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { LogPace } from '../../../../../agent/features/projects/logs/pace.ts'
 import { LineSplitter } from '../../../../../providers/docker/engine/events.ts'
+import { LABELS } from '../../../../../providers/projects/project.ts'
 import { until } from '../../../../until.ts'
 import { type LoggingCluster, loggingCluster } from './hosts.ts'
 
@@ -215,4 +216,17 @@ t.test('secrets are masked on request, by the host that knows them', async (t) =
   t.same(await past(cluster, 'masked'), ['n2 cannot log in with ***'])
   t.same(await past(cluster, 'masked&grep=hunter'), [], 'a search does not see them either')
   t.same(await past(cluster), ['n2 cannot log in with hunter22'])
+})
+
+t.test('the logs of a split project cover all groups, and a service needs only its own hosts', async (t) => {
+  const cluster = await loggingCluster(t)
+  const [, n2, n3] = cluster.hosts
+  const name = 'shop--worker'
+  const versions = [{ shape: { services: [{ name: 'worker' }] } }]
+  cluster.records.set(name, { name, partOf: 'shop', versions, assignments: [{ node: 'n3', version: 1 }] })
+  n2.run('db').say('ready', 1000)
+  n3.run('worker', { project: name }).say('working', 2000).container.labels[LABELS.partOf] = 'shop'
+  t.same(await past(cluster), ['n2 ready', 'n3 working'])
+  n2.status = 'failed'
+  t.same(await past(cluster, 'service=worker'), ['n3 working'])
 })
