@@ -17,12 +17,9 @@
  */
 
 import { mkdir } from 'node:fs/promises'
-import { isDeepStrictEqual } from 'node:util'
-import { messageOf } from '../../runtime/errors.ts'
 import { overlap } from '../../runtime/ipv4-subnets.ts'
 import { Loop } from '../../runtime/loop.ts'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
-import { byName } from '../../runtime/text.ts'
 import { abortable, waitFor } from '../../runtime/wait.ts'
 import type { Container } from '../docker/engine/container.ts'
 import { hostProgramsProblem } from '../guard/host-programs.ts'
@@ -31,16 +28,12 @@ import { type AssignedAddress, nextAddress } from './address-book.ts'
 import { linkAddressOf } from './addresses.ts'
 import { routesToAvoid } from './allocations.ts'
 import { Allocator, type AllocatorCollaborators } from './allocator.ts'
-import {
-  type Detached,
-  EngineNetworks,
-  type FoundNetwork,
-  type NetworkDefinition,
-} from './engine-networks.ts'
+import { EngineNetworks, type FoundNetwork, type NetworkDefinition } from './engine-networks.ts'
 import { NetworkError } from './errors.ts'
 import { Exchange, type ExchangeCollaborators } from './exchange.ts'
 import { type HeldNetwork, HostState } from './host-state.ts'
 import { LinkKeeper } from './link-keeper.ts'
+import { NetworkChanges } from './network-changes.ts'
 
 interface NetworksCollaborators extends AllocatorCollaborators, ExchangeCollaborators {
   /** Whether the cluster is known to have no such project record. */
@@ -59,6 +52,7 @@ export class ClusterNetworks {
   readonly #folder: string
   readonly #with: NetworksCollaborators
   readonly #engine: EngineNetworks
+  readonly #changes: NetworkChanges
   readonly #allocator: Allocator
   /** Serialises all changes, because the copies of several projects share networks. */
   readonly #queue = new SerialQueue()
@@ -74,6 +68,7 @@ export class ClusterNetworks {
     this.state = new HostState(node, folder, log)
     this.exchange = new Exchange(folder, this.state, collaborators)
     this.links = new LinkKeeper(engine, this.exchange)
+    this.#changes = new NetworkChanges(this.#engine, this.links, this.state, log)
     this.#upkeep = new Loop(
       { retryMs: RETRY_MS },
       {
@@ -109,36 +104,41 @@ export class ClusterNetworks {
 
   /** Returns the engine's network of this name, which need not be a cluster network. */
   find(name: string): Promise<FoundNetwork | undefined> {
-    return this.#run((signal) => this.#find(name, signal))
+    return this.#run((signal) => this.#changes.find(name, signal))
   }
 
   /** Creates a network and its link if they are missing, and keeps them for a project record. */
   join(record: string, definition: NetworkDefinition): Promise<void> {
     return this.#run(async (signal) => {
-      const found = await this.#find(definition.name, signal)
+      const found = await this.#changes.find(definition.name, signal)
       if (found?.held === null)
         throw new NetworkError(
           'NET_REFUSED',
           `this host has a network "${found.name}" that does not span hosts; remove it with \`docker network rm\`, or use another name`,
         )
       await this.#use(record, definition)
-      if (found === undefined) await this.#create(definition, await this.#claim(definition, signal), signal)
+      if (found === undefined)
+        await this.#changes.create(definition, await this.#claim(definition, signal), signal)
     })
   }
 
   /** Replaces an existing network with a cluster network. Its containers keep running, and are connected to the new network. */
   replace(record: string, definition: NetworkDefinition): Promise<void> {
     return this.#run(async (signal) => {
-      if ((await this.#find(definition.name, signal))?.matches(definition)) return
+      if ((await this.#changes.find(definition.name, signal))?.matches(definition)) return
       await this.#use(record, definition)
       const network = await this.#claim(definition, signal)
-      await this.#recreate(network.name, () => this.#create(definition, network, signal), signal)
+      await this.#changes.recreate(
+        network.name,
+        () => this.#changes.create(definition, network, signal),
+        signal,
+      )
     })
   }
 
   /** Replaces a cluster network with the host's own network that `create` makes, in the manner of `replace`. */
   makeLocal(name: string, create: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    return this.#run((signal) => this.#recreate(name, () => create(signal), signal))
+    return this.#run((signal) => this.#changes.recreate(name, () => create(signal), signal))
   }
 
   /** Ends a record's use of all other networks. A network is removed once it has neither users nor containers. */
@@ -148,7 +148,7 @@ export class ClusterNetworks {
       if (uses.length === this.state.now.uses.length) return
       this.state.change({ uses })
       this.#upkeep.wake()
-      await this.#removeUnused(signal)
+      await this.#changes.removeUnused(signal)
     })
   }
 
@@ -216,20 +216,6 @@ export class ClusterNetworks {
     return this.state.now.held.every((each) => this.links.isUp(each))
   }
 
-  /** Lists the engine's networks, and makes the state follow them, because users and crashes change them too. */
-  async #survey(signal: AbortSignal): Promise<FoundNetwork[]> {
-    const all = await this.#engine.list(signal)
-    const held = all.flatMap((each) => each.held ?? []).sort(byName)
-    for (const old of this.state.now.held)
-      if (!held.some(({ name }) => name === old.name)) await this.links.remove(old, signal)
-    if (!isDeepStrictEqual(held, this.state.now.held)) this.state.change({ held })
-    return all
-  }
-
-  async #find(name: string, signal: AbortSignal): Promise<FoundNetwork | undefined> {
-    return (await this.#survey(signal)).find((each) => each.name === name)
-  }
-
   #use(record: string, { name, owner }: NetworkDefinition): Promise<void> {
     const others = this.state.now.uses.filter((each) => each.record !== record || each.network !== name)
     this.state.change({ uses: [...others, { network: name, record, isExternal: owner === '' }] })
@@ -249,50 +235,13 @@ export class ClusterNetworks {
     )
   }
 
-  async #create(definition: NetworkDefinition, network: HeldNetwork, signal: AbortSignal): Promise<void> {
-    await this.#engine.create(definition, network, signal)
-    await this.#survey(signal)
-    await this.links.keep(network, signal)
-  }
-
-  async #remove(name: string, signal: AbortSignal): Promise<void> {
-    const network = this.state.heldNamed(name)
-    if (network !== undefined) await this.links.remove(network, signal)
-    await this.#engine.remove(name, signal)
-    await this.#survey(signal)
-  }
-
-  async #recreate(name: string, create: () => Promise<void>, signal: AbortSignal): Promise<void> {
-    const detached: Detached[] = []
-    try {
-      for await (const container of this.#engine.detachAll(name, signal)) detached.push(container)
-      await this.#remove(name, signal)
-      await create()
-    } finally {
-      for (const container of detached)
-        await this.#engine
-          .attach(name, container, this.state.heldNamed(name), signal)
-          .catch((error) =>
-            this.#with.log.warn(
-              `the container ${container.id.slice(0, 12)} has lost the network "${name}": ${messageOf(error)}`,
-            ),
-          )
-    }
-  }
-
-  async #removeUnused(signal: AbortSignal): Promise<void> {
-    const { held, uses } = this.state.now
-    for (const { name } of held.filter((each) => !uses.some(({ network }) => network === each.name)))
-      if ((await this.#engine.membersOf(name, signal)).length === 0) await this.#remove(name, signal)
-  }
-
   async #keepUp(signal: AbortSignal): Promise<number> {
     if (!this.#with.source.standing.connected) return Number.POSITIVE_INFINITY
-    await this.#survey(signal)
+    await this.#changes.survey(signal)
     const uses = this.state.now.uses.filter(({ record }) => !this.#with.isUnrecorded(record))
     if (uses.length < this.state.now.uses.length) this.state.change({ uses })
     for (const network of this.state.now.held) await this.links.keep(network, signal)
-    await this.#removeUnused(signal)
+    await this.#changes.removeUnused(signal)
     await this.#allocator.settle(signal)
     return this.#areLinksUp() ? Number.POSITIVE_INFINITY : RETRY_MS
   }

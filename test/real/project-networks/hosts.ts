@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { until } from '../../until.ts'
@@ -67,7 +67,7 @@ export class EngineHost {
 /** Starts a server `n1`, and `n2` and `n3` behind a NAT each. `n1` and `n2` share a zone. The engines use the first name server. */
 export async function startHosts(
   t: Test,
-): Promise<{ hosts: [EngineHost, EngineHost, EngineHost]; nameServers: string[] }> {
+): Promise<{ hosts: [EngineHost, EngineHost, EngineHost]; nameServers: string[]; program: string }> {
   const internet = new Internet()
   t.teardown(() => internet.close())
   const nameServers: string[] = []
@@ -90,6 +90,9 @@ export async function startHosts(
   t.teardown(() => Promise.all(engines.map((engine) => engine.close())))
   await Promise.all(engines.map((engine) => engine.start().then(() => engine.load())))
   const cluster = await Cluster.create(t)
+  // The scenario imitates an upgrade, which must not affect the executable of other tests.
+  const program = join(cluster.folder, 'constellation')
+  copyFileSync(cluster.program, program)
   const hosts: EngineHost[] = []
   for (const [at, place] of places.entries()) {
     const [name, engine] = [`n${at + 1}`, engines[at] as RealEngine]
@@ -106,6 +109,7 @@ export async function startHosts(
     const joining = place === server ? { bootstrapExpect: 1 } : { join: [`${server.ip}:7946`] }
     const agent = await cluster.add(name, {
       env,
+      program,
       launcher: place.launcher,
       args: ['--mesh', `${place.ip}:${7946 + at}`],
       ...joining,
@@ -117,7 +121,7 @@ export async function startHosts(
   await until(async () => JSON.parse(await all[0].cli('projects', '--json')).hosts.length === 3, {
     within: 90_000,
   })
-  return { hosts: all, nameServers }
+  return { hosts: all, nameServers, program }
 }
 
 function printed({ code, out, err }: Finished): string {

@@ -1,3 +1,4 @@
+import { utimesSync } from 'node:fs'
 import type { Test } from 'tap'
 import { until } from '../../until.ts'
 import { type EngineHost, startHosts } from './hosts.ts'
@@ -11,12 +12,13 @@ function service(text: string, more: string): string {
   return `{ image: 'localhost/bb:1', stop_signal: SIGKILL, command: [sh, -c, '${script}'], ${more} }`
 }
 
+/** The network `back` is as closed as that of a backup's verification. */
 function shop(db: string): string {
   return `services:
   db: ${service(db, 'networks: { back: { aliases: [Store] } }')}
   web: ${service('web', 'networks: [back, meet]')}
 networks:
-  back: { internal: true }
+  back: { internal: true, driver_opts: { com.docker.network.bridge.inhibit_ipv4: 'true' } }
   meet: { external: true }
 `
 }
@@ -38,7 +40,7 @@ async function converse(host: EngineHost): Promise<(word: string) => Promise<unk
 }
 
 export async function scenario(t: Test): Promise<void> {
-  const { hosts, nameServers } = await startHosts(t)
+  const { hosts, nameServers, program } = await startHosts(t)
   const [n1, n2, n3] = hosts
   const step = (name: string, body: (t: Test) => Promise<void>) =>
     t.passing() && t.test(name, { timeout: 400_000 }, body)
@@ -79,6 +81,15 @@ export async function scenario(t: Test): Promise<void> {
     t.same(await n3.resolve('guest', 'www.example'), [nameServers[1]])
     t.same(await n3.resolve('db', 'www.example'), [])
     await t.rejects(n3.inside('db', `ping -c1 -W1 ${nameServers[0]}`))
+    await n3.docker('network', 'create', 'by-hand')
+    const db = await n3.docker('ps', '-qf', 'name=shop-db')
+    await n3.docker('network', 'connect', 'by-hand', db)
+    await t.resolves(
+      until(async () => (await n3.resolve('db', 'www.example')).length === 1),
+      'a second network gives outside names',
+    )
+    await n3.docker('network', 'disconnect', 'by-hand', db)
+    await n3.docker('network', 'rm', 'by-hand')
     await n1.cli('projects', 'remove', 'other')
   })
 
@@ -97,6 +108,12 @@ export async function scenario(t: Test): Promise<void> {
       await during
       await n2.docker('rm', '-f', ...links)
       await t.resolves(echo('after'))
+      const old = await n3.docker('ps', '-qf', `${LINKS}=shop_back`)
+      await n3.agent.stop()
+      utimesSync(program, new Date(), new Date())
+      n3.agent.start()
+      await until(async () => !(await n3.docker('ps', '-aq')).includes(old), PATIENCE)
+      await t.resolves(echo('upgraded'), 'an upgrade replaces the link')
     },
   )
 
@@ -129,7 +146,7 @@ export async function scenario(t: Test): Promise<void> {
   )
 
   await step('a network changes while two groups of one host are in it', async (t) => {
-    await n1.deploy('shop', shop('open').replace('internal: true', 'internal: false'))
+    await n1.deploy('shop', shop('open').replace(/internal: true.*/, '}'))
     for (const host of [n1, n2]) {
       t.equal(await host.docker('network', 'inspect', '-f', '{{.Internal}}', 'shop_back'), 'false')
       t.equal(await get(host, 'web', 'db'), 'open')
