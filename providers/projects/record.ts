@@ -4,6 +4,8 @@ import type { Version } from './version.ts'
 /* Pure functions that read the record of a project or return a changed record. They need no knowledge of the cluster. */
 
 const VERSIONS_KEPT = 10
+/** All records of a split project are written in one transaction, so a large one keeps fewer versions. */
+const SPLIT_HISTORY_BYTES = 512 << 10
 const OUTCOMES_KEPT = 10
 
 export function versionOf(project: Project, number: number | null): Version | undefined {
@@ -78,7 +80,9 @@ export function withVersion(project: Project, version: Version): Project {
     ...project.assignments.flatMap((each) => [each.version, ...each.prepare]),
   ])
   const unused = project.versions.filter(({ number }) => !used.has(number))
-  const dropped = unused.slice(0, Math.max(0, project.versions.length + 1 - VERSIONS_KEPT))
+  const bytes = JSON.stringify(version).length * (version.shape.split?.groups.length ?? 0)
+  const kept = Math.min(VERSIONS_KEPT, Math.floor(SPLIT_HISTORY_BYTES / bytes))
+  const dropped = unused.slice(0, Math.max(0, project.versions.length + 1 - kept))
   return { ...project, versions: [...project.versions.filter((each) => !dropped.includes(each)), version] }
 }
 

@@ -268,7 +268,10 @@ export class ProjectStore {
     ]
     if (record.wanted === 'removed-with-data') return earlier === undefined ? [] : [{ verb: 'delete', key }]
     if (!isSplit(record) || data.keys.length === 0) return []
-    return [{ verb: 'set', key, value: Buffer.from(JSON.stringify(data)), flags: 0n }]
+    const [keys, nodes] = (['keys', 'nodes'] as const).map((field) => [
+      ...new Set([...data[field], ...(earlier?.[field] ?? [])]),
+    ])
+    return [{ verb: 'set', key, value: Buffer.from(JSON.stringify({ ...data, keys, nodes })), flags: 0n }]
   }
 
   #weigh(name: string): void {

@@ -1,58 +1,90 @@
 import { isDeepStrictEqual } from 'node:util'
+import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
 import { checked, requireNoMove } from '../schedule/checks.ts'
 import type { Cluster } from '../schedule/cluster.ts'
-import { superseded } from '../schedule/deploy.ts'
+import { removed, started } from '../schedule/commands.ts'
+import { begun, superseded } from '../schedule/deploy.ts'
 import { refused } from '../schedule/placement-change.ts'
 import { requirePoolable } from '../schedule/standby/wish.ts'
 import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
 import type { ProjectShape, Version } from '../version.ts'
 import { usersOf } from './forming.ts'
-import { dataOfGroup, groupsOf, isSplit, projectOf } from './records.ts'
+import { dataOfGroup, groupsOf, groupWith, isSplit, projectOf } from './records.ts'
+import { isExpendable, isRegrouping, whyMayRunTwice } from './regrouping.ts'
 import { withFailureShared } from './rollout.ts'
 import { emptyShapeOf } from './shapes.ts'
+import type { GroupData } from './split.ts'
 
 /**
  * Makes one rollout of those that a command has begun in the records of a split project.
- * @throws ProjectError `PRJ_REFUSED` if data would change their group, or the strategy does not fit
+ * @throws ProjectError `PRJ_REFUSED` if data would change their group, or the strategy does not fit; `PRJ_BUSY`
  */
-export function asOneRollout(groups: readonly Project[]): readonly Project[] {
-  const shapes = groups.flatMap((record) => {
-    const { rollout, current } = record
-    const next = rollout?.step === 'preparing' ? versionOf(record, rollout.to)?.shape : undefined
-    return rollout && next ? { record, rollout, old: versionOf(record, current)?.shape, next } : []
-  })
-  for (const { record, next } of shapes) requireOwnData(record, next, groups)
-  const shareService = (old: ProjectShape | undefined, next: ProjectShape): boolean =>
-    next.services.some(({ name, isJob }) => !isJob && old?.services.some((each) => each.name === name))
-  const regrouping = shapes.filter(
-    ({ record, old, next }) =>
-      (old !== undefined && (old.split === undefined) !== (next.split === undefined)) ||
-      shapes.some(
-        (other) =>
-          other.record !== record && (shareService(other.old, next) || shareService(old, other.next)),
-      ),
+export function asOneRollout(groups: readonly Project[], cluster: Cluster): readonly Project[] {
+  requireNoStrayService(groups, cluster)
+  const strategy = groups[0]?.rollout?.strategy
+  if (strategy === undefined || groups[0]?.rollout?.step !== 'preparing') return groups
+  for (const record of groups) requireOwnData(record, groups)
+  const regrouping = groups.filter((each) => isRegrouping(each, groups))
+  const isRolling =
+    regrouping.length > 0 ||
+    groups.some((each) => each.rollout?.strategy.kind === 'rolling' || isExpendable(each))
+  if (
+    !isRolling &&
+    !groups.some(({ versions }) => versions.at(-1)?.shape.services.some(({ isRouted }) => isRouted))
   )
-  const isRolling = regrouping.length > 0 || shapes.some(({ rollout }) => rollout.strategy.kind === 'rolling')
-  const [first] = shapes
-  if (first && !isRolling && !shapes.some(({ next }) => next.services.some(({ isRouted }) => isRouted)))
     throw refused(
-      `--${first.rollout.strategy.kind} runs two versions side by side, but Traefik routes to no service; deploy without it`,
+      `--${strategy.kind} runs two versions side by side, but Traefik routes to no service; deploy without it`,
     )
-  return groups.map((record) => {
-    const own = shapes.find((each) => each.record === record)
-    if (own === undefined) return record
-    return {
-      ...record,
-      rollout: {
-        ...own.rollout,
-        ...(isRolling && { strategy: ROLLING }),
-        ...(regrouping.includes(own) && { regrouping: 'stopping' }),
-      },
-    }
-  })
+  return groups.map((record) => ({
+    ...record,
+    rollout: record.rollout && {
+      ...record.rollout,
+      ...(isRolling && { strategy: ROLLING }),
+      ...(regrouping.includes(record) && { regrouping: 'stopping' }),
+    },
+  }))
+}
+
+/** As `started`, for all groups of the record's project. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+export function startedTogether(record: Project, cluster: Cluster): readonly Project[] {
+  const groups = groupsOf(projectOf(record), cluster.projects).filter(
+    (each) => each.name === record.name || !isRemoved(each),
+  )
+  const next = groups.map((each) => started(each, cluster))
+  requireNoStrayService(next, cluster)
+  if (next.every(({ rollout }) => rollout?.to === next[0]?.rollout?.to)) return next
+  // A group that is moving cannot roll out a changed secret, so the scheduler does that later for all.
+  return groups.map((each) => ({ ...each, wanted: 'running' }))
+}
+
+/**
+ * As `removed`, for all groups of the record's project.
+ * @param order.former the data of groups without a record; those of this project get one again, so that their hosts delete them
+ */
+export function removedTogether(
+  record: Project,
+  order: { readonly withData: boolean; readonly former: readonly GroupData[] },
+  cluster: Cluster,
+): readonly Project[] {
+  const partOf = projectOf(record)
+  const versions = record.versions
+    .slice(-1)
+    .map((each) => ({ ...each, shape: emptyShapeOf(partOf, each.shape), images: {} }))
+  const former = order.former
+    .filter(
+      ({ name, project }) =>
+        order.withData && project === partOf && !cluster.projects.some((each) => each.name === name),
+    )
+    .map(({ name, nodes }) => ({
+      ...begun(name, null),
+      partOf,
+      versions,
+      homes: nodes.map((node) => ({ node, places: {} })),
+    }))
+  return [...groupsOf(partOf, cluster.projects), ...former].map((each) => removed(each, order, cluster))
 }
 
 /**
@@ -83,6 +115,7 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
   )
   if (gone !== undefined)
     throw refused(`the group "${gone}" no longer has that version; deploy its files again`)
+  requireNoMoreCopies(groups, shape)
   return asOneRollout(
     groups.map((record) => {
       if (record === next) return record
@@ -98,12 +131,39 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
       requirePoolable(rolling)
       return checked(rolling, cluster)
     }),
+    cluster,
   )
 }
 
-function requireOwnData(record: Project, shape: ProjectShape, groups: readonly Project[]): void {
+/** A rollback changes no placement, so a service that returns to another group would get that group's copies. */
+function requireNoMoreCopies(groups: readonly Project[], { split, services }: ProjectShape): void {
+  for (const record of groups)
+    for (const { name, isJob } of versionOf(record, record.current)?.shape.services ?? []) {
+      const group = split
+        ? groupWith(split, name)
+        : services.some((each) => each.name === name) && projectOf(record)
+      const taker = groups.find((each) => each.name === group)
+      if (!isJob && taker !== undefined && taker.placement.copies.max > record.placement.copies.max)
+        throw refused(
+          `"${name}" would return to a group that has more copies; deploy the files of that version again`,
+        )
+    }
+}
+
+function requireNoStrayService(groups: readonly Project[], cluster: Cluster): void {
+  const reason =
+    groups[0] && whyMayRunTwice(groupsOf(projectOf(groups[0]), cluster.projects), groups, cluster)
+  if (reason)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `${reason}; try again when that host has stopped it, or after \`sudo constellation forget\` if it is off for good`,
+    )
+}
+
+function requireOwnData(record: Project, groups: readonly Project[]): void {
+  const shape = record.versions.at(-1)?.shape
   for (const other of groups.filter((each) => each !== record)) {
-    const [service] = usersOf(shape, dataOfGroup(other).keys)
+    const [service] = shape ? usersOf(shape, dataOfGroup(other).keys) : []
     if (service !== undefined)
       throw refused(
         `"${service}" has its data in the group "${other.name}", and would begin empty in "${record.name}"; deploy the files again, which keeps that group`,

@@ -1,5 +1,4 @@
 import { compareText } from '../../../runtime/text.ts'
-import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, without } from '../record.ts'
 import { isSplit } from './records.ts'
@@ -20,10 +19,8 @@ export function withCopyNumbers(record: Project): Project {
     if (!numbers.has(node) && isFree(number)) numbers.set(node, number)
   }
   for (const { node } of copies) keep(node)
-  for (const { node, replaces = '' } of copies)
-    keep(node, before.get(record.move?.to === node ? record.move.from : replaces))
-  const former = modeOf(record).hasDataPerCopy ? (record.formerHomes ?? []) : []
-  for (const { node } of former) keep(node)
+  for (const { node, replaces = '' } of copies) keep(node, before.get(replaces))
+  for (const { node } of record.formerHomes ?? []) keep(node)
   for (const { node } of copies) {
     keep(node, before.values().find(isFree))
     for (let number = 1; !numbers.has(node); number++) keep(node, number)

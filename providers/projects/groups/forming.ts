@@ -41,7 +41,7 @@ const NAME_CHARS_MAX = 63
  * @throws ProjectError `PRJ_REFUSED`
  */
 export function formGroups(facts: GroupingFacts): readonly FormedGroup[] {
-  const { project, shape, before } = facts
+  const { project, before } = facts
   const units = unitsOf(facts)
   const restName = before.find(({ placed }) => placed.length === 0)?.name ?? project
   const hasOwner = (name: string): boolean =>
@@ -63,12 +63,7 @@ export function formGroups(facts: GroupingFacts): readonly FormedGroup[] {
     throw refused(
       `at most ${GROUPS_MAX - 1} groups of a project can be placed; leave the other services together`,
     )
-  // Jobs alone would be a group in which nothing runs.
-  const isJob = (name: string): boolean => shape.services.some((each) => each.name === name && each.isJob)
-  const host =
-    rest.services.every(isJob) && !hasData(rest, shape)
-      ? apart.find((each) => hasData(each, shape))
-      : undefined
+  const host = hostOfJobs(rest, apart, facts)
   if (host === undefined) return named(rest.services.length > 0 ? [rest, ...apart] : apart, facts)
   const reasons = rest.services.map((name) => `the job "${name}" runs beside the data`)
   return named(
@@ -85,6 +80,20 @@ export function usersOf({ services, data }: ProjectShape, keys: readonly string[
   const ofImages = keys.filter((key) => !data.some((item) => item.key === key)).map(serviceOf)
   const users = new Set([...items.flatMap((item) => item.services), ...ofImages])
   return services.flatMap(({ name }) => (users.has(name) ? name : []))
+}
+
+/** Returns the group that takes in the remaining services if those are only jobs. Data that a host finds later do not change it. */
+function hostOfJobs(
+  rest: Draft,
+  apart: readonly Draft[],
+  { shape, before }: GroupingFacts,
+): Draft | undefined {
+  const isJob = (name: string): boolean => shape.services.some((each) => each.name === name && each.isJob)
+  if (!rest.services.every(isJob) || hasData(rest, shape)) return undefined
+  const earlier = before.find(({ services }) => services.some((name) => rest.services.includes(name)))
+  if (earlier?.placed.length === 0 && earlier.services.every(isJob)) return undefined
+  const withData = apart.filter((each) => hasData(each, shape))
+  return withData.find(({ placed }) => placed.some((name) => earlier?.placed.includes(name))) ?? withData[0]
 }
 
 /** Returns the smallest sets of services that can be placed. */
@@ -144,7 +153,7 @@ function named(
   const likenesses = [
     (draft: Draft, { placed }: GroupShape) =>
       placed.length + draft.placed.length === 0 || placed.some((name) => draft.placed.includes(name)),
-    (draft: Draft, { services }: GroupShape) => services.some((name) => draft.services.includes(name)),
+    (draft: Draft, { services }: GroupShape) => services.some((name) => draft.placed.includes(name)),
   ]
   for (const isLike of likenesses)
     for (const draft of unnamed()) {

@@ -24,7 +24,7 @@ export function reconcileGroups(
   for (const record of groups) {
     const view = viewOf(record)
     const projects = view.projects.map((each) => alone.get(each.name) ?? each)
-    alone.set(record.name, reconcile(withJobs(record, view), { ...view, projects }))
+    alone.set(record.name, reconcile(withJobs(record, view), { ...view, projects }, true))
   }
   const remaining = [...alone.values()].filter((each) => each !== null)
   const decided = decideTogether(
@@ -45,12 +45,22 @@ function decideTogether(groups: readonly Project[], viewOf: ViewOfGroup): readon
   const cluster = viewOf(first)
   const assigned = (records: readonly Project[]): readonly Project[] =>
     records.map((each) => assign(each, cluster))
-  const advanced = advanceTogether(assigned(withFailureShared(groups, cluster.nowMs)), viewOf)
-  const kept = withoutEmptyGroups(advanced, cluster)
-  const isIdle = kept.every(({ rollout, move }) => rollout === null && move === null)
-  return assigned(isIdle ? kept.map((each) => secretChanged(each, cluster)) : kept).map((each) =>
+  const advanced = advanceTogether(assigned(withStopShared(withFailureShared(groups, cluster.nowMs))), viewOf)
+  return assigned(withChangedSecrets(withoutEmptyGroups(advanced, cluster), cluster)).map((each) =>
     isRemoved(each) ? each : withCopyNumbers(withJobs(each, cluster)),
   )
+}
+
+/** Once `rollback --with-data` has restored the data of one group, the version that it replaces must not run in any. */
+function withStopShared(groups: readonly Project[]): readonly Project[] {
+  if (!groups.some(({ rollout }) => rollout?.wasStopped)) return groups
+  return groups.map((each) => ({ ...each, rollout: each.rollout && { ...each.rollout, wasStopped: true } }))
+}
+
+/** Begins to roll out a changed secret, but only if all groups can. */
+function withChangedSecrets(groups: readonly Project[], cluster: Cluster): readonly Project[] {
+  const next = groups.map((each) => secretChanged(each, cluster))
+  return next.every((each) => isRemoved(each) || !groups.includes(each)) ? next : groups
 }
 
 /** Removes the groups that the current version lacks, and those that a failed update has added. Their data stay. */

@@ -44,7 +44,8 @@ export function dataOfGroup(record: Project): GroupData {
     ...[...homes, ...formerHomes].flatMap(({ places }) => Object.keys(places)),
     ...declared.flatMap(({ key, scope }) => (scope === 'local' ? key : [])),
   ]
-  return { name, project: projectOf(record), keys: [...new Set(keys)], copyNumbers }
+  const nodes = [...homes, ...formerHomes].map(({ node }) => node)
+  return { name, project: projectOf(record), keys: [...new Set(keys)], nodes, copyNumbers }
 }
 
 /** Tells whether a group must run nothing now, because it exchanges services with another. */

@@ -2,10 +2,11 @@ import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, versionOf } from '../record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
-import { abortRollout, advanceRollout } from '../schedule/rollout.ts'
+import { abortRollout, advanceRollout, isOverdue } from '../schedule/rollout.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { upstreamOf } from './dependencies.ts'
 import { isStoppingToRegroup } from './records.ts'
+import { whyMayRunTwice } from './regrouping.ts'
 
 const HEAD_START_MS = 30_000
 
@@ -70,19 +71,19 @@ export function withJobs(record: Project, cluster: Cluster): Project {
   return { ...record, rollout: { ...rollout, jobs: { node, completed } } }
 }
 
-/** Lets the groups that exchange services start again once all their hosts have stopped them. */
+/** Lets the groups that exchange services start again once their hosts have stopped them. Only a single service waits for a host that cannot. */
 function advanceStop(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
-  const hasStopped = (record: Project, cluster = viewOf(record)): boolean =>
-    cluster.holderOf(record.name) === null &&
-    record.assignments.every((each) => {
-      const report = currentReport(record, each, cluster)
-      return (
-        each.role === 'spare' ||
-        isLost(cluster, each.node) ||
-        (report?.running === null && report.state !== 'working')
-      )
-    })
-  if (!groups.filter(isStoppingToRegroup).every((each) => hasStopped(each))) return groups
+  const isAwaited = (record: Project, cluster = viewOf(record)): boolean =>
+    cluster.holderOf(record.name) !== null ||
+    whyMayRunTwice([record], groups, cluster) !== null ||
+    record.assignments.some(
+      (each) =>
+        each.role !== 'spare' &&
+        !isLost(cluster, each.node) &&
+        (currentReport(record, each, cluster)?.state ?? 'working') === 'working' &&
+        !isOverdue(record, each, cluster),
+    )
+  if (groups.filter(isStoppingToRegroup).some((each) => isAwaited(each))) return groups
   return groups.map((each) =>
     each.rollout?.regrouping ? { ...each, rollout: { ...each.rollout, regrouping: 'stopped' } } : each,
   )

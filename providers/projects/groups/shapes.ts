@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
+import { splitKey } from '../data/places.ts'
 import type { ServiceRelations } from '../spec/relations.ts'
-import type { ProjectShape, Version } from '../version.ts'
+import type { DataItem, ProjectShape, Version } from '../version.ts'
 import { groupWith } from './records.ts'
 import type { GroupShape, SplitShape } from './split.ts'
 
@@ -16,7 +17,6 @@ export function splitShapeOf(
     project,
     groups: groups.map(({ name, services, placed }) => ({ name, services, placed })),
     dependencies,
-
     declared: wishes,
     images: hash('sha256', references.sort().join(), 'base64url'),
   }
@@ -25,7 +25,9 @@ export function splitShapeOf(
 /** Returns the part of a project's shape that one group runs. It names all secrets, so that a changed one rolls out in all groups. */
 export function shapeOfGroup(whole: ProjectShape, split: SplitShape, group: string): ProjectShape {
   const isOwn = (service: string): boolean => groupWith(split, service) === group
-  const data = whole.data.map((item) => ({ ...item, services: item.services.filter(isOwn) }))
+  const data = whole.data
+    .map((item) => ({ ...item, services: item.services.filter(isOwn) }))
+    .map((item) => (group === split.project || whole.isolation ? item : withComposeName(item, split.project)))
   return {
     ...whole,
     services: whole.services.filter(({ name }) => isOwn(name)),
@@ -38,4 +40,11 @@ export function shapeOfGroup(whole: ProjectShape, split: SplitShape, group: stri
 export function emptyShapeOf(project: string, { secrets, isolation }: ProjectShape): ProjectShape {
   const split = { project, groups: [], dependencies: [], declared: {}, images: '' }
   return { services: [], data: [], secrets, split, ...(isolation && { isolation }) }
+}
+
+/** Compose itself creates a volume that is disposable or has a driver, and names it after the project, not after the group's record. */
+function withComposeName(item: DataItem, project: string): DataItem {
+  const { key, scope, volume } = item
+  if (volume?.name !== null || !(volume.hasDriver || scope === 'disposable')) return item
+  return { ...item, volume: { ...volume, name: `${project}_${splitKey(key).rest}` } }
 }

@@ -13,7 +13,8 @@
  * - A service that changes its group has stopped in the old one before it starts in the new one.
  *
  * Files: `forming.ts` divides the services, `wishes.ts` gives each group its flags, `reconcile.ts` and `rollout.ts` are the
- * scheduler's part, `commands.ts` is that of users, and `dependencies.ts` tells who waits for whom.
+ * scheduler's part, `commands.ts` is that of users, `regrouping.ts` follows services into other groups, and
+ * `dependencies.ts` tells who waits for whom.
  */
 
 /** Services that always share a host. */
@@ -51,5 +52,7 @@ export interface GroupData {
   readonly name: string
   readonly project: string
   readonly keys: readonly string[]
+  /** The hosts that have them. */
+  readonly nodes: readonly string[]
   readonly copyNumbers: Readonly<Record<string, number>>
 }

@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../runtime/json.ts'
 import type { Placement, Project } from '../project.ts'
-import { without } from '../record.ts'
+import { liveVersions, without } from '../record.ts'
 import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
 import type { StandbyWish } from '../schedule/standby/wish.ts'
 import type { ServiceWish, ServiceWishes } from '../spec/wishes.ts'
 import type { ProjectShape } from '../version.ts'
 import type { FormedGroup } from './forming.ts'
+import { splitOf } from './records.ts'
 
 /** The flags of a deploy that say where a project or one of its groups runs. */
 export interface GroupFlags {
@@ -18,8 +19,20 @@ export interface GroupFlags {
 export interface PlannedGroup extends FormedGroup {
   readonly shape: ProjectShape
   readonly old: Project | undefined
-  /** The record in which its first service has run so far. */
+  /** As `originOf`. */
   readonly origin: Project | undefined
+  /** Whether its files or images have local data, as far as that is known. */
+  readonly hasData: boolean
+}
+
+/** Returns the record whose placement a group continues: that of its placed services, or else that of the remaining services. */
+export function originOf({ placed }: FormedGroup, records: readonly Project[]): Project | undefined {
+  if (placed.length === 0) return records.find(hasTheRest)
+  return records.find((record) =>
+    liveVersions(record)
+      .at(-1)
+      ?.shape.services.some(({ name }) => placed.includes(name)),
+  )
 }
 
 /** Returns the wishes that a deploy applies: what has changed under `x-constellation`, and over that the flags. */
@@ -58,9 +71,13 @@ export function flagsOfGroups(
     throw refused(
       `each service has its own hosts, so --on and --copies need its name, as in --on ${groups[0]?.services[0]}=HOST`,
     )
+  const ofRest = {
+    ...(on && { on, ...(shared.isOnce && !copies && { isOnce: true }) }),
+    ...(copies && { copies }),
+  }
   const drafts = groups.map((group) => {
     const { standby, ...wish } = wishOf(group, wishes)
-    const own = { ...(group === rest && { ...(on && { on }), ...(copies && { copies }) }), ...wish }
+    const own = { ...(group === rest && ofRest), ...wish }
     return { group, standby, ...placementOf(group, own, shared) }
   })
   if (shared.cpu != null && drafts.every(({ placement }) => placement.cpu == null))
@@ -69,13 +86,14 @@ export function flagsOfGroups(
     throw refused('--once needs a group with one copy')
   const isAdding = general.standby.isWanted ?? general.standby.on !== undefined
   const fit = drafts.filter(
-    ({ group: { old, shape }, hasOneCopy, standby }) =>
-      standby ||
-      old?.standby ||
-      (isAdding && hasOneCopy && (old?.homes.length || shape.data.some(({ scope }) => scope === 'local'))),
+    ({ group: { old, hasData }, hasOneCopy, standby }) =>
+      standby || old?.standby || (isAdding && hasOneCopy && (old?.homes.length || hasData)),
   )
-  // If no group fits, the main one says why.
-  const takers = fit.length > 0 ? fit : drafts.slice(0, 1)
+  // An image that no host has yet may still bring data. If no group fits at all, the main one says why.
+  const likely = drafts.filter(
+    ({ group, hasOneCopy }) => hasOneCopy && group.shape.services.some(({ isJob }) => !isJob),
+  )
+  const takers = fit.length > 0 ? fit : [...likely, ...drafts].slice(0, 1)
   const mounts = ({ shape }: PlannedGroup, path: string): boolean =>
     shape.data.some(({ key }) => key === `path:${path}`)
   return new Map(
@@ -118,22 +136,43 @@ function placementOf(
   own: Partial<Placement>,
   shared: Partial<Placement>,
 ): { readonly placement: Partial<Placement>; readonly hasOneCopy: boolean } {
-  const kept = group.old === undefined ? inherited(group, own) : {}
-  const had = { ...DEFAULT_PLACEMENT, ...group.old?.placement, ...kept }
+  const { old, origin, placed, shape } = group
+  // The hosts and copies of a record were chosen for the services that it had, unless its data dictate them.
+  const goesOn =
+    old !== undefined &&
+    (old.homes.length > 0 || (old === origin && (placed.length === 0 || !hasTheRest(old))))
+  const kept = goesOn ? {} : { ...DEFAULT_PLACEMENT, ...inherited(group, own) }
+  const had = { ...DEFAULT_PLACEMENT, ...old?.placement, ...kept }
+  const hasOneWriter =
+    origin?.current != null &&
+    origin.placement.copies.max === 1 &&
+    !group.hasData &&
+    shape.data.some(({ scope }) => scope === 'shared')
+  const isSingle = hasOneWriter || (own.isOnce ?? (had.isOnce && shared.isOnce !== false))
   const count =
-    own.on?.kind === 'nodes' && !own.isOnce && !isDeepStrictEqual(own.on, had.on) ? own.on.nodes.length : null
+    own.on?.kind === 'nodes' && !isSingle && !isDeepStrictEqual(own.on, had.on) ? own.on.nodes.length : null
   const { min, max } = own.copies ?? (count === null ? had.copies : { min: count, max: count })
   const unfit = [
     ...(min === max ? (['cpu'] as const) : []),
     ...(max > 1 && shared.isOnce ? (['isOnce'] as const) : []),
   ]
-  return { placement: { ...kept, ...without(shared, ...unfit), ...own }, hasOneCopy: max === 1 }
+  return {
+    placement: { ...kept, ...(!goesOn && { copies: { min, max } }), ...without(shared, ...unfit), ...own },
+    hasOneCopy: max === 1,
+  }
 }
 
-/** Services that get a new record keep what was chosen for them, as far as their own wish leaves that open. */
+/** Services that get another record keep what was chosen for them, as far as their own wish leaves that open. */
 function inherited({ origin }: PlannedGroup, own: Partial<Placement>): Partial<Placement> {
   if (origin === undefined) return {}
   const { on, isOnce, failsBack } = origin.placement
   if ((own.on ?? own.copies) === undefined) return origin.placement
   return { isOnce, failsBack, ...(on.kind === 'meta' && { on }) }
+}
+
+/** Tells whether a record has the services that nobody has placed. */
+function hasTheRest(record: Project): boolean {
+  return (
+    splitOf(record)?.groups.some(({ name, placed }) => name === record.name && placed.length === 0) ?? true
+  )
 }

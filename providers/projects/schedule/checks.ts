@@ -1,5 +1,6 @@
 import { ProjectError } from '../errors.ts'
 import { isSplit } from '../groups/records.ts'
+import { isExpendable } from '../groups/regrouping.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, kindOfMove, liveVersions, without } from '../record.ts'
@@ -76,6 +77,7 @@ export function placed(project: Project, placement: Placement, cluster: Cluster)
  * @throws ProjectError `PRJ_REFUSED`
  */
 export function checked(project: Project, cluster: Cluster): Project {
+  if (isExpendable(project)) return project
   requireFitStrategy(project)
   const { name } = project
   const hosts = copiesOf(place({ ...project, wanted: 'running' }, cluster)).map(({ node }) => node)

@@ -43,8 +43,10 @@ export interface Deploy {
   /** The data that hosts already have. They count only if the record has no homes. */
   readonly homes?: readonly Home[] | undefined
   readonly standby?: StandbyOrder | undefined
-  /** Of a split project: the number that a new version gets in all groups, and the fields of a new record. */
-  readonly group?: ({ readonly number: number } & Pick<Project, 'partOf' | 'copyNumbers'>) | undefined
+  /** Of a split project: the number that a new version gets in all groups, whether another group has got it, and the fields of a new record. */
+  readonly group?:
+    | ({ readonly number: number; readonly isForced: boolean } & Pick<Project, 'partOf' | 'copyNumbers'>)
+    | undefined
 }
 
 /**
@@ -60,7 +62,7 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
 }
 
 function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
-  const { number, ...fields } = deploy.group ?? {}
+  const { number, isForced, ...fields } = deploy.group ?? {}
   const base = old === null || isRemoved(old) ? { ...fields, ...begun(deploy.name, old) } : old
   requireNoMove(base)
   if (base.partOf === undefined && isolationOf(base) !== deploy.content.shape.isolation)
@@ -75,7 +77,7 @@ function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Clust
   const { healthyWithinMs = base.healthyWithinMs, strategy = ROLLING, by, cause = 'deploy' } = deploy
   const isTurningBack = base.rollout?.step === 'rolling-back'
   const target = versionOf(base, base.rollout?.to ?? base.current)
-  if (!isTurningBack && target !== undefined && isSameContent(target, deploy.content)) {
+  if (!isTurningBack && !isForced && target !== undefined && isSameContent(target, deploy.content)) {
     const next = { ...started(withFailureWithdrawn(base), cluster), healthyWithinMs }
     return isDeepStrictEqual(placement, base.placement) ? next : placed(next, placement, cluster)
   }

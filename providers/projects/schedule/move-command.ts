@@ -171,6 +171,8 @@ function withoutCopying(
       `${standby} has a copy of the data; go on with it by \`constellation projects takeover ${project.name}\``,
     )
   const { rollout } = project
+  // The old version would start at once, while another group may still run some of its services.
+  if (rollout?.regrouping && rollout.step !== 'preparing') requireNoRollout(project)
   const idle =
     rollout === null
       ? project

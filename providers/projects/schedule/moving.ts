@@ -63,11 +63,16 @@ export function endMove(
   return withOutcome({ ...project, move: null }, { of: move.id, ...(kind && { kind }), result, text, atMs })
 }
 
-/** Replaces `from` with `to` among the hosts that `--on` names, and forgets any former home on `to`, whose data are now stale. */
+/** Gives `to` the place of `from` in `--on` and its copy's number, and forgets any former home on `to`, whose data are now stale. */
 export function withHostReplaced(project: Project, from: string, to: string): Project {
   const { placement } = project
   const { on } = placement
-  const next = { ...project, formerHomes: (project.formerHomes ?? []).filter(({ node }) => node !== to) }
+  const number = project.copyNumbers?.[from]
+  const next = {
+    ...project,
+    ...(number && { copyNumbers: { ...project.copyNumbers, [to]: number } }),
+    formerHomes: (project.formerHomes ?? []).filter(({ node }) => node !== to),
+  }
   if (on.kind !== 'nodes' || on.nodes.includes(to)) return next
   const nodes = on.nodes.includes(from)
     ? on.nodes.map((node) => (node === from ? to : node))

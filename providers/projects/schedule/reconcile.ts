@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { lacksUpstream } from '../groups/dependencies.ts'
-import { isSplit } from '../groups/records.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import { assign } from './assigning.ts'
@@ -46,13 +45,14 @@ const SHARED_DECISIONS: readonly (typeof DECISIONS)[number][] = [advanceRollout,
 /**
  * Computes the next record of a project. Returns `project` itself if nothing needs to change, and null if the record should be
  * deleted.
+ * @param isGroup leaves the shared decisions to the caller
  */
-export function reconcile(project: Project, cluster: SchedulerView): Project | null {
+export function reconcile(project: Project, cluster: SchedulerView, isGroup = false): Project | null {
   let next = recordPlaces(project, cluster)
   if (isRemoved(project)) {
     next = retry(assign(next, cluster), cluster)
     if (awaitedByRemoval(next, cluster).length === 0) return null
-  } else next = decide(next, cluster)
+  } else next = decide(next, cluster, isGroup)
   return isDeepStrictEqual(next, project) ? project : next
 }
 
@@ -66,9 +66,9 @@ export function awaitedByRemoval(project: Project, cluster: Cluster): readonly s
     .map(({ node }) => node)
 }
 
-function decide(project: Project, cluster: SchedulerView): Project {
+function decide(project: Project, cluster: SchedulerView, isGroup: boolean): Project {
   const skipped = [
-    ...(isSplit(project) ? SHARED_DECISIONS : []),
+    ...(isGroup ? SHARED_DECISIONS : []),
     ...(project.move?.backup?.together ? [advanceRestore] : []),
   ]
   let next = project

@@ -1,3 +1,4 @@
+import { isExpendable } from '../groups/regrouping.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
@@ -43,7 +44,7 @@ export function advanceRollout(project: Project, cluster: SchedulerView): Projec
   // that no host can.
   const unreadable = whyUnreadable(project, rollout.to, cluster)
   if (unreadable !== null) return abortRollout(project, rollout, unreadable, cluster.nowMs)
-  if (copies.length === 0) return project
+  if (copies.length === 0 && !isExpendable(project)) return project
   return (rollout.step === 'preparing' ? prepare : update)(project, rollout, copies, cluster)
 }
 

@@ -11,6 +11,7 @@ import type { DatabaseDump } from '../../../providers/projects/backups/policy.ts
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
+import type { DependencyFacts } from '../../../providers/projects/groups/dependencies.ts'
 import type { Assignment, Home, Project } from '../../../providers/projects/project.ts'
 import type { CopyReport } from '../../../providers/projects/report.ts'
 import type { Share } from '../../../providers/projects/runner/collaborators.ts'
@@ -45,6 +46,7 @@ export class Bench {
   shares: ReadonlyMap<string, Share> = new Map()
   claims: ReadonlySet<string> = new Set()
   isServedElsewhere = false
+  dependencyFacts: DependencyFacts = { projects: [], reportsOf: () => new Map(), nodes: [] }
   project: Project
   readonly roots: { readonly durable: string; readonly volatile: string }
   readonly secrets = new Map<string, Buffer>()
@@ -322,6 +324,7 @@ export class Bench {
         onChange: (listener) => this.#fenceListeners.add(listener),
       },
       isServedElsewhere: () => this.isServedElsewhere,
+      dependencyFacts: () => this.dependencyFacts,
       isSuperseded: () => false,
       onSecretsKnown: () => {},
       timers: systemClock,

@@ -3,6 +3,7 @@ import { RealEngine } from '../docker/engine.ts'
 import { backupCrash, backupStop, dumps } from './backups.ts'
 import { Bench } from './bench.ts'
 import { commands } from './commands.ts'
+import { group } from './group.ts'
 import { isolation } from './isolation.ts'
 import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
@@ -34,6 +35,7 @@ const SCENARIOS = {
   'backup-crash': backupCrash,
   dumps,
   isolation,
+  group,
 }
 
 t.setTimeout(600_000)

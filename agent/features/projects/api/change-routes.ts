@@ -133,8 +133,11 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
   add('stop', 'Stop all copies, and keep their data.', NOTHING, () =>
     ofWholeProject(forAllGroups(commandsModule().stopped)),
   )
-  add('start', 'Start a stopped project, or have copies that have failed try again.', NOTHING, () =>
-    forAllGroups(commandsModule().started),
+  add(
+    'start',
+    'Start a stopped project, or have copies that have failed try again.',
+    NOTHING,
+    async () => (await groupCommands()).startedTogether,
   )
   routes.add({
     method: 'DELETE',
@@ -143,11 +146,16 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     summary: 'Remove a project from all hosts. Its data stay.',
     query: query({ volumes: 'With the value true: also delete its volumes and folders, for good' }),
     responses: RESPONSES,
-    answer: answering((request, reply) => {
+    answer: answering(async (request, reply) => {
       const withData = deletesVolumes(request)
-      const remove: ProjectCommand = (project, cluster) =>
-        commandsModule().removed(project, { withData }, cluster)
-      return change(context, reply, ofWholeProject(forAllGroups(remove, () => true)))
+      const { removedTogether } = await groupCommands()
+      const remove: GroupsCommand = (project, cluster) =>
+        removedTogether(
+          project,
+          { withData, former: [...context.store.formerGroups.values.values()] },
+          cluster,
+        )
+      return change(context, reply, ofWholeProject(remove))
     }),
   })
 }
@@ -165,7 +173,7 @@ export async function change(
     const records = [command(old, context.clusterOf())].flat()
     const groups = isDryRun
       ? []
-      : records.filter((each) => !isDeepStrictEqual(each, projectAt(context, each.name)))
+      : records.filter((each) => !isDeepStrictEqual(each, context.store.projects.values.get(each.name)))
     return { answer: { records, named: records.find((each) => each.name === name) ?? old }, groups }
   }
   const { named, records } = await commit(context, name, decide, operationCall(reply))

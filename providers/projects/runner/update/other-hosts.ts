@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { waitingText } from '../../groups/dependencies.ts'
 import { modeOf } from '../../mode.ts'
 import type { Project } from '../../project.ts'
+import { snapshotsIn } from '../../snapshots.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 
@@ -41,7 +42,8 @@ export async function hasJobCompleted(
   if (
     !service.isJob ||
     plan.version.shape.split === undefined ||
-    preparesItsHost(context.project, plan, service)
+    preparesItsHost(context.project, plan, service) ||
+    startsOnOlderData(context, plan.version.number)
   )
     return false
   for (; ; await sleep(LOOK_MS, null, { signal })) {
@@ -68,4 +70,16 @@ function preparesItsHost(
     services.some((each) => each.joins.includes(name)) ||
     items.some(({ scope }) => scope === 'disposable' || (scope === 'local' && mayBeFresh))
   )
+}
+
+/** After `move --empty`, or on a snapshot from before the end of a version's rollout, the data may lack the work of its jobs. */
+function startsOnOlderData({ project, assignment }: CopyContext, version: number): boolean {
+  const { move, homes, standby, rollout, outcomes } = project
+  if (move?.step !== 'starting' || move.to !== assignment?.node) return false
+  if (move.kind === undefined)
+    return homes.some(({ node, places }) => node === move.to && Object.keys(places).length === 0)
+  const [base] = snapshotsIn([standby?.epochs.at(-1)?.base ?? ''])
+  const endMs =
+    rollout?.to === version ? Infinity : (outcomes.findLast(({ of }) => of === version)?.atMs ?? 0)
+  return move.kind !== 'release' && base !== undefined && base.atMs < endMs
 }

@@ -1,3 +1,4 @@
+import { withImageVolumes } from '../../../../../providers/projects/data/items.ts'
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import { formGroups, type GroupingFacts } from '../../../../../providers/projects/groups/forming.ts'
 import { dataOfGroup, groupsOf, isSplit, splitOf } from '../../../../../providers/projects/groups/records.ts'
@@ -6,10 +7,11 @@ import {
   flagsOfGroups,
   type GroupFlags,
   newWishes,
+  originOf,
   type PlannedGroup,
 } from '../../../../../providers/projects/groups/wishes.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
+import { isRemoved } from '../../../../../providers/projects/record.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import type { Analysis } from '../../../../../providers/projects/spec/analyse.ts'
 import type { ProjectShape } from '../../../../../providers/projects/version.ts'
@@ -79,27 +81,38 @@ function partsOf(context: ProjectsContext, whole: WholeInquiry): readonly WholeI
   const wishes = newWishes(before?.declared ?? {}, analysis.relations.wishes, request.services ?? {})
   requireServices(analysis.shape, wishes.keys())
   const earlier = request.ungroup ? [] : (before?.groups.flatMap(({ placed }) => placed) ?? [])
+  const data = withImageVolumes(
+    analysis.shape,
+    ({ image }) => whole.volumes.get(pinned.images[image]?.reference ?? '') ?? [],
+  )
   const groups = formGroups({
     project,
-    shape: analysis.shape,
+    shape: { ...analysis.shape, data },
     ties: analysis.relations.ties,
     placed: [...wishes.keys(), ...earlier],
     stored: storedData(context, whole, records),
     before: before?.groups ?? [],
   })
   const split = splitShapeOf(project, groups, analysis.relations, pinned.images)
-  const planned = groups.map(
+  const all = {
+    name: project,
+    services: analysis.shape.services.map(({ name }) => name),
+    placed: [],
+    reasons: [],
+  }
+  const planned = (groups.length > 0 ? groups : [all]).map(
     (group): PlannedGroup => ({
       ...group,
-      shape: shapeOfGroup(analysis.shape, split, group.name),
+      shape: group === all ? analysis.shape : shapeOfGroup(analysis.shape, split, group.name),
       old: records.find(({ name }) => name === group.name),
-      origin: living.find((each) =>
-        liveVersions(each)[0]?.shape.services.some(({ name }) => group.services.includes(name)),
+      origin: originOf(group, [...living, ...records.filter(({ name }) => name === group.name)]),
+      hasData: data.some(
+        ({ scope, services }) => scope === 'local' && services.some((name) => group.services.includes(name)),
       ),
     }),
   )
   const general = { placement: request.placement ?? {}, standby: request.standby ?? {} }
-  const flags = planned.length === 0 ? new Map([[project, general]]) : flagsOfGroups(planned, wishes, general)
+  const flags = flagsOfGroups(planned, wishes, general)
   const shapes = new Map([
     [project, analysis.shape],
     ...living

@@ -17,6 +17,7 @@ import type { DeployPlan } from '../../api/deploy/answers.ts'
 import type { DeployInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
+import { refusalsAcrossGroups } from './checks.ts'
 
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
 export function planOf(
@@ -45,6 +46,7 @@ function planOfGroups(
   whole: DeployInquiry,
   groups: readonly DeployInquiry[],
   by: string,
+  isForced = false,
 ): WriteDecision<DeployPlan> {
   const { store } = context
   let cluster = context.clusterOf()
@@ -54,6 +56,7 @@ function planOfGroups(
     const { copyNumbers } = (inquiry.analysis.shape.split && store.formerGroups.values.get(name)) ?? {}
     const group = {
       number,
+      isForced,
       ...(name !== whole.name && { partOf: whole.name }),
       ...(copyNumbers && { copyNumbers }),
     }
@@ -69,6 +72,9 @@ function planOfGroups(
       }
     return { ...decision, record: decision.project ?? store.projects.values.get(name) }
   })
+  const areNew = new Set(decisions.map(({ record }) => record?.rollout?.to === number))
+  if (areNew.size > 1 && !isForced && decisions.every(({ answer }) => answer.refusals.length === 0))
+    return planOfGroups(context, whole, groups, by, true)
   const plan = joined(
     whole,
     decisions.map(({ answer }) => answer),
@@ -76,7 +82,12 @@ function planOfGroups(
   )
   if (plan.refusals.length > 0 || plan.changesNothing) return { answer: plan }
   try {
-    const records = asOneRollout(decisions.flatMap(({ record }) => record ?? []))
+    const records = asOneRollout(
+      decisions.flatMap(({ record }) => record ?? []),
+      context.clusterOf(),
+    )
+    const refusals = refusalsAcrossGroups(whole, records, cluster)
+    if (refusals.length > 0) return withRefusals(plan, refusals)
     const [project, ...others] = records as [Project, ...Project[]]
     return {
       answer: withRegrouping(plan, records),
