@@ -105,7 +105,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const api = await connect(options, io)
   // Afterwards no record says where they are.
   const data = dataLines(await call<ProjectDetail>(api, pathOf(name)), volumes ? 'Deletes' : 'Keeps')
-  const warning = `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions and restores have left on its hosts. Its backups stay.`
+  const warning = `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. Its backups stay.`
   const lines = volumes && data.length > 0 ? [warning, ...data] : data
   if (volumes && options.yes !== true) await confirm(io, name, [warning, ...data])
   const query = { volumes: volumes && 'true' }

@@ -142,3 +142,13 @@ t.test('a list of hosts adds no second writer to shared data, and limits no othe
     { services: ['cron'], placement: copies(1) },
   ])
 })
+
+t.test('the route of remove --volumes reaches the host of a dropped group', async (t) => {
+  const { deploy, root, record } = await splitSite(t)
+  await deploy(fileOf({ db: { volumes: ['/data'] }, store: { volumes: ['/files'] } }), {
+    services: { store: on('n2') },
+  })
+  await deploy(fileOf({ db: { volumes: ['/data'] } }))
+  t.has(await root('DELETE /api/v1/projects/shop?volumes=true'), { statusCode: 200 })
+  t.has(record('shop--store'), { wanted: 'removed-with-data', assignments: [{ node: 'n2' }] })
+})

@@ -146,3 +146,17 @@ t.test('groups that have never run are joined in one rollout', async (t) => {
   await model.settle()
   t.equal(model.record().current, 2)
 })
+
+t.test('an update mends groups that are sick and need each other', async (t) => {
+  const model = await running({ web: copies(2) })
+  for (const copy of model.copies) {
+    const work = copy.work.bind(copy)
+    copy.work = () => {
+      work()
+      if (copy.assignment?.version === 1) copy.state = 'sick'
+    }
+  }
+  await model.deploy(composeOf([], { db: '2' }))
+  await model.settle()
+  t.has(model.groups, [{ current: 2 }, { current: 2 }])
+})

@@ -2,7 +2,7 @@ import t from 'tap'
 import { safety } from '../../../../safety.ts'
 import { GroupsSimulation } from './simulation.ts'
 
-const SEEDS = Number(process.env.CONSTELLATION_TEST_SEEDS ?? 6)
+const SEEDS = Number(process.env.CONSTELLATION_TEST_SEEDS ?? 8)
 
 for (let seed = 0; seed < SEEDS; seed++)
   t.test(`a split project under the random faults and commands of seed ${seed}`, async (t) => {
