@@ -41,7 +41,7 @@ export function unmetDependencies(
   facts: DependencyFacts,
 ): readonly ServiceDependency[] {
   const split = versionOf(record, number)?.shape.split
-  return (split?.dependencies ?? []).filter((dependency) => {
+  return throughJobs(split?.dependencies ?? []).filter((dependency) => {
     const [own, other] = [dependency.service, dependency.on].map((name) => split && groupWith(split, name))
     if (own !== record.name || other === own) return false
     const group = facts.projects.find(({ name }) => name === other)
@@ -52,6 +52,18 @@ export function unmetDependencies(
 /** Says what a service waits for, such as `"web" waits for "db" to be healthy`. */
 export function waitingText({ service, on, condition }: ServiceDependency): string {
   return `"${service}" waits for "${on}" to ${{ started: 'start', healthy: 'be healthy', completed: 'complete' }[condition]}`
+}
+
+/** A job that has completed does not run again, so the services that wait for it must themselves wait for its dependencies. */
+function throughJobs(direct: readonly ServiceDependency[]): readonly ServiceDependency[] {
+  const keyOf = ({ service, on, condition }: ServiceDependency): string => `${service} ${on} ${condition}`
+  const all = new Map(direct.map((each) => [keyOf(each), each]))
+  for (const { service, on } of all.values().filter(({ condition }) => condition === 'completed'))
+    for (const ofJob of direct.filter((each) => each.service === on)) {
+      const inherited = { ...ofJob, service, restarts: false }
+      all.getOrInsert(keyOf(inherited), inherited)
+    }
+  return [...all.values()]
 }
 
 function meets(

@@ -160,3 +160,16 @@ t.test('an update mends groups that are sick and need each other', async (t) => 
   await model.settle()
   t.has(model.groups, [{ current: 2 }, { current: 2 }])
 })
+
+t.test('after a start, a service waits for the dependencies of a job that does not run again', async (t) => {
+  const model = await running({ web: on('n2') })
+  await forAll(model, stopped)
+  await model.pass(5)
+  model.set('n1', 'restarting')
+  await model.command(startedTogether)
+  await model.pass(10)
+  t.same(model.hostsOf('web'), [])
+  model.set('n1', 'up')
+  await model.pass(10)
+  t.same(model.hostsOf('web'), ['n2'])
+})
