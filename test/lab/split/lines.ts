@@ -7,7 +7,7 @@ import { median } from '../../real/thirty/table.ts'
 import { until } from '../../until.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
-import type { Scene } from '../scenes.ts'
+import { eventually, type Scene } from '../scenes.ts'
 import { Application, seconds } from '../standby/application.ts'
 import { containerOf, containersOf, networkOf } from './containers.ts'
 import { commitThroughKill, DB, deployMiniflux, MinifluxVisitor, WEB, write } from './miniflux.ts'
@@ -60,7 +60,7 @@ export const LINES: readonly Scene<ProjectSite>[] = [
       )
       await site.clear()
       await home.powerOff()
-      await site.command('forget home')
+      await eventually('the host is forgotten', () => site.command('forget home'))
     },
   },
 ]

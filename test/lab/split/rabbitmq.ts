@@ -37,6 +37,8 @@ export const RABBITMQ: readonly Scene<ProjectSite>[] = [
       const { leader } = await manage<{ leader: string }>(lab.hosts[0], 'GET', QUEUE)
       const victim = lab.hosts[names.indexOf(leader)] as Host
       const [witness] = lab.others(victim)
+      // RabbitMQ 4.0 does not sync the feature flags that it writes at its first start, and cannot boot if that file is empty.
+      await victim.must('sync -f /var/lib/docker')
       const before = await publish(victim, 'before', 50)
       const cutAtMs = nowMs()
       await victim.cutPower()

@@ -55,7 +55,7 @@ export const SPEED: readonly Scene<ProjectSite>[] = [
       const client = await containerOf([n3], 'speed/client')
       for (const name of ['db', 'published'])
         await eventually('pgbench has its tables', () =>
-          inside(client, `pgbench -i -I dtGvp -s 4 -U postgres -h ${name}`),
+          inside(client, `pgbench -i -I dtGvp -s 4 postgres://postgres@${name}/postgres`),
         )
     },
   },
@@ -128,7 +128,7 @@ async function throughput({ client, zeros }: Way): Promise<number> {
 async function pgbench({ client, postgres }: Way, flags: string): Promise<number> {
   const said = await inside(
     client,
-    `echo 'SELECT 1' | pgbench -n -T 3 ${flags} postgres://postgres@${postgres}`,
+    `echo 'SELECT 1' | pgbench -n -T 3 ${flags} postgres://postgres@${postgres}/postgres`,
   )
   return Number(/^tps = (\S+)/m.exec(said)?.[1] ?? fail(said))
 }
