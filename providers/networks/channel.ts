@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { Garbage } from '../../runtime/garbage.ts'
 import { parseJson } from '../../runtime/json.ts'
 import { PACKET_BYTES_MAX, PACKET_BYTES_MIN } from './packet.ts'
 import { PacketQueue } from './packet-queue.ts'
@@ -25,6 +26,7 @@ interface ChannelListeners {
 export class Channel {
   readonly #with: ChannelListeners
   readonly #queue: PacketQueue
+  readonly #garbage = new Garbage()
   #socket: Socket | null = null
   #state: Buffer | null = null
   #sentState: Buffer | null = null
@@ -79,7 +81,7 @@ export class Channel {
   /** Sends, queues or drops a packet. The caller must not change it afterwards. */
   send(packet: Buffer): void {
     withHead(KINDS.packet, packet)
-    if (this.#socket?.writable && !this.#socket.writableNeedDrain) this.#socket.write(packet)
+    if (this.#socket?.writable && !this.#socket.writableNeedDrain) writeBatched(this.#socket, packet)
     else this.#queue.add(packet, performance.now())
   }
 
@@ -113,6 +115,7 @@ export class Channel {
     let parts: Buffer[] = []
     let bytes = 0
     return (chunk) => {
+      this.#garbage.add(chunk.length)
       let rest = chunk
       if (bytes > 0 && bytes < HEAD_BYTES) [rest, parts, bytes] = [Buffer.concat([...parts, chunk]), [], 0]
       while (bytes + rest.length >= HEAD_BYTES) {
@@ -146,6 +149,15 @@ export class Channel {
     this.#isResponsive = isResponsive
     this.#with.onChange?.()
   }
+}
+
+/** Joins the small packets of one turn of the event loop, since each write costs a system call and wakes the other end. */
+function writeBatched(socket: Socket, packet: Buffer): void {
+  if (socket.writableCorked === 0) {
+    socket.cork()
+    setImmediate(() => socket.uncork())
+  }
+  if (!socket.write(packet)) socket.uncork()
 }
 
 function withHead(kind: number, message: Buffer): Buffer {
