@@ -173,3 +173,16 @@ t.test('after a start, a service waits for the dependencies of a job that does n
   await model.pass(10)
   t.same(model.hostsOf('web'), ['n2'])
 })
+
+t.test('the first copy starts alone, but the others do not wait for it longer than 30 s', async (t) => {
+  const model = new GroupsModel()
+  await model.changeSecret()
+  await model.deploy(composeOf(), { placement: on('n1'), services: { web: copies(3) } })
+  const begun = () => model.record('shop--web').rollout.updated?.length
+  await model.until(begun)
+  for (const copy of model.copies) if (copy.record.name === 'shop--web') copy.work = () => {}
+  await model.pass(25)
+  t.equal(begun(), 1)
+  await model.pass(10)
+  t.equal(begun(), 3)
+})
