@@ -1,6 +1,7 @@
 # A RabbitMQ cluster of three nodes. Each copy has its own volume and the stable name rabbit-1, rabbit-2 or rabbit-3, by which
 # cluster.conf lists it. RabbitMQ replicates quorum queues itself, so they survive the loss of one host without a standby.
 # Clients connect to port 5672 of any of the hosts as "admin", with the password in the file that the first command writes.
+# RabbitMQ 4.0 does not sync all files of its first start, so run "sync" on the hosts before you try a power cut.
 #
 #   $ (umask 077; od -An -N16 -tx1 /dev/urandom | tr -d ' \n' >~/rabbitmq-password)
 #   $ sudo constellation secrets set rabbitmq_password <~/rabbitmq-password
