@@ -3,6 +3,7 @@ import { Loop } from '../../../runtime/loop.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { readLabels } from '../../docker/labels/labels.ts'
 import { stopMs } from '../../docker/stops.ts'
+import { waitingText } from '../groups/dependencies.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { ProjectContainer } from './containers.ts'
@@ -256,10 +257,12 @@ export class Supervisor {
     }
     const waitedMs = timers.now() - (history.troubledSinceMs ?? timers.now())
     // After a crash, a container does not wait for other groups, whose agent may merely be down.
-    const awaitsGroup =
-      history.attempts === 0 && context.unmetDependencyOf(container.service, tracked.version) !== undefined
+    const unmet =
+      history.attempts === 0 ? context.unmetDependencyOf(container.service, tracked.version) : undefined
     const isBlocked =
-      waitedMs < context.project.healthyWithinMs && (awaitsGroup || !this.#hasDependencies(tracked, kept))
+      waitedMs < context.project.healthyWithinMs &&
+      (unmet !== undefined || !this.#hasDependencies(tracked, kept))
+    if (isBlocked && unmet !== undefined) history.refusal = { state: 'working', text: waitingText(unmet) }
     if (isBlocked || timers.now() < history.notBeforeMs) return
     try {
       await this.#prepare(tracked, signal)

@@ -46,6 +46,15 @@ export function retry(project: Project, cluster: SchedulerView): Project {
   return project
 }
 
+/** Retries the failed copies of a group whose dependency is down. That is no fault of their hosts, so it counts no setback. */
+export function retryInPlace(project: Project, cluster: SchedulerView): Project {
+  return copiesOf(project)
+    .filter(
+      (copy) => troubleOf(project, copy, cluster)?.state === 'failed' && isDue(project, copy, 0, cluster),
+    )
+    .reduce((next, copy) => reissued(next, copy, cluster), project)
+}
+
 /**
  * With failback, moves one copy to a zone with fewer copies, to a host with a better `node.priority`, or to the host that it came from.
  * An earlier one of these aims is never given up for a later one, so no move undoes another.

@@ -89,12 +89,13 @@ function start(project: Project, move: Move, cluster: SchedulerView): Project {
   const shouldRun = project.wanted === 'running' && project.current !== null
   const report = cluster.moveOf(project.name)
   const kept = report?.id === move.id ? `; ${report.text}` : ''
+  const others = move.backup?.together && copiesOf(project).length > 1 ? ', and its other copies follow' : ''
   if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
     return endMove(
       project,
       move,
       'done',
-      `it ${shouldRun ? 'runs' : 'is now'} on ${move.to}${kept}`,
+      `it ${shouldRun ? 'runs' : 'is now'} on ${move.to}${others}${kept}`,
       cluster.nowMs,
     )
   const failure =

@@ -5,7 +5,7 @@ import { isRemoved } from '../record.ts'
 import { assign } from './assigning.ts'
 import { type Cluster, currentReport, type SchedulerView, statusOf } from './cluster.ts'
 import { recordPlaces } from './homes.ts'
-import { failBack, retry } from './improving.ts'
+import { failBack, retry, retryInPlace } from './improving.ts'
 import { advanceMove } from './moving.ts'
 import { place } from './placing.ts'
 import { advanceRestore } from './restoring.ts'
@@ -83,10 +83,11 @@ function decide(project: Project, cluster: SchedulerView, isGroup: boolean): Pro
 
 function improve(project: Project, cluster: SchedulerView): Project {
   const { rollout, move, current } = project
-  if (!cluster.isSettled || move !== null || current === null || lacksUpstream(project, cluster))
-    return project
+  if (!cluster.isSettled || move !== null || current === null) return project
   // No other host could start an unreadable version, so the containers that still run must stay.
   if (whyUnreadable(project, current, cluster) !== null) return project
-  if (rollout !== null) return rollout.step === 'waiting' ? retry(project, cluster) : project
+  if (rollout !== null && rollout.step !== 'waiting') return project
+  if (lacksUpstream(project, cluster)) return retryInPlace(project, cluster)
+  if (rollout !== null) return retry(project, cluster)
   return failBack(scale(retry(project, cluster), cluster), cluster)
 }

@@ -22,6 +22,10 @@ export function byService<Value>(
 ): (text: string, earlier?: ByService<Value>) => ByService<Value> {
   return (text, earlier) => {
     const [, service = '', value = text] = /^(?!meta\.)([\w.-]+)=(.*)$/.exec(text) ?? []
+    if (service !== '' && earlier?.has(service))
+      throw new InvalidArgumentError(
+        `It names "${service}" twice. Several hosts are one list, as in --on ${service}=n1,n2.`,
+      )
     return new Map(earlier).set(service, parse(value))
   }
 }
@@ -42,6 +46,10 @@ export function percent(max: number): (value: string) => number {
 /** The name of a project. */
 export function projectName(value: string): string {
   if (/^[a-z\d][a-z\d_-]*$/.test(value)) return value
+  if (/^[a-z\d][\w-]*\/[\w.-]+$/.test(value))
+    throw new InvalidArgumentError(
+      'This command takes a whole project, so leave out the slash and the service.',
+    )
   throw new InvalidArgumentError('The name of a project has only lower-case letters, digits, - and _.')
 }
 

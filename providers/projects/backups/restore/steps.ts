@@ -40,7 +40,11 @@ export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
 
 async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   const { host, pending, project, move, backup, signal } = attempt
-  const checked = progressOf('checked', `${host.node} has the data of the backup`, backup.bytes)
+  const checked = progressOf(
+    'checked',
+    `${host.node} has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup`,
+    backup.bytes,
+  )
   const earlier = await pending.find(move.id, signal)
   if (earlier?.state === 'ready') return checked
   const tell = (text: string): void => attempt.tell(progressOf('copying', text))

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { reconcileGroups } from '../../../../../providers/projects/groups/reconcile.ts'
 import { copies, on, SHOP, SPLIT, splitSite } from './site.ts'
 
 const withService = (line: string) => SHOP.replace('  db: { image', `  ${line}\n  db: { image`)
@@ -98,4 +99,17 @@ t.test('x-constellation applies when it changes, and so undoes no scaling', asyn
   t.has(record('shop--web').placement, copies(3))
   await deploy(file(1))
   t.has(record('shop--web').placement, copies(1))
+})
+
+t.test('a copy that fails while its dependency is down is tried again on the same host', async (t) => {
+  const { deploy, groups, context, write } = await splitSite(t)
+  await deploy(SHOP, { services: { db: on('n1'), web: copies(1) } })
+  const { store, clusterOf } = context
+  const [before] = groups()[1].assignments
+  for (const key of ['shop/n1', `shop--web/${before.node}`])
+    await write(store.prefixes.reports + key, { ...store.reports.values.get(key), state: 'failed' })
+  const [, web] = reconcileGroups(groups(), () => ({ ...clusterOf(), lasted: () => 10_000, cpu: new Map() }))
+  const [after] = web.assignments
+  t.same([after.node, after.role, web.setbacks], [before.node, undefined, undefined])
+  t.ok(after.generation > before.generation)
 })
