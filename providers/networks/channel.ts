@@ -123,6 +123,8 @@ export class Channel {
         if (length < HEAD_BYTES) return void socket.destroy()
         if (bytes + rest.length < length) break
         const last = rest.subarray(0, length - bytes)
+        // The joined copy is garbage too. Uncounted, it makes V8 go through the whole heap of the agent.
+        if (bytes > 0) this.#garbage.add(length)
         this.#receive(bytes === 0 ? last : Buffer.concat([...parts, last]))
         rest = rest.subarray(last.length)
         parts = []
