@@ -14,12 +14,14 @@ export const LEVEL = {
   backups: 5,
   /** It knows split projects and networks that span hosts. An older scheduler would update each group by itself. */
   groups: 5,
+  /** It knows scheduled jobs. An older host would run such a service at each deploy, and never at its times. */
+  schedules: 6,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 
 /** The level of this release. */
-export const OWN_LEVEL: Level = LEVEL.backups
+export const OWN_LEVEL: Level = LEVEL.schedules
 
 /** The first release of each level. */
 const RELEASES: Readonly<Record<Level, string>> = {
@@ -28,6 +30,7 @@ const RELEASES: Readonly<Record<Level, string>> = {
   3: '0.3.0',
   4: '0.4.0',
   5: '0.5.0',
+  6: '0.6.0',
 }
 
 /** The keys that may be written only at a level, by prefix, the highest level first. */

@@ -1,0 +1,56 @@
+import { Cron } from 'croner'
+import { messageOf } from '../../runtime/errors.ts'
+
+/** Times on the wall clock of a zone. A fixed time that a change of the clocks skips or repeats occurs once. */
+export interface CronTimes {
+  /** The five fields of a crontab, or a name such as `@daily`. */
+  readonly cron: string
+  /** A name of the IANA database, such as `Europe/Berlin`. */
+  readonly timeZone: string
+}
+
+const CRON_CHARS_MAX = 200
+
+/** Says what is wrong with a cron expression; null if it is valid. */
+export function cronProblem(cron: string): string | null {
+  if (cron.length > CRON_CHARS_MAX || !/^(@[a-z]+|[\w*,/#-]+( [\w*,/#-]+){4})$/.test(cron))
+    return 'it needs five fields: minute, hour, day, month and weekday'
+  try {
+    return timeAfter({ cron, timeZone: 'UTC' }, 0) === Infinity ? 'that day never comes' : null
+  } catch (error) {
+    return messageOf(error)
+      .replace(/^\w+: /, '')
+      .replace(/\.( .*)?$/, '')
+  }
+}
+
+/** Returns the usual spelling of a time zone; null if there is no such zone. */
+export function timeZoneNamed(name: string): string | null {
+  try {
+    const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions()
+    // Intl replaces some current names with old ones, such as Asia/Kolkata with Asia/Calcutta.
+    return timeZone.toLowerCase() === name.toLowerCase() ? timeZone : name
+  } catch {
+    return null
+  }
+}
+
+/** Returns the first time after a moment, or Infinity. Both are milliseconds since 1970. */
+export function timeAfter(times: CronTimes, ms: number): number {
+  return parsed(times).nextRun(new Date(ms))?.getTime() ?? Infinity
+}
+
+/** Returns the last time that is not after a moment, or -Infinity. Both are milliseconds since 1970. */
+export function timeUpTo(times: CronTimes, ms: number): number {
+  const nextSecond = new Date((Math.floor(ms / 1000) + 1) * 1000)
+  return parsed(times).previousRuns(1, nextSecond)[0]?.getTime() ?? -Infinity
+}
+
+function parsed({ cron, timeZone }: CronTimes): Cron {
+  // Time zones load several megabytes of ICU's data, which UTC does not need.
+  return new Cron(cron, {
+    mode: '5-part',
+    sloppyRanges: true,
+    ...(timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: timeZone }),
+  })
+}
