@@ -2,41 +2,49 @@ import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { url } from './data/api.ts'
 import { useApp } from './data/app.ts'
+import { TAB_GROUPS } from './data/tabs.ts'
 import type { PageLocation } from './place.ts'
 
-const TABS = [
-  'Overview',
-  'Services',
-  'Projects',
-  'Files',
-  'Hosts',
-  'Keys',
-  'Locks',
-  'DNS',
-  'Certificates',
-  'Timeline',
-  'Settings',
-  'Tokens',
-]
-
+/** The groups of screens and the search, and below them the screens of the current group. */
 export function Header({ place }: { readonly place: PageLocation }): VNode {
   const cluster = useApp().live.cluster.value?.self.cluster
   const screen = place.screen === 'key' ? 'keys' : place.screen || 'overview'
-  const current = TABS.find((tab) => tab.toLowerCase() === screen)
+  const current = TAB_GROUPS.flat().find((tab) => tab.toLowerCase() === screen)
+  const group = TAB_GROUPS.find((tabs) => tabs.some((tab) => tab === current))
   useLayoutEffect(() => {
     document.title = [place.name || current, cluster, 'Constellation'].filter(Boolean).join(' · ')
   }, [place.name, current, cluster])
   return (
     <header>
       <b>{cluster ?? 'Constellation'}</b>
-      <nav>
-        {TABS.map((tab) => (
-          <a key={tab} href={`#/${tab.toLowerCase()}`} aria-current={tab === current ? 'page' : undefined}>
-            {tab}
+      <nav aria-label="Main" class="groups">
+        {TAB_GROUPS.map((tabs) => (
+          <a
+            key={tabs[0]}
+            href={`#/${tabs[0].toLowerCase()}`}
+            title={tabs.join(', ')}
+            aria-current={tabs === group ? 'true' : undefined}
+          >
+            {tabs[0]}
           </a>
         ))}
       </nav>
       {cluster !== undefined && <Search search={place.search} />}
+      <div class="screens">
+        {group !== undefined && group.length > 1 && (
+          <nav aria-label={group[0]}>
+            {group.map((tab) => (
+              <a
+                key={tab}
+                href={`#/${tab.toLowerCase()}`}
+                aria-current={tab === current ? 'page' : undefined}
+              >
+                {tab}
+              </a>
+            ))}
+          </nav>
+        )}
+      </div>
     </header>
   )
 }

@@ -56,9 +56,9 @@ export async function signingIn(t: Test, cluster: Cluster, visitor: Visitor): Pr
   await create('policy', { Name: 'copy', Rules: 'key_prefix "copy/" { policy = "read" }' })
   await signIn((await create('token', { Policies: [{ Name: 'copy' }] })).SecretID)
   await visitor.sees('Your token may not see the whole cluster')
-  await visitor.press('Certificates')
+  await visitor.open('Certificates')
   await visitor.sees(/operator:read.*Sign in/)
-  await visitor.press('Keys')
+  await visitor.open('Keys')
   await visitor.sees(/^(?!.*backup).*copy\//)
   visitor.excuse(/status of 403|ERR_INCOMPLETE_CHUNKED_ENCODING/)
 }

@@ -71,7 +71,7 @@ export async function lostHosts(t: Test, cluster: Cluster, visitor: Visitor): Pr
     .locator('tr', { hasText: /^n3/ })
     .getByRole('img', { name: /failed from .* to / })
     .waitFor()
-  await visitor.press('Timeline')
+  await visitor.open('Timeline')
   await visitor.page.getByLabel('Only entries with').fill('n3')
   await visitor.sees(/^(?!.*wiki).*n3 (joined|answers again).*n3 has failed/)
   await visitor.inspect(t, 'timeline')

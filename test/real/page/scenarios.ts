@@ -8,6 +8,7 @@ import { brokenServices, lostHosts } from './faults.ts'
 import { largeCluster } from './large.ts'
 import { reachedServices } from './reach.ts'
 import { followedSource } from './sources.ts'
+import { groupedTabs } from './tabs.ts'
 import { launch, Visitor } from './visitor.ts'
 
 const TIMEOUT_MS = 240_000
@@ -20,6 +21,7 @@ clusterTest('the page of a real cluster', { nodes: 3, timeoutMs: TIMEOUT_MS }, a
   t.teardown(() => visitor.page.close())
   const scenarios = {
     'it tells of a failing check and a wrong label': brokenServices,
+    'the tabs fit one line, and lead to every screen': groupedTabs,
     'it tells how a service is reached': reachedServices,
     'what users wrote stays text': oddNames,
     'hosts and copies are taken out, and a lease moves': hostActions,

@@ -20,7 +20,7 @@ export async function followedSource(t: Test, cluster: Cluster, visitor: Visitor
   await page.fill('[name=secret]', secret)
   await page.keyboard.press('Enter')
   await visitor.sees('3 hosts')
-  await visitor.press('Files')
+  await visitor.open('Files')
 
   const site = new Repository(join(cluster.folder, 'served/site'))
   site.commit({ 'index.html': '1', 'old.css': '' })

@@ -4,11 +4,15 @@ import { join } from 'node:path'
 import axe from 'axe-core'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import type { Test } from 'tap'
+import { TAB_GROUPS } from '../../../agent/ui/page/data/tabs.ts'
 
-const LOOKS = [
+/** Widths in pixels, each with a theme. */
+export type Looks = readonly (readonly [number, 'light' | 'dark'])[]
+
+const LOOKS: Looks = [
   [320, 'dark'],
   [1280, 'light'],
-] as const
+]
 
 export function launch(): Promise<Browser> {
   const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim()
@@ -78,6 +82,14 @@ export class Visitor {
     throw new Error(`Tab does not reach ${name}`)
   }
 
+  /** Opens a screen by its tabs: first that of its group, then its own. */
+  async open(screen: string): Promise<void> {
+    const [group] = TAB_GROUPS.find((tabs) => tabs.includes(screen))
+    await this.press(group, 'nav.groups')
+    await this.sees(group, '.groups [aria-current]')
+    if (screen !== group) await this.press(screen, '.screens')
+  }
+
   /** Fills the open question, and confirms it. */
   async confirm(verb: string, fields: Readonly<Record<string, string>> = {}): Promise<void> {
     for (const [name, value] of Object.entries(fields)) await this.page.fill(`dialog [name=${name}]`, value)
@@ -90,11 +102,11 @@ export class Visitor {
   }
 
   /** The screen fits a phone and a desktop, and axe finds nothing serious. `TEST_SCREENSHOTS` names a folder for pictures. */
-  async inspect(t: Pick<Test, 'same'>, name: string): Promise<void> {
+  async inspect(t: Pick<Test, 'same'>, name: string, looks: Looks = LOOKS): Promise<void> {
     const { page } = this
     await page.waitForFunction(() => document.querySelector('[aria-busy]') === null)
     if (await page.evaluate(() => !('axe' in window))) await page.evaluate(axe.source)
-    for (const [width, colorScheme] of LOOKS) {
+    for (const [width, colorScheme] of looks) {
       await page.setViewportSize({ width, height: 800 })
       await page.emulateMedia({ colorScheme })
       const faults = await page.evaluate(async () => {
@@ -114,7 +126,7 @@ export class Visitor {
       const folder = process.env.TEST_SCREENSHOTS
       if (folder)
         await page.screenshot({
-          path: join(folder, `${name}-${width}.png`),
+          path: join(folder, `${name}-${width}-${colorScheme}.png`),
           fullPage: true,
           caret: 'initial',
         })

@@ -32,8 +32,20 @@ export const ProjectSummary = Type.Object({
 })
 export type ProjectSummary = Static<typeof ProjectSummary>
 
+const Protection = Type.Object({
+  data: Type.Array(
+    Type.Object({
+      group: Type.Optional(text('Its label, in a split project')),
+      standby: nullable(Type.Pick(StandbyDetail, ['state', 'holder', 'node', 'epoch', 'text'])),
+    }),
+    { description: 'One entry for each group that has local data or a standby' },
+  ),
+  backups: BackupStatus.properties.tasks,
+})
+export type Protection = Static<typeof Protection>
+
 export const ProjectList = Type.Object({
-  projects: Type.Array(ProjectSummary),
+  projects: Type.Array(Type.Object({ ...ProjectSummary.properties, protection: Type.Optional(Protection) })),
   hosts: Type.Array(Type.String(), { description: 'The living hosts that run projects' }),
   mayBeStale,
 })

@@ -11,7 +11,9 @@ import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { admitted, demand } from '../../../http/base/permissions.ts'
+import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
+import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { FromSource } from '../deploy/from-source.ts'
 import { commit, isCurrent, refresh } from '../deploy/records.ts'
@@ -40,12 +42,17 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     url: '/api/v1/projects',
     permission: 'project:read',
     summary: 'The Compose projects of the cluster, and how they are doing.',
+    query: query({ protection: 'With the value true: also the state of their standbys and backups' }),
     responses: { 200: { description: 'OK', json: ProjectList } },
-    async answer(_request, reply): Promise<ProjectList> {
+    async answer(request, reply): Promise<ProjectList> {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const cluster = context.clusterOf()
-      const projects =
+      const summaries =
         cluster.projects.length === 0 ? [] : detailModule().projectSummaries(context, cluster, mayBeStale)
+      const projects =
+        summaries.length > 0 && firstParam(request.query, 'protection') === 'true'
+          ? (await import('./backups/protection.ts')).withProtection(context, cluster, summaries, mayBeStale)
+          : summaries
       const hosts = cluster.nodes.filter(({ status }) => status === 'up').map(({ name }) => name)
       return { projects, hosts: hosts.sort(), mayBeStale }
     },

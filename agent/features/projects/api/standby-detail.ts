@@ -18,14 +18,14 @@ export async function standbyDetail(
   mayBeStale: boolean,
 ): Promise<StandbyDetail | null> {
   const cluster = context.clusterOf()
-  const status = standbyStatusOf(project, cluster)
-  if (status === null || isRemoved(project)) return null
+  const status = shownStandby(project, cluster, mayBeStale)
+  if (status === null) return null
   const signal = AbortSignal.timeout(ASKING_MS)
   const hosts = [status.holder, status.node ?? []].flat()
   const pools = await Promise.all(hosts.map((node) => context.pools.statusOf(project.name, node, signal)))
   const [held, copy] = pools
   return {
-    ...(mayBeStale ? withoutQuorum(project, status, cluster) : status),
+    ...status,
     ageMs: copy?.ageMs ?? null,
     pauseMs: held?.pauseMs ?? null,
     receivedBytes: copy?.receivedBytes ?? null,
@@ -34,6 +34,12 @@ export async function standbyDetail(
       return space ? { node, ...space } : []
     }),
   }
+}
+
+/** Returns the state of a project's standby without asking a host; null if there is none. */
+export function shownStandby(project: Project, cluster: Cluster, mayBeStale: boolean): StandbyStatus | null {
+  const status = isRemoved(project) ? null : standbyStatusOf(project, cluster)
+  return status !== null && mayBeStale ? withoutQuorum(project, status, cluster) : status
 }
 
 /** The record may promise a takeover that nobody can commit now. */

@@ -8,6 +8,11 @@ const TONES: readonly StatusLabel['tone'][] = ['bad', 'warn', 'off', 'good']
 const NAMES = new Intl.Collator('en', { numeric: true })
 const NUMBERS = new Intl.NumberFormat('en')
 
+/** Returns the state that most needs a look; the first among equals. */
+export function worstOf<T extends StatusLabel>(all: readonly T[]): T | undefined {
+  return all.toSorted((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))[0]
+}
+
 /** Failures first, then by name with n2 before n10. */
 export function worstFirst(a: StatusLabel & { name: string }, b: StatusLabel & { name: string }): number {
   return TONES.indexOf(a.tone) - TONES.indexOf(b.tone) || NAMES.compare(a.name, b.name)

@@ -2,14 +2,11 @@ import type { VNode } from 'preact'
 import { lastRunText, nextRunText } from '../../../../providers/schedules/run-words.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import type { ProjectDetail } from '../../../features/projects/api/answers.ts'
-import type {
-  BackupList,
-  BackupStatus,
-  BackupTaskStatus,
-} from '../../../features/projects/api/backups/answers.ts'
+import type { BackupList, BackupStatus } from '../../../features/projects/api/backups/answers.ts'
 import { url } from '../data/api.ts'
 import { useLoad } from '../data/load.ts'
-import { clock, joined, listed, type StatusLabel } from '../data/words.ts'
+import { backupStandingOf } from '../data/protection.ts'
+import { clock, joined, listed } from '../data/words.ts'
 import { BACKUP_VERBS, runBackupTask } from '../questions/projects.tsx'
 import { Action } from './dialog.tsx'
 import { Await, Section, Table } from './layout.tsx'
@@ -66,7 +63,7 @@ function Tasks({ name, status }: Props): VNode {
               {task.group && ` of ${task.group}`}
             </th>
             <td>
-              <State of={labelOf(task)} />
+              <State of={backupStandingOf(task)} />
             </td>
             <td>
               {task.address}
@@ -136,12 +133,4 @@ function Stored({ name, status }: Props): VNode {
       </Await>
     </Section>
   )
-}
-
-function labelOf({ state, obstacle, next, last }: BackupTaskStatus): StatusLabel {
-  if (state === 'running') return { tone: 'off', word: state }
-  if (state === 'idle' && last?.isOk === false) return { tone: 'bad', word: 'failed' }
-  if (obstacle !== null && next !== null) return { tone: 'warn', word: 'held up' }
-  if (state === 'requested') return { tone: 'off', word: state }
-  return last === null ? { tone: 'off', word: 'not run' } : { tone: 'good', word: 'succeeded' }
 }

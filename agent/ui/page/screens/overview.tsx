@@ -9,6 +9,7 @@ import { Findings } from '../parts/findings.tsx'
 import { HostTable } from '../parts/host-table.tsx'
 import { Section, Table } from '../parts/layout.tsx'
 import { WhatMoved } from '../parts/moments.tsx'
+import { ProjectOverview } from '../parts/projects/overview.tsx'
 import { ServiceTable } from '../parts/service-table.tsx'
 import { Named, Prose } from '../parts/text.tsx'
 
@@ -47,6 +48,7 @@ export function OverviewScreen({ cluster }: { readonly cluster: ClusterOverview 
       >
         <HostTable rows={[...notable, ...plain]} outages={outages} first={ROWS} />
       </Section>
+      <ProjectOverview first={ROWS} />
       <Section title="Services" note={tally(rows.value)}>
         <ServiceTable rows={rows.value} first={ROWS} />
       </Section>

@@ -23,7 +23,7 @@ export function SignInScreen(): VNode {
         title="Sign in"
         note={
           isPartial
-            ? 'Your token may not see the whole cluster. Keys, Locks and Timeline show what it may read.'
+            ? 'Your token may not see the whole cluster. Projects, Files, Keys, Locks and Timeline show what it may read.'
             : 'This cluster asks for a token. The web UI keeps it until you close this tab.'
         }
       />

@@ -24,7 +24,7 @@ const time = (ms: number): string => new Date(ms).toISOString()
 
 /** Returns what a reader may know about a policy and its runs. It asks no target. */
 export function backupStatusOf(
-  { store, clusterOf }: ProjectsContext,
+  { store, clusterOf }: Pick<ProjectsContext, 'store' | 'clusterOf'>,
   policy: BackupPolicy | undefined,
 ): BackupStatus {
   if (policy === undefined) return { targets: [], tasks: [], running: null, dumps: [], excludes: [] }

@@ -1,0 +1,32 @@
+import { isSplit, labelOf, projectOf } from '../../../../../providers/projects/groups/records.ts'
+import { modeOf } from '../../../../../providers/projects/mode.ts'
+import { isRemoved } from '../../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { ProjectList, ProjectSummary } from '../answers.ts'
+import type { ProjectsContext } from '../context.ts'
+import { shownStandby } from '../standby-detail.ts'
+import { backupStatusOf } from './status.ts'
+
+/** Adds the state of its standbys and backups to each project of a list. It asks no host and no target. */
+export function withProtection(
+  { store }: ProjectsContext,
+  cluster: Cluster,
+  summaries: readonly ProjectSummary[],
+  mayBeStale: boolean,
+): ProjectList['projects'] {
+  const withData = Map.groupBy(
+    cluster.projects.filter((each) => !isRemoved(each) && (modeOf(each).hasLocalData || each.standby)),
+    projectOf,
+  )
+  return summaries.map((summary) => ({
+    ...summary,
+    protection: {
+      data: (withData.get(summary.name) ?? []).map((record) => ({
+        ...(isSplit(record) && { group: labelOf(record) }),
+        standby: shownStandby(record, cluster, mayBeStale),
+      })),
+      backups: backupStatusOf({ store, clusterOf: () => cluster }, store.backups.values.get(summary.name))
+        .tasks,
+    },
+  }))
+}
