@@ -299,4 +299,6 @@ export const LABELS = {
   partOf: 'constellation.project.part-of',
   /** Marks a container of `projects run`, which has none of the others. */
   oneOff: 'io.constellation.one-off',
+  /** On the one-off container of a scheduled job, the id of its run. */
+  run: 'io.constellation.run',
 } as const

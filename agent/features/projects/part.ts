@@ -36,7 +36,8 @@ export function setUp(host: Host<ProjectsOptions>): void {
   )
   const images = setUpImages(host, store)
   const data = setUpData(host, store, () => (ownBackups as () => OwnBackups)())
-  const runner = data.own && runningModule().setUpRunning(host, store, images, data.own.local)
+  const logs = setUpLogs(host, store)
+  const runner = data.own && runningModule().setUpRunning(host, store, images, data.own.local, logs)
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     pin: images.pin,
@@ -58,7 +59,6 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const ownBackups: (() => OwnBackups) | null =
     data.own && runner && setUpOwnBackups(host, backups, { data: data.own, runner, images })
   setUpExec(host, context, runner)
-  setUpLogs(host, store)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)

@@ -1,7 +1,7 @@
 import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { settingsOf } from '../../config/setting.ts'
-import { path, text } from '../../config/values.ts'
+import { duration, path, text } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
 export interface ProjectsOptions {
@@ -9,6 +9,8 @@ export interface ProjectsOptions {
   readonly dataDir: string
   /** The addresses from which networks that span hosts get their subnets. */
   readonly networkRange: string
+  /** How long the logs of removed containers are kept; 0 keeps none. */
+  readonly logRetentionMs: number
 }
 
 const setting = settingsOf((options: ProjectsOptions) => options)
@@ -19,6 +21,13 @@ const TABLE = {
     '/var/lib/constellation-projects',
     'Where folders of projects lie, such as ./data of a Compose file. The engine creates them, and removing the agent leaves them.',
     'dataDir',
+  ),
+  'projects.log_retention': setting(
+    duration('0s', '2160h'),
+    '168h',
+    'How long a host keeps the logs of replaced containers and of the runs of jobs. 0s keeps none.',
+    'logRetentionMs',
+    { class: 'cluster', reloadable: true },
   ),
   'projects.network_range': setting(
     text('a private range of IPv4 addresses such as 10.208.0.0/12', parseNetworkRange),

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Timers } from '../../../runtime/clock.ts'
 import type { Share } from '../../docker/catalog/shares.ts'
+import type { Container } from '../../docker/engine/container.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
 import type { ClusterNetworks } from '../../networks/networks.ts'
@@ -92,6 +93,12 @@ export interface Traffic {
   problemOf(container: string): string | null
 }
 
+/** Stores the logs of containers beyond their removal. */
+export interface LogKeeper {
+  /** Resolves when a stopped container may be removed, within two seconds. Never rejects. @param project its name without the group */
+  keep(project: string, container: Container): Promise<void>
+}
+
 /** What all copies of a host work with. */
 export interface RunnerCollaborators {
   readonly engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
@@ -105,6 +112,7 @@ export interface RunnerCollaborators {
   readonly clusterNetworks: { get(): ClusterNetworks; peek(): ClusterNetworks | null }
   readonly images: Images
   readonly data: RunnerData
+  readonly logs: LogKeeper
   readonly mounts: Mounts
   readonly traffic: Traffic
   readonly fence: Fence

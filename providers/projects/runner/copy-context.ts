@@ -2,11 +2,12 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { ProjectError } from '../errors.ts'
 import { unmetDependencies } from '../groups/dependencies.ts'
-import { isSplit } from '../groups/records.ts'
+import { isSplit, projectOf } from '../groups/records.ts'
 import type { ServiceDependency } from '../groups/split.ts'
 import { healthLimitMs } from '../health-limit.ts'
 import { isPooled, recoveryLimitMs } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
+import { isRemoved } from '../record.ts'
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
@@ -240,10 +241,22 @@ export class CopyContext {
     for (const [, wave] of [...ranks].sort(([a], [b]) => b - a)) await Promise.all(wave.map(stop))
   }
 
-  /** Stops and removes containers. Their volumes stay. */
+  /** Keeps the log of a stopped container for `projects logs`, and resolves when the container may be removed. Never rejects. */
+  async keepLog(id: string): Promise<void> {
+    // This also runs during shutdown, so the signal never aborts. The timeout of the engine's client bounds the call.
+    const container = await this.containers.inspect(id, new AbortController().signal).catch(() => null)
+    if (container !== null) await this.#keepLogOf(container)
+  }
+
+  async #keepLogOf(container: ProjectContainer): Promise<void> {
+    if (!isRemoved(this.project)) await this.with.logs.keep(projectOf(this.project), container)
+  }
+
+  /** Stops and removes containers. Their volumes and the ends of their logs stay. */
   async remove(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     if (containers.length === 0) return
     await this.stop(containers, signal)
+    await Promise.all(containers.map((container) => this.#keepLogOf(container)))
     await Promise.all(containers.map((container) => this.containers.remove(container, this.#lifetime)))
     await this.saved.forget(containers.map(({ id }) => id))
     await this.steer([], null)

@@ -283,6 +283,7 @@ export class Bench {
         stop: (id, ...rest) => step('stop', [id]).then(() => engine.stop(id, ...rest)),
       },
       compose: () => this.#compose,
+      logs: { keep: async () => {} },
       hasStartInterval: () => false,
       mounts: { folderOf: () => '', open: async () => {}, require: async () => {} },
       store: {

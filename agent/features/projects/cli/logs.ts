@@ -18,6 +18,7 @@ export interface LogsOptions extends ClientOptions {
   readonly since?: string
   readonly grep?: string
   readonly node?: string
+  readonly run?: string
 }
 
 const REFUSAL_BYTES_MAX = 64 * 1024
@@ -29,7 +30,7 @@ export async function runLogs(
   service: string | undefined,
   options: LogsOptions,
 ): Promise<void> {
-  const { follow = false, tail, since, grep, node } = options
+  const { follow = false, tail, since, grep, node, run } = options
   const api = await connect(options, io)
   const { copies, services } = await call<ProjectDetail>(api, pathOf(name))
   const render = lineRenderer(
@@ -40,7 +41,12 @@ export async function runLogs(
     const { signal } = stop
     io.onUnread(() => stop.abort())
     try {
-      for await (const item of readLogs(api, name, { follow, tail, since, grep, node, service }, signal)) {
+      for await (const item of readLogs(
+        api,
+        name,
+        { follow, tail, since, grep, node, service, run },
+        signal,
+      )) {
         if (options.json === true) io.writeJson(item)
         else if ('text' in item) io.print(`${localTime(item.time)}  ${render(item)}`)
         else io.note(`warning: ${item.node}: ${item.problem}`)

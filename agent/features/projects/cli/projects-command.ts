@@ -70,7 +70,7 @@ function historyCommand(io: CliIo): Command {
 function logsCommand(io: CliIo): Command {
   return about(
     'logs',
-    'Show what the containers have written, on all hosts. Past lines come by time, and new ones as they arrive. Exit code 1 if lines of a host are missing.',
+    'Show what the containers have written, on all hosts. That includes replaced containers and the runs of jobs. Past lines come by time, and new ones as they arrive. Exit code 1 if lines of a host are missing.',
     'shop',
     'shop web --follow',
     "shop --since 1h --grep '(?i)error| 5\\d\\d '",
@@ -81,6 +81,7 @@ function logsCommand(io: CliIo): Command {
     .option('--since <time>', 'a duration such as 10m, or a time such as 2026-01-31T12:00:00Z', nonEmpty)
     .option('--grep <pattern>', 'only lines that match this regular expression (RE2)', nonEmpty)
     .option('--node <node>', 'only this host', nonEmpty)
+    .option('--run <id>', 'only this run of a scheduled job', nonEmpty)
     .option('--json', 'print each line as JSON')
     .action(async (name: string, service: string | undefined, options: LogsOptions) =>
       (await import('./logs.ts')).runLogs(io, name, service, options),

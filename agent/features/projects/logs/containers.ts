@@ -1,5 +1,3 @@
-import type { IncomingMessage } from 'node:http'
-import { promisify } from 'node:util'
 import type { Container } from '../../../../providers/docker/engine/container.ts'
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import { stampedLines } from '../../../../providers/docker/engine/log-frames.ts'
@@ -9,6 +7,10 @@ import type { DockerSource } from '../../../../providers/docker/source.ts'
 import { LABELS } from '../../../../providers/projects/project.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
+import { type LogRange, openLog, originOf, SEARCH_MS_MAX } from './engine-log.ts'
+import type { KeptLogs } from './kept/kept-logs.ts'
+import { beforeTail, type KeptLog } from './kept/retention.ts'
+import type { LogOrigin } from './lines.ts'
 import { LIVE, type LogItem, type LogLine, type LogQuery, unlessSilent } from './lines.ts'
 import { type LogSources, merged } from './merge.ts'
 import type { LogPace } from './pace.ts'
@@ -20,19 +22,14 @@ export interface HostLogs {
   readonly engine: Pick<DockerEngine, 'use'>
   readonly source: Pick<DockerSource, 'fates' | 'onChange' | 'standing'>
   readonly pace: LogPace
+  /** Returns null if this host has never kept a log. */
+  kept(): Pick<KeptLogs, 'settled' | 'of' | 'files'> | null
+  /** Returns the names of the records of all groups of a project. */
+  recordNames(project: string): readonly string[]
   /** The last lines of the container that failed an update of a project here, and was removed. */
   failedLines(project: string, isMasked: boolean): Promise<readonly LogLine[]>
 }
 
-/** Which lines of one container the engine is to send. */
-interface Range {
-  readonly since: string | null
-  readonly tail: number | null
-  readonly follow: boolean
-}
-
-/** The engine finds a time by reading a log from its beginning, and is silent meanwhile. */
-const SEARCH_MS_MAX = 60_000
 /** Spares the engine that search where following takes up again. A client that is further behind misses lines. */
 const CATCH_UP_LINES = 50_000
 const LOOK_AGAIN_MS = 500
@@ -47,10 +44,11 @@ export async function* logsOfHost(
 ): AsyncGenerator<LogItem> {
   const { node, source } = host
   if (!source.standing.connected) yield { node, problem: 'its Docker engine does not answer' }
+  await host.kept()?.settled(query.project)
   yield* merged(new ContainerLogs(host, query, signal), query, node, signal)
 }
 
-/** The containers of one request, by id. */
+/** The containers of one request, by id: those of the engine, and removed ones whose logs are kept. */
 class ContainerLogs implements LogSources {
   readonly #host: HostLogs
   readonly #query: LogQuery
@@ -58,16 +56,23 @@ class ContainerLogs implements LogSources {
   readonly #matches: (text: string) => boolean
   readonly #began = timeAt(Date.now())
   #hasReadFailed = false
+  /** The kept logs that were read, or are too old to matter. */
+  readonly #finished: WeakSet<KeptLog>
 
   constructor(host: HostLogs, query: LogQuery, signal: AbortSignal) {
     this.#host = host
     this.#query = query
     this.#signal = signal
     this.#matches = query.grep === null ? () => true : patternTest(query.grep)
+    this.#finished = new WeakSet(this.#tail === null ? [] : beforeTail(this.#keptLogs(), this.#tail))
   }
 
   names(): readonly string[] {
-    return [...this.#containers().map(({ id }) => id), ...(this.#hasReadFailed ? [] : [FAILED])]
+    const unread = this.#keptLogs().filter((log) => !this.#finished.has(log))
+    return [
+      ...new Set([...this.#containers(), ...unread].map(({ id }) => id)),
+      ...(this.#hasReadFailed ? [] : [FAILED]),
+    ]
   }
 
   onChange(listener: () => void): () => void {
@@ -76,15 +81,16 @@ class ContainerLogs implements LogSources {
 
   async *read(id: string, isNew: boolean): AsyncGenerator<LogItem> {
     if (id === FAILED) return yield* this.#failed()
-    const { since, tail, grep, follow } = this.#query
+    const { since, follow } = this.#query
     const find = (): Container | undefined => this.#containers().find((each) => each.id === id)
     const first = find()
-    if (first === undefined) return
-    // The last lines that match may lie anywhere in the log.
-    const range = { since, tail: grep === null || tail === 0 ? tail : null, follow: false }
-    const past = isNew ? null : yield* this.#lines(first, range)
+    const start = since !== null && since > this.#began ? since : this.#began
+    if (first === undefined)
+      return yield* isNew ? this.#kept(id, start, null) : this.#kept(id, since, this.#tail)
+    const past = isNew ? null : yield* this.#lines(first, { since, tail: this.#tail, follow: false })
+    if (past?.isGone) yield* this.#kept(id, since, this.#tail)
     yield LIVE
-    let next = past?.next ?? (since !== null && since > this.#began ? since : this.#began)
+    let next = past?.next ?? start
     let finishedRun: string | null = null
     // The engine ends the stream when the container stops, and each new start needs a new one.
     for (let now = find(); follow && now !== undefined && !this.#signal.aborted; now = find()) {
@@ -95,50 +101,90 @@ class ContainerLogs implements LogSources {
       }
       await pause(LOOK_AGAIN_MS, this.#signal)
     }
+    // A short run may start, end and be removed between two looks.
+    yield* this.#kept(id, next, null)
+  }
+
+  /** How many of the last lines of each container are needed. The last lines that match a pattern may lie anywhere in the log. */
+  get #tail(): number | null {
+    const { grep, tail } = this.#query
+    return grep === null || tail === 0 ? tail : null
+  }
+
+  async *#kept(id: string, since: string | null, tail: number | null): AsyncGenerator<LogItem> {
+    const { node, pace } = this.#host
+    const kept = this.#host.kept()
+    await kept?.settled(this.#query.project)
+    const log = await pace.run(() => this.#keptLogs().find((each) => each.id === id))
+    if (kept === null || log === undefined || this.#finished.has(log)) return
+    this.#finished.add(log)
+    if (log.last < (since ?? '')) return
+    const { service, version, run, lines } = log
+    const about = { node, service, container: id.slice(0, 12), version, ...(run !== undefined && { run }) }
+    try {
+      for await (const line of kept.files.read(id, Math.max(0, lines - (tail ?? lines)), this.#signal)) {
+        const text = this.#query.isMasked ? (line.masked ?? line.text) : line.text
+        if (await pace.run(() => line.time >= (since ?? '') && this.#matches(text)))
+          yield { time: line.time, ...about, text }
+      }
+    } catch (error) {
+      if (!this.#signal.aborted)
+        yield { node, problem: `a kept log of "${service}" cannot be read: ${messageOf(error)}` }
+    }
   }
 
   async *#failed(): AsyncGenerator<LogItem> {
     this.#hasReadFailed = true
-    const { project, service, version, since } = this.#query
-    const present = new Set(this.#containers().map(({ id }) => id.slice(0, 12)))
+    const { project, since } = this.#query
+    const present = new Set([...this.#containers(), ...this.#keptLogs()].map(({ id }) => id.slice(0, 12)))
     for (const line of await this.#host.failedLines(project, this.#query.isMasked === true)) {
-      const isAsked = (service ?? line.service) === line.service && (version ?? line.version) === line.version
-      if (!isAsked || present.has(line.container) || line.time < (since ?? '')) continue
+      if (!this.#isAsked(line) || present.has(line.container) || line.time < (since ?? '')) continue
       if (await this.#host.pace.run(() => this.#matches(line.text))) yield line
     }
   }
 
+  #isAsked(origin: LogOrigin): boolean {
+    return (['service', 'version', 'run'] as const).every(
+      (field) => (this.#query[field] ?? origin[field]) === origin[field],
+    )
+  }
+
+  #keptLogs(): readonly KeptLog[] {
+    return (this.#host.kept()?.of(this.#query.project) ?? []).filter((log) => this.#isAsked(log))
+  }
+
   #containers(): readonly Container[] {
-    const { project, service, version } = this.#query
+    const { project } = this.#query
+    const records = this.#host.recordNames(project)
+    const isOurs = ({ labels }: Container): boolean =>
+      LABELS.run in labels
+        ? records.includes(labels[COMPOSE_LABELS.project] ?? '')
+        : labels[LABELS.project] === project || labels[LABELS.partOf] === project
     return this.#host.source
       .fates()
       .map(({ translation }) => translation.container)
       .filter(
-        ({ labels }) =>
-          (labels[LABELS.project] === project || labels[LABELS.partOf] === project) &&
-          COMPOSE_LABELS.service in labels &&
-          (service === null || labels[COMPOSE_LABELS.service] === service) &&
-          (version === null || labels[LABELS.version] === String(version)),
+        (each) => isOurs(each) && COMPOSE_LABELS.service in each.labels && this.#isAsked(originOf(each)),
       )
   }
 
-  /** Answers where to go on, null if there was no line; and whether asking again is of no use. */
+  /** Answers where to go on, null if there was no line; whether asking again is of no use; and whether the container was removed. */
   async *#lines(
-    { id, labels, mask }: Container,
-    range: Range,
-  ): AsyncGenerator<LogItem, { readonly next: string | null; readonly isRefused: boolean }> {
+    container: Container,
+    range: LogRange,
+  ): AsyncGenerator<
+    LogItem,
+    { readonly next: string | null; readonly isRefused: boolean; readonly isGone: boolean }
+  > {
     const { node, pace } = this.#host
-    const service = labels[COMPOSE_LABELS.service] ?? ''
-    const about = {
-      node,
-      service,
-      container: id.slice(0, 12),
-      version: Number(labels[LABELS.version]) || null,
-    }
+    const { id, mask } = container
+    const { service, ...origin } = originOf(container)
+    const about = { node, service, container: id.slice(0, 12), ...origin }
+    let isGone = false
     let newest = ''
     let isRefused = false
     try {
-      const stream = await this.#open(id, range)
+      const stream = await openLog(this.#host.engine, id, range, this.#signal)
       const chunks = range.follow ? stream : unlessSilent(stream, SEARCH_MS_MAX)
       for await (const { time, text: printed } of stampedLines(chunks)) {
         const text = this.#query.isMasked ? await pace.run(() => mask(printed)) : printed
@@ -149,42 +195,10 @@ class ContainerLogs implements LogSources {
       const { code, cause } = error as { code?: string; cause?: { status?: number } }
       isRefused = code === undefined || code === 'DKR_REFUSED' || code === 'DKR_FILTERED'
       // An update removes containers at any time.
-      const isGone = cause?.status === 404 || cause?.status === 409
+      isGone = cause?.status === 404 || cause?.status === 409
       if (!isGone && !this.#signal.aborted)
         yield { node, problem: `the log of "${service}" cannot be read: ${messageOf(error)}` }
     }
-    return { next: newest === '' ? null : after(newest), isRefused }
-  }
-
-  #open(id: string, { since, tail, follow }: Range): Promise<IncomingMessage> {
-    const seconds =
-      since === null ? 0 : `${Date.parse(`${since.slice(0, 19)}Z`) / 1000}${since.slice(19, 29)}`
-    const options = {
-      stdout: true,
-      stderr: true,
-      timestamps: true,
-      follow,
-      since: seconds,
-      tail: tail ?? 'all',
-    }
-    const path = `/containers/${encodeURIComponent(id)}/logs?`
-    const late = new AbortController()
-    const timer = setTimeout(() => late.abort(), SEARCH_MS_MAX)
-    // The `logs` of dockerode would read all into memory unless it follows.
-    const opened = this.#host.engine.use(
-      this.#signal,
-      ({ modem }, signal) => {
-        const abortSignal = AbortSignal.any([signal, late.signal])
-        return promisify(modem.dial).call(modem, {
-          method: 'GET',
-          path,
-          options,
-          isStream: true,
-          abortSignal,
-        })
-      },
-      Number.POSITIVE_INFINITY,
-    )
-    return opened.finally(() => clearTimeout(timer)) as Promise<IncomingMessage>
+    return { next: newest === '' ? null : after(newest), isRefused, isGone }
   }
 }

@@ -43,7 +43,8 @@ export async function* logsOfCluster(
             if (item.problem === said) continue
             said = item.problem
           } else if (item.time > (newest.get(node) ?? '')) newest.set(node, item.time)
-          yield item
+          // A host of 0.5.0 ignores `run`, and sends all its lines.
+          if (!isLine(item) || (query.run ?? item.run) === item.run) yield item
         }
       } catch (error) {
         if (!isNamed && !signal.aborted) yield { node, problem: messageOf(error) }

@@ -11,8 +11,13 @@ export interface LogLine {
   readonly container: string
   /** The version of the project that created the container. */
   readonly version: number | null
+  /** The id of the run, if the container belongs to a scheduled job. */
+  readonly run?: string
   readonly text: string
 }
+
+/** What a query selects containers by. */
+export type LogOrigin = Pick<LogLine, 'service' | 'version' | 'run'>
 
 /** Why lines of a host are missing. */
 export interface LogProblem {
@@ -34,6 +39,8 @@ export interface LogQuery {
   readonly since: string | null
   readonly service: string | null
   readonly version: number | null
+  /** The id of one run of a scheduled job. */
+  readonly run?: string
   /** A regular expression (RE2). */
   readonly grep: string | null
   readonly follow: boolean

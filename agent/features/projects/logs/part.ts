@@ -1,12 +1,17 @@
 import { setMaxListeners } from 'node:events'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import type { PeerId } from '../../../../discovery/mesh/types.ts'
+import type { LogKeeper } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { ProjectsOptions } from '../settings.ts'
+import { onDemand } from '../wiring/on-demand.ts'
 import type { ProjectHosts } from './hosts.ts'
 import { LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
 import { LogPace } from './pace.ts'
@@ -14,16 +19,40 @@ import { logsOfPeer, PURPOSE, servePeer } from './peers.ts'
 import { addLogsRoute } from './route.ts'
 
 const hostsModule = onFirstUse<typeof import('./hosts.ts')>(import.meta, './hosts.ts')
+const keptModule = onFirstUse<typeof import('./kept/kept-logs.ts')>(import.meta, './kept/kept-logs.ts')
 const failedModule = onFirstUse<typeof import('./failed.ts')>(import.meta, './failed.ts')
 const containersModule = onFirstUse<typeof import('./containers.ts')>(import.meta, './containers.ts')
 
-type LogsHost = Pick<Host, 'node' | 'config' | 'log' | 'mesh' | 'membership' | 'routes' | 'views'>
+type LogsHost = Pick<
+  Host<ProjectsOptions>,
+  | 'client'
+  | 'keys'
+  | 'options'
+  | 'run'
+  | 'node'
+  | 'config'
+  | 'log'
+  | 'mesh'
+  | 'membership'
+  | 'routes'
+  | 'views'
+>
 type Logs = (query: LogQuery, signal: AbortSignal) => AsyncIterable<LogItem> | Iterable<LogItem>
 
-/** Any node merges the logs of a project for its clients, and each host gives its own to the others. Nothing runs at rest. */
-export function setUpLogs(host: LogsHost, store: ProjectStore): void {
+/**
+ * Any node merges the logs of a project for its clients, and each host gives its own to the others. Nothing runs at rest until the
+ * runner hands the returned keeper a container that it removes.
+ */
+export function setUpLogs(host: LogsHost, store: ProjectStore): LogKeeper {
   const { node: self, membership, mesh } = host
   const pace = new LogPace()
+  const folder = join(host.config().dataDir, 'project-logs')
+  const hasKept = existsSync(folder)
+  const kept = onDemand(host, store, {
+    name: 'the kept logs of projects',
+    isNeeded: () => hasKept,
+    start: () => new (keptModule().KeptLogs)(folder, { host, store, pace }).start(),
+  })
   const own: Logs = (query, signal) => {
     const { containers } = host.views
     if (containers === undefined) return refusal(self, 'its agent does not use Docker')
@@ -33,6 +62,8 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
         node: self,
         ...containers,
         pace,
+        kept: kept.peek,
+        recordNames: (project) => recordNames(store, project),
         failedLines: async (project, isMasked) => {
           const read = (name: string) =>
             failedModule().failedLines(self, host.config().dataDir, name, isMasked)
@@ -64,21 +95,33 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
   addLogsRoute(host.routes, {
     records: (name) => recordNames(store, name).flatMap((each) => store.projects.values.get(each) ?? []),
     isMember: (node) => membership.members().some(({ name }) => name === node),
-    read(query, only, signal) {
+    async *read(query, only, signal) {
+      const { hostsKeeping } = await import('./kept/announcements.ts')
+      const nodes = membership.members().map(({ name }) => name)
+      const former = await hostsKeeping(host, query.project, nodes, signal).catch(() => [])
       const hosts: ProjectHosts = {
-        names: () => (only === null ? hostsOf(store, query, (node) => living(node) !== undefined) : [only]),
+        names: () =>
+          only === null ? hostsOf(store, query, former, (node) => living(node) !== undefined) : [only],
         onChange: (listener) => store.onChange(listener),
         ask,
       }
-      return hostsModule().logsOfCluster(hosts, query, self, signal)
+      yield* hostsModule().logsOfCluster(hosts, query, self, signal)
     },
   })
+  return {
+    async keep(project, container) {
+      const engine = host.views.containers?.engine
+      if (engine !== undefined && host.options().logRetentionMs > 0)
+        await kept.get().keep(engine, project, container)
+    },
+  }
 }
 
-/** Those that are to run a copy, and the living ones that may still have containers or the lines of one that failed. */
+/** Those that are to run a copy, and the living ones that may still have containers or their logs. @param former hosts with kept logs */
 function hostsOf(
   store: ProjectStore,
   { project, service }: LogQuery,
+  former: readonly string[],
   isAlive: (node: string) => boolean,
 ): readonly string[] {
   const hosts = recordNames(store, project).flatMap((name) => {
@@ -88,7 +131,7 @@ function hostsOf(
     const assigned = assignments.flatMap(({ node, version }) => (version === null ? [] : node))
     return isAsked ? [...assigned, ...store.reportsOf(name).keys().filter(isAlive)] : []
   })
-  return [...new Set(hosts)]
+  return [...new Set([...hosts, ...former.filter(isAlive)])]
 }
 
 function recordNames({ projects }: ProjectStore, project: string): readonly string[] {

@@ -14,6 +14,7 @@ export const LogParameters = query({
   service: 'Only this service',
   node: 'Only this host',
   version: 'Only the containers that this version has created',
+  run: 'Only this run of a scheduled job',
   grep: 'Only lines that match this regular expression (RE2)',
   follow: 'Go on with new lines, also of new containers and hosts',
   masked: 'Hide the secrets of each container, as in the output of health checks',
@@ -22,11 +23,13 @@ export const LogParameters = query({
 /** Reads `LogParameters`, except `node`. @throws HttpError 400 */
 export function queryOf(project: string, parameters: unknown, nowMs: number): LogQuery {
   const given = (name: string): string | null => firstParam(parameters, name) ?? null
-  const [since, version, grep] = [given('since'), given('version'), given('grep')]
+  const [since, version, grep, run] = [given('since'), given('version'), given('grep'), given('run')]
   const tail = given('tail') ?? (since === null ? String(TAIL) : 'all')
   if (tail !== 'all' && !(/^\d+$/.test(tail) && Number(tail) <= LOG_LIMITS.tailMax))
     throw badRequest(`tail must be "all" or a number of lines, 0-${LOG_LIMITS.tailMax}`)
   if (version !== null && !/^[1-9]\d{0,8}$/.test(version)) throw badRequest('version must be a number')
+  if (run !== null && !/^.{1,256}$/.test(run))
+    throw badRequest('run must be the id of a run of a scheduled job')
   const flag = (name: string): boolean => {
     const value = given(name) === '' || parseBoolean(given(name) ?? 'false')
     if (value === null) throw badRequest(`${name} must be true or false`)
@@ -39,6 +42,7 @@ export function queryOf(project: string, parameters: unknown, nowMs: number): Lo
     since: since === null ? null : (timeOf(since) ?? before(nowMs, since)),
     service: given('service'),
     version: version === null ? null : Number(version),
+    ...(run !== null && { run }),
     grep,
     follow: flag('follow'),
     ...(flag('masked') && { isMasked: true }),

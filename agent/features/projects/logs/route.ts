@@ -31,7 +31,7 @@ export function addLogsRoute(routes: Routes, logs: ClusterLogs): void {
     responses: {
       200: {
         description:
-          'Lines of JSON: `{time, node, service, container, version, text}`, or `{node, problem}` where lines are missing. Empty lines keep the connection alive',
+          'Lines of JSON: `{time, node, service, container, version, text}` with `run` for a scheduled job, or `{node, problem}` where lines are missing. Empty lines keep the connection alive',
         media: 'application/x-ndjson',
       },
       400: 'A parameter is wrong',

@@ -10,7 +10,7 @@ import {
   type Project,
   RUNS_PROJECTS,
 } from '../../../../providers/projects/project.ts'
-import type { Images, RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
+import type { Images, LogKeeper, RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { Roots } from '../../../../providers/projects/runner/folders.ts'
 import { Subnets } from '../../../../providers/projects/runner/networks/subnets.ts'
 import {
@@ -47,6 +47,7 @@ export function setUpRunning(
   store: ProjectStore,
   images: Images,
   data: RunnerData,
+  logs: LogKeeper,
 ): Runner | null {
   const { node, client, log, clock: timers, views } = host
   const settings = optionsOf(host.config(), DOCKER_SETTINGS)
@@ -64,7 +65,7 @@ export function setUpRunning(
   const runner: Runner = new Runner(
     { node, roots: rootsOf(host) },
     {
-      ...{ engine, store, subnets, clusterNetworks, images, data, mounts, fence, timers, log },
+      ...{ engine, store, subnets, clusterNetworks, images, data, logs, mounts, fence, timers, log },
       compose: () => compose,
       hasStartInterval: () => hasStartInterval,
       isSuperseded: () => client.status().supersededBy !== null,

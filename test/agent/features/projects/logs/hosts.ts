@@ -72,7 +72,12 @@ export class LoggingHost {
   /** Those that others have opened. */
   readonly sockets = new Set<Socket>()
   status = 'alive'
+  logRetentionMs = 3_600_000
+  restart = async (): Promise<void> => {}
+  keeper: LogKeeper | null = null
+  part: { start(): Promise<void>; stop(): Promise<void> } | null = null
   isReachable = true
+  #created = 0
   accept: (peer: string, socket: Socket) => void = () => {}
   readonly mesh = createServer((socket) => {
     this.sockets.add(socket.on('error', () => {}).once('close', () => this.sockets.delete(socket)))
@@ -92,13 +97,20 @@ export class LoggingHost {
     this.name = name
   }
 
+  /** Removes a container as the runner does. */
+  async remove({ container }: Writer): Promise<void> {
+    await this.keeper?.keep('shop', container as never)
+    this.containers.splice(this.containers.indexOf(container), 1)
+    this.changes.notify()
+  }
+
   run(service: string, { project = 'shop', version = 1 } = {}): Writer {
     const labels = {
       [LABELS.project]: project,
       [LABELS.version]: String(version),
       'com.docker.compose.service': service,
     }
-    const writer = new Writer(`${this.containers.length}${this.name}${service}`, labels)
+    const writer = new Writer(`${this.#created++}${this.name}${service}`, labels)
     this.writers.set(writer.container.id, writer)
     this.containers.push(writer.container)
     this.changes.notify()
@@ -111,6 +123,7 @@ export interface LoggingCluster {
   readonly hosts: readonly [LoggingHost, LoggingHost, LoggingHost]
   readonly app: FastifyInstance
   readonly address: string
+  readonly state: { hasLeader: boolean; readonly keys: ReadonlyMap<string, object> }
   readonly records: Map<string, object>
   assign(...nodes: readonly string[]): void
 }
@@ -121,9 +134,18 @@ export async function loggingCluster(t: {
   const hosts = [new LoggingHost('n1'), new LoggingHost('n2'), new LoggingHost('n3')] as const
   const changes = new Listeners()
   const services = [{ name: 'web' }, { name: 'db' }]
-  const project = { versions: [{ shape: { services } }], assignments: [] as object[] }
+  const project = { versions: [{ number: 1, at: 'first', shape: { services } }], assignments: [] as object[] }
+  const state = { hasLeader: true, keys: new Map<string, object>() }
+  const client = {
+    read: async () => ({ view: { kvGet: (key: string) => state.keys.get(key) } }),
+    propose: async ({ operations: [operation] }: { operations: [{ verb: string; key: string }] }) =>
+      operation.verb === 'set' ? state.keys.set(operation.key, operation) : state.keys.delete(operation.key),
+  }
   const store = {
     projects: { values: new Map([['shop', project]]) },
+    refresh: async () => {
+      if (!state.hasLeader) throw new Error('no leader')
+    },
     reportsOf: () => new Map(),
     onChange: (listener: () => void) => changes.add(listener),
   }
@@ -151,6 +173,10 @@ export async function loggingCluster(t: {
     const parts = {
       node: host.name,
       config: () => host,
+      options: () => host,
+      client,
+      keys: { transient: '' },
+      run: (_name: string, part: object) => Object.assign(host, { part }),
       log: pino({ level: 'silent' }),
       mesh: { sockets: { open, accept } },
       membership: {
@@ -163,7 +189,12 @@ export async function loggingCluster(t: {
       },
       views: { containers: { engine: new DockerEngine({ address: { kind: 'unix', path } }), source } },
     }
-    setUpLogs(parts as never, store as never)
+    host.restart = async () => {
+      await host.part?.stop()
+      host.keeper = setUpLogs(parts as never, store as never)
+      await host.part?.start()
+    }
+    await host.restart()
   }
   const { app } = harness({ features: { routes, status: [], views: {} } })
   const address = `127.0.0.1:${await listen(app)}`
@@ -171,6 +202,7 @@ export async function loggingCluster(t: {
     await app.close()
     for (const host of hosts) {
       host.engine.close().closeAllConnections()
+      await host.part?.stop()
       host.mesh.close()
       for (const socket of host.sockets) socket.destroy()
       rmSync(host.dataDir, { recursive: true })
@@ -181,5 +213,5 @@ export async function loggingCluster(t: {
     changes.notify()
   }
   assign('n1', 'n2')
-  return { hosts, app, address, assign, records: store.projects.values }
+  return { hosts, app, address, assign, state, records: store.projects.values }
 }

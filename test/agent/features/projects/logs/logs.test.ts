@@ -1,41 +1,13 @@
-import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { LogPace } from '../../../../../agent/features/projects/logs/pace.ts'
-import { LineSplitter } from '../../../../../providers/docker/engine/events.ts'
 import { LABELS } from '../../../../../providers/projects/project.ts'
 import { until } from '../../../../until.ts'
-import { type LoggingCluster, loggingCluster } from './hosts.ts'
+import { loggingCluster } from './hosts.ts'
 
-async function open({ address }: LoggingCluster, query: string, project = 'shop'): Promise<IncomingMessage> {
-  const request = get(`http://${address}/api/v1/projects/${project}/logs?${query}`, { agent: false })
-  const [response] = await once(
-    request.on('error', () => {}),
-    'response',
-  )
-  return response.on('error', () => {})
-}
-
-/** Collects "NODE TEXT" for each line, and "NODE! PROBLEM". */
-function collect(response: IncomingMessage): string[] {
-  const lines: string[] = []
-  const splitter = new LineSplitter()
-  response.on('data', (chunk) => {
-    for (const { node, text, problem } of splitter.push(chunk).map((line) => JSON.parse(line)))
-      lines.push(text === undefined ? `${node}! ${problem}` : `${node} ${text}`)
-  })
-  return lines
-}
-
-async function past(cluster: LoggingCluster, query = ''): Promise<readonly string[]> {
-  const response = await open(cluster, query)
-  const lines = collect(response)
-  await once(response, 'end')
-  return lines
-}
+import { collect, open, past } from './reading.ts'
 
 t.test('past lines of all hosts come by time, and the filters count before the tail', async (t) => {
   const cluster = await loggingCluster(t)
@@ -177,6 +149,7 @@ t.test('bad questions are refused, and so are too many', async (t) => {
     'since=yesterday': 'since must be',
     'since=-5m': 'since must be',
     'follow=maybe': 'follow must be',
+    'run=': 'run must be',
     'version=0': 'version must be',
     'grep=(': 'no regular expression',
     'grep=(.?){900}': 'too complex',

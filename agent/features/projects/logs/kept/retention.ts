@@ -1,0 +1,73 @@
+import type { Project } from '../../../../../providers/projects/project.ts'
+import type { Version } from '../../../../../providers/projects/version.ts'
+import { compareText } from '../../../../../runtime/text.ts'
+import type { LogOrigin } from '../lines.ts'
+
+/** What is known about the stored log of a removed container. */
+export interface KeptLog extends LogOrigin {
+  /** The full id of the container. */
+  readonly id: string
+  /** The name of the whole project, also if the container belonged to a group. */
+  readonly project: string
+  /** The project's newest version when the log was stored. It tells the project from a later one with the same name. */
+  readonly newestVersion: Pick<Version, 'number' | 'at'>
+  readonly isFailedRun: boolean
+  /** In milliseconds since 1970. */
+  readonly keptAtMs: number
+  /** The times of the first and the last line. */
+  readonly first: string
+  readonly last: string
+  readonly lines: number
+  readonly bytes: number
+}
+
+export const KEPT_LIMITS = Object.freeze({
+  containerLinesMax: 10_000,
+  containerBytesMax: 2 * 2 ** 20,
+  serviceLogsMax: 100,
+  serviceBytesMax: 8 * 2 ** 20,
+  hostBytesMax: 256 * 2 ** 20,
+  /** The replicated state is on the same disk, and needs the last room more. */
+  freeBytesMin: 256 * 2 ** 20,
+})
+
+/**
+ * Returns the logs that exceed the limits. Each service has limits of its own, and so have the failed runs of a job, which would
+ * otherwise soon give way to successful ones. A full host takes from the largest service of its largest project.
+ */
+export function surplusOf(logs: readonly KeptLog[]): KeptLog[] {
+  const surplus: KeptLog[] = []
+  const oldestFirst = logs.toSorted((a, b) => a.keptAtMs - b.keptAtMs)
+  const projects = [...Map.groupBy(oldestFirst, ({ project }) => project).values()].map((own) => [
+    ...Map.groupBy(own, ({ service, isFailedRun }) => `${service} ${isFailedRun}`).values(),
+  ])
+  for (const service of projects.flat())
+    while (service.length > KEPT_LIMITS.serviceLogsMax || bytesOf(service) > KEPT_LIMITS.serviceBytesMax)
+      surplus.push(...service.splice(0, 1))
+  while (bytesOf(projects.flat(2)) > KEPT_LIMITS.hostBytesMax) {
+    const project = projects.reduce((a, b) => (bytesOf(b.flat()) > bytesOf(a.flat()) ? b : a))
+    surplus.push(...project.reduce((a, b) => (bytesOf(b) > bytesOf(a) ? b : a)).splice(0, 1))
+  }
+  return surplus
+}
+
+/** Tells whether the project of a log was removed. A host that was down meanwhile may find a new project under that name. */
+export function isOfRemovedProject({ newestVersion }: KeptLog, record: Project | undefined): boolean {
+  if (record === undefined || record.wanted === 'removed-with-data') return true
+  const next = record.versions.find(({ number }) => number >= newestVersion.number)
+  return next === undefined || (next.number === newestVersion.number && next.at !== newestVersion.at)
+}
+
+/** Returns the logs that need not be read for the last `tail` lines, because enough lines of other logs are newer. */
+export function beforeTail(logs: readonly KeptLog[], tail: number): KeptLog[] {
+  let count = 0
+  for (const { first, lines } of logs.toSorted((a, b) => compareText(b.first, a.first))) {
+    count += lines
+    if (count >= tail) return logs.filter(({ last }) => last < first)
+  }
+  return []
+}
+
+function bytesOf(logs: readonly KeptLog[]): number {
+  return logs.reduce((sum, { bytes }) => sum + bytes, 0)
+}
