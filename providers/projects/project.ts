@@ -10,6 +10,7 @@
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
  * - A split project (`groups/split.ts`) has a record for each group of its services.
+ * - A scheduled job (`jobs/history.ts`) is a service that runs at given times, on one of the copies.
  * - Backups (`backups/policy.ts`) keep the data and the version outside the cluster.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *

@@ -10,6 +10,7 @@ import type { JobState } from '../schedules/job.ts'
 import { type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
 import { dataOfGroup, isSplit } from './groups/records.ts'
 import type { GroupData } from './groups/split.ts'
+import type { JobHistory } from './jobs/history.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
@@ -102,6 +103,8 @@ export class ProjectStore {
   readonly backups: RecordMap<BackupPolicy>
   /** By the name of the job. */
   readonly jobs: RecordMap<JobState>
+  /** The histories of scheduled jobs, by `PROJECT/SERVICE`. A restore keeps them, and so repeats no time. */
+  readonly runs: RecordMap<JobHistory>
   /** The data that removed groups have left, by the name of the group. */
   readonly formerGroups: RecordMap<GroupData>
   /**
@@ -110,7 +113,7 @@ export class ProjectStore {
    */
   readonly prefixes: Readonly<
     Record<
-      'projects' | 'secrets' | 'reports' | 'moves' | 'pools' | 'backups' | 'jobs' | 'formerGroups',
+      'projects' | 'secrets' | 'reports' | 'moves' | 'pools' | 'backups' | 'jobs' | 'runs' | 'formerGroups',
       string
     >
   >
@@ -130,6 +133,7 @@ export class ProjectStore {
       pools: `${keys.transient}pools/`,
       backups: `${keys.backedUp}backups/`,
       jobs: `${keys.transient}jobs/`,
+      runs: `${keys.transient}runs/`,
       formerGroups: `${keys.backedUp}former-groups/`,
     }
     const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
@@ -155,6 +159,7 @@ export class ProjectStore {
     this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
     this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, sealedPasswordsOf)
     this.jobs = records(this.prefixes.jobs, { tasks: {} })
+    this.runs = records(this.prefixes.runs, { nextMs: 0, entries: [{ result: '' }] })
     this.formerGroups = records(this.prefixes.formerGroups, { name: '', project: '', keys: [''] })
     collaborators.secrets.onChange((names) => {
       for (const name of names) this.#weigh(name)
@@ -290,6 +295,7 @@ export class ProjectStore {
       this.pools,
       this.backups,
       this.jobs,
+      this.runs,
       this.formerGroups,
     ] as RecordMap<unknown>[]
   }

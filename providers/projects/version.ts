@@ -1,3 +1,4 @@
+import type { CronTimes } from '../schedules/cron.ts'
 import type { SplitShape } from './groups/split.ts'
 
 /** A file of a project. */
@@ -64,6 +65,11 @@ export interface MountShape {
   readonly subpath?: string
 }
 
+/** When a service runs, and for how long at most. */
+export interface JobSchedule extends CronTimes {
+  readonly timeoutMs: number
+}
+
 /** What placement and updates need to know about a service. */
 export interface ServiceShape {
   readonly name: string
@@ -75,6 +81,8 @@ export interface ServiceShape {
   readonly isRouted: boolean
   /** It runs to its end, as a migration does. */
   readonly isJob: boolean
+  /** The job runs at these times, not with each version, and has no container in between. */
+  readonly schedule?: JobSchedule
   /** The fixed ports that it takes on its host, such as `8080/tcp`. */
   readonly ports: readonly string[]
   /** All that the files mount into it. A `VOLUME` of its image at one of these targets makes no volume. */

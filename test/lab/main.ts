@@ -1,4 +1,5 @@
 /* `npm run lab`: what a visitor sees of faults on three hosts. docs/internals/testing/lab.md describes it. */
+
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, loadavg, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -12,6 +13,7 @@ import { outsideUnavailable } from './certificates/outside.ts'
 import { CERTIFICATES, playCertificates } from './certificates/play.ts'
 import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
+import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { DATA_DIRS, Lab, PROJECTS_DIR } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
@@ -50,6 +52,8 @@ const PLAYS = [
   ...SPLIT_GROUPS,
   BACKUP,
   ...BACKUP_GROUPS,
+  DAILY,
+  ...DAILY_GROUPS,
 ]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
@@ -97,6 +101,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const withDisks = [
     ...STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group)),
     ...SPLIT_GROUPS.filter((group) => has(SPLIT) || has(group)),
+    ...DAILY_GROUPS.filter((group) => has(DAILY) || has(group)),
     ...BACKUP_GROUPS.filter((group) => has(BACKUP) || has(group)),
   ]
   const diskLack = withDisks.length > 0 ? disksUnavailable() : null

@@ -7,6 +7,7 @@ import { setUpApi } from './api/part.ts'
 import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFindings } from './findings/findings.ts'
+import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
 import type { ProjectsOptions } from './settings.ts'
@@ -58,6 +59,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   }
   const ownBackups: (() => OwnBackups) | null =
     data.own && runner && setUpOwnBackups(host, backups, { data: data.own, runner, images })
+  setUpJobs(host, context, runner)
   setUpExec(host, context, runner)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)

@@ -27,7 +27,8 @@ export function withImageVolumes(
   volumesOf: (service: ServiceShape) => readonly string[],
 ): readonly DataItem[] {
   const items = new Map(data.map((item) => [item.key, item]))
-  for (const service of services) {
+  // The volumes of a scheduled job's image last for one run, or `pg_dump` from the image of PostgreSQL would count as a database.
+  for (const service of services.filter(({ schedule }) => !schedule)) {
     const { name, mounts = [] } = service
     for (const target of volumesOf(service).map((path) => tidy(`/${path}`))) {
       const key = `anonymous:${name}:${target}`

@@ -4,6 +4,7 @@ import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import type { DatabaseDump } from '../backups/policy.ts'
 import { ProjectError } from '../errors.ts'
+import type { RunEnd } from '../jobs/history.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
@@ -12,6 +13,7 @@ import type { RunnerCollaborators } from './collaborators.ts'
 import { CopyContext, type CopyOptions } from './copy-context.ts'
 import { isTransient, NoData } from './errors.ts'
 import { explain, Interruptions } from './exec/interruptions.ts'
+import type { JobOrder } from './exec/job-run.ts'
 import type { ProcessClient, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
 import { removeNetworks } from './networks/networks.ts'
@@ -23,6 +25,8 @@ const RETRY = { firstMs: 500, maxMs: 15_000 }
 
 /** The copy of one project on this host. It carries out the host's assignment and provides the report. */
 export class Copy {
+  /** The leases that the runs of its scheduled jobs claim. */
+  readonly jobLeases = new Set<string>()
   readonly #context: CopyContext
   readonly #node: string
   readonly #onChange: () => void
@@ -153,6 +157,27 @@ export class Copy {
   async execute(verb: 'exec' | 'run', asked: ServiceInvocation, client: ProcessClient): Promise<number> {
     const processes = await import('./exec/processes.ts')
     return processes[verb](this.#context, asked, client).catch((error) => explain(this.#context, error))
+  }
+
+  /** Whether a scheduled job can start now. After a reboot the stored report still says `ready`, while the database is only starting. */
+  get canRunJob(): boolean {
+    return this.#isChecked && !this.#interruptions.isActive && this.#supervisor.hasStartedAll
+  }
+
+  /** Runs a scheduled job to its end or its time limit. @throws ProjectError */
+  async runJob(order: JobOrder, signal: AbortSignal): Promise<RunEnd> {
+    const { runJob } = await import('./exec/job-run.ts')
+    const claim = (lease: string): (() => void) => {
+      this.jobLeases.add(lease)
+      this.#onChange()
+      return () => {
+        this.jobLeases.delete(lease)
+        this.#onChange()
+      }
+    }
+    return this.#interruptions
+      .between(() => runJob(this.#context, order, claim, signal), signal)
+      .catch((error) => explain(this.#context, error))
   }
 
   /**

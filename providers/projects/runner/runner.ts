@@ -235,7 +235,11 @@ export class Runner {
   }
 
   #changed(maySweep = true): void {
-    const claims = new Set(this.#copies.entries().flatMap(([name, { copy }]) => (copy.claims ? [name] : [])))
+    const claims = new Set(
+      this.#copies
+        .entries()
+        .flatMap(([name, { copy }]) => [...(copy.claims ? [name] : []), ...copy.jobLeases]),
+    )
     if (!isDeepStrictEqual(claims, this.#claimed)) {
       this.#claimed = claims
       this.#with.fence.claim(claims)

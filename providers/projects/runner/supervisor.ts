@@ -134,6 +134,15 @@ export class Supervisor {
     await this.#turns.run(() => this.#step(signal, ids))
   }
 
+  /** Whether the containers are well, or have had their time to get well. */
+  get hasStartedAll(): boolean {
+    const state = this.condition?.state
+    return (
+      state === 'sick' ||
+      (state === 'ready' && this.#histories.values().every(({ troubledSinceMs }) => troubledSinceMs === null))
+    )
+  }
+
   /** Returns how often in a row a container has ended or failed to start. */
   crashesOf(id: string): number {
     return this.#histories.get(id)?.attempts ?? 0

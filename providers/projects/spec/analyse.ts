@@ -98,7 +98,10 @@ async function meaningOf(
   )
   const services = shapesOf({ loaded, volumes, data, shipped }, remarks)
   checkServices(loaded, services, remarks)
-  checkLabels(loaded, remarks, targets)
+  const labelled = [...loaded.services].filter(
+    ([name]) => !services.some((each) => each.name === name && each.schedule),
+  )
+  checkLabels({ ...loaded, services: new Map(labelled) }, remarks, targets)
   const sources = Object.fromEntries(mounted.map(({ volume, source }) => [volume, source]))
   const shape = { services, data: data.items, secrets, ...(mounted.length > 0 && { sources }) }
   return {

@@ -50,7 +50,10 @@ export function checkServices(
       if (severity === 'error' && code !== 'unknown-key') remarks.refuse(where, discreet ?? message, '')
     }
   }
-  checkPorts(services, remarks)
+  const unscheduled = services.filter(
+    ({ name }) => !shapes.some((each) => each.name === name && each.schedule),
+  )
+  checkPorts(unscheduled, remarks)
   noteRestarts(
     services.filter(({ name }) => !jobs.has(name)),
     remarks,
@@ -58,11 +61,11 @@ export function checkServices(
   const where = fieldOf(loaded.project.root, 'services')?.where ?? ''
   if (services.length === 0)
     remarks.refuse(where, 'every service has a profile, and none is chosen', 'set COMPOSE_PROFILES in .env')
-  else if (services.every(({ name }) => jobs.has(name)))
+  else if (shapes.every(({ isJob, schedule }) => isJob && !schedule))
     remarks.refuse(
       where,
       'every service is a job, so nothing would keep running',
-      'add the job to a project with a service that keeps running; "constellation projects run" repeats it there',
+      'give it a schedule under x-constellation, or add the job to a project with a service that keeps running; "constellation projects run" repeats it there',
     )
   const idle = [...loaded.project.services].filter(([name]) => !loaded.services.has(name))
   if (idle[0] !== undefined && services.length > 0) {

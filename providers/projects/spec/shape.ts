@@ -10,6 +10,7 @@ import { reservationOf } from './memory.ts'
 import { pathBelow, tidy } from './mounts.ts'
 import { reliances } from './neighbours.ts'
 import { printable, quoted, type Remarks } from './remark.ts'
+import { checkScheduled, schedulesOf } from './schedules.ts'
 import { grantsWithOwner } from './secrets.ts'
 import type { Shipped } from './shipped.ts'
 import type { Volume } from './volumes.ts'
@@ -35,17 +36,21 @@ const NAMESPACES = ['network_mode', 'pid', 'ipc']
 
 /** The shapes of the services that run, in the order of the files. */
 export function shapesOf(context: Context, remarks: Remarks): readonly ServiceShape[] {
-  const jobs = jobsOf(context.loaded, remarks)
+  const schedules = schedulesOf(context.loaded, remarks)
+  checkScheduled(context.loaded, schedules, lenders, remarks)
+  const jobs = jobsOf(context.loaded, remarks).union(schedules)
   const relied = reliances(context, jobs, (service) => lenders(service).keys())
   return [...context.loaded.services.values()].map((service) => {
     const { name, labels } = service
     // What is no name is refused, and nobody is to look for it.
     const image = parseName(service.image) === null ? '' : service.image
-    const ports = fixedPorts(service)
+    // A scheduled job often extends the application, and gets neither its ports nor its routes.
+    const schedule = schedules.get(name)
+    const ports = schedule ? [] : fixedPorts(service)
     const obstacles = [...obstaclesOf(service, ports, context)]
-    const isRouted = isBehindTraefik(
-      Object.fromEntries([...labels].map(([label, { value }]) => [label, value])),
-    )
+    const isRouted =
+      !schedule &&
+      isBehindTraefik(Object.fromEntries([...labels].map(([label, { value }]) => [label, value])))
     // Advice helps only if following it is enough.
     if (isRouted && obstacles.every(({ remedy }) => remedy !== '')) {
       for (const { where, reason, remedy } of obstacles)
@@ -62,6 +67,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       stopsFirst,
       isRouted,
       isJob: jobs.has(name),
+      ...(schedule && { schedule }),
       ports,
       mounts,
       reliesOn,

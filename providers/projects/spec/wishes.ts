@@ -5,6 +5,7 @@ import { parseCopies, parseHosts } from '../placement-text.ts'
 import type { Placement } from '../project.ts'
 import type { LoadedProject } from './load.ts'
 import type { Remarks } from './remark.ts'
+import { SCHEDULE_KEYS } from './schedules.ts'
 
 /** What a user asks for the group of one service. Omitted fields keep their values. */
 export interface ServiceWish extends Partial<Placement> {
@@ -62,10 +63,11 @@ export function declaredWishes({ project, services }: LoadedProject, remarks: Re
   )) {
     if (!project.services.has(service)) unknown('service', service, entry, [...project.services.keys()])
     for (const [key, value] of mapping(entry, `${service}: {copies: 3}`)) {
+      if (SCHEDULE_KEYS.includes(key)) continue
       const part = READERS.get(key)?.(
         value.kind === 'list' ? itemsOf(value).map(scalarText).join() : scalarText(value),
       )
-      if (part === undefined) unknown('option', key, value, [...READERS.keys()])
+      if (part === undefined) unknown('option', key, value, [...READERS.keys(), ...SCHEDULE_KEYS])
       else if (typeof part === 'string')
         remarks.refuse(
           value.where,

@@ -5,6 +5,7 @@ import { Bench } from './bench.ts'
 import { commands } from './commands.ts'
 import { group } from './group.ts'
 import { isolation } from './isolation.ts'
+import { jobs } from './jobs.ts'
 import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
 import { networks } from './networks.ts'
@@ -31,6 +32,7 @@ const SCENARIOS = {
   cause,
   particular,
   commands,
+  jobs,
   'backup-stop': backupStop,
   'backup-crash': backupCrash,
   dumps,

@@ -119,6 +119,7 @@ const RecordDetail = Type.Object({
       stopsFirst: nullable(text('Why an update stops it first')),
       isRouted: Type.Boolean(),
       isJob: Type.Boolean(),
+      schedule: Type.Optional(text('The cron expression of a scheduled job')),
     }),
   ),
   data: Type.Array(

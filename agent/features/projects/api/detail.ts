@@ -88,12 +88,13 @@ export function projectDetail(
       bytes: progress?.bytes ?? 0,
       since: time(move.sinceMs),
     },
-    services: services.map(({ name, image, stopsFirst, isRouted, isJob }) => ({
+    services: services.map(({ name, image, stopsFirst, isRouted, isJob, schedule }) => ({
       name,
       image,
       stopsFirst,
       isRouted,
       isJob,
+      ...(schedule && { schedule: schedule.cron }),
     })),
     data: dataOf(project, cluster),
     history: versions.map(({ number, at, by, cause, images, secrets }) => ({

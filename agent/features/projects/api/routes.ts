@@ -1,4 +1,5 @@
 import type { Routes } from '../../../http/route-table.ts'
+import { addJobRoutes } from '../jobs/routes.ts'
 import { addClusterBackupRoutes } from './backups/cluster-routes.ts'
 import { addBackupRoutes } from './backups/routes.ts'
 import { addChangeRoutes } from './change-routes.ts'
@@ -15,6 +16,7 @@ export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addStandbyRoutes(routes, context)
   addBackupRoutes(routes, context)
   addClusterBackupRoutes(routes, context)
+  addJobRoutes(routes, context)
   addFollowRoutes(routes, context)
   addSecretRoutes(routes, context, () => context.clusterOf().nowMs)
 }

@@ -89,10 +89,14 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ...section('Spares', ofEachGroup(spareLines)),
     ...section(
       'Services',
-      services.map(({ name, image, stopsFirst, isJob }) => [
+      services.map(({ name, image, stopsFirst, isJob, schedule }) => [
         name,
         shortDigests(image),
-        isJob ? 'runs to its end' : stopsFirst === null ? '' : `an update stops it first: ${stopsFirst}`,
+        isJob
+          ? `runs ${schedule ? `at "${schedule}"` : 'to its end'}`
+          : stopsFirst === null
+            ? ''
+            : `an update stops it first: ${stopsFirst}`,
       ]),
     ),
     ...section(

@@ -1,6 +1,7 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { serviceOf } from '../../../../providers/projects/data/changes.ts'
 import { restartsWithOtherGroup } from '../../../../providers/projects/groups/records.ts'
+import { scheduleText } from '../../../../providers/projects/jobs/schedule-text.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
@@ -38,8 +39,12 @@ export function serviceEffects(
   const downMs = reports.length === 0 ? null : Math.round(Math.max(...reports))
   const isAdopted =
     running === undefined && inquiry.survey?.plain.some((each) => each.running && hosts.includes(each.node))
-  const effectOf = ({ name, isJob, stopsFirst, reliesOn = [] }: ServiceShape): Effect => {
+  const effectOf = ({ name, isJob, schedule, stopsFirst, reliesOn = [] }: ServiceShape): Effect => {
     const before = running?.shape.services.find((each) => each.name === name)
+    if (schedule) {
+      const host = modeOf(next).hasDataPerCopy ? ', with the data of one copy only' : ''
+      return effect('run', `runs ${scheduleText(schedule)}${host}`)
+    }
     if (running?.number === version.number) return effect('unchanged', 'keeps running')
     if (isJob) return effect('run', version.shape.split ? 'runs to its end' : 'runs to its end on each host')
     if (before === undefined && !isAdopted) return effect('start', 'starts')

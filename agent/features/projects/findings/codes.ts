@@ -268,6 +268,24 @@ export const PROJECT_CODES = {
     remedy:
       '`sudo constellation snapshot backups` says what it waits for. It needs a host that runs projects.',
   },
+  'project-job-failed': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A run of a scheduled job has ended with an error, has reached its time limit, or was interrupted. It is not repeated. The finding stays until a later run succeeds, and for at least 15 minutes unless that run was requested.',
+    remedy:
+      '`sudo constellation projects jobs NAME SERVICE` shows the runs and the log, and with `--now` runs the job again.',
+  },
+  'project-job-missed': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A scheduled job is five minutes late, or its next time has come before it could run. The finding ends like `project-job-failed`.',
+    remedy:
+      '`sudo constellation projects jobs NAME SERVICE` shows which times were missed and why, and with `--now` runs the job.',
+  },
   'project-unknown': {
     check: 'projects',
     severity: 'warn',

@@ -1,5 +1,5 @@
 import { messageOf } from '../../../../runtime/errors.ts'
-import { within } from '../../../../runtime/wait.ts'
+import { abortable, within } from '../../../../runtime/wait.ts'
 import { ProjectError } from '../../errors.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { NotYet } from '../errors.ts'
@@ -23,6 +23,7 @@ export class Interruptions {
   /** Resolves when the present interruption has ended. Never rejects. */
   done: Promise<unknown> = Promise.resolve()
   readonly #copy: InterruptedCopy
+  readonly #jobs = new Set<Promise<unknown>>()
   #ending: AbortController | null = null
 
   constructor(copy: InterruptedCopy) {
@@ -51,6 +52,19 @@ export class Interruptions {
     })
   }
 
+  /** Whether a restart or a stop for a backup is under way. */
+  get isActive(): boolean {
+    return this.#ending !== null
+  }
+
+  /** Runs a scheduled job after the present interruption. A stop for a backup waits for it, since both are often due at the same minute. */
+  async between<T>(job: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    while (this.isActive) await abortable(this.done, signal)
+    const running = job()
+    this.#jobs.add(running)
+    return running.finally(() => this.#jobs.delete(running))
+  }
+
   /** See `Copy.whileStopped`. */
   whileStopped<T>(work: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
     const { context, supervisor, onChange } = this.#copy
@@ -60,9 +74,9 @@ export class Interruptions {
     }
     return this.#run(async (ending) => {
       const { whileStopped } = await import('./backup-stop.ts')
-      return whileStopped({ context, supervisor, tell }, work, AbortSignal.any([signal, ending])).finally(
-        () => tell(null),
-      )
+      const either = AbortSignal.any([signal, ending])
+      await abortable(Promise.allSettled(this.#jobs), either)
+      return whileStopped({ context, supervisor, tell }, work, either).finally(() => tell(null))
     })
   }
 

@@ -70,3 +70,19 @@ export function oneOffOf(
     HostConfig: { ...HostConfig, ...consoleSize(terminal), AutoRemove: true, LogConfig: { Type: 'none' } },
   }
 }
+
+/** As `oneOffOf`, for the run of a scheduled job. It has no input, and its exit code and its log are read after its end. */
+export function unattendedOf(
+  name: string,
+  template: Docker.ContainerInspectInfo,
+  bindings: HostBindings,
+  env: readonly string[],
+): object {
+  return {
+    ...oneOffOf(name, template, bindings, { command: [], env }),
+    AttachStdin: false,
+    OpenStdin: false,
+    StdinOnce: false,
+    HostConfig: template.HostConfig,
+  }
+}

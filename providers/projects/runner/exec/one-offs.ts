@@ -15,6 +15,7 @@ interface Owner {
   readonly isGuarded: boolean
   readonly isLeaseRequired: boolean
   readonly startsEnded: Promise<void>
+  keepLog(id: string): Promise<void>
   readonly with: Pick<RunnerCollaborators, 'engine' | 'fence' | 'log'>
 }
 
@@ -28,7 +29,7 @@ interface Active {
 const GRACE_SECONDS = 3
 const REMOVAL_MS = 120_000
 
-/** Decides when the containers of `projects run` may exist on this host, and removes them. */
+/** Decides when the containers of `projects run` and of scheduled jobs may exist on this host, and removes them. */
 export class OneOffs {
   readonly #context: Owner
   /** By the value of `LABELS.oneOff`. */
@@ -92,9 +93,10 @@ export class OneOffs {
     const all = await engine.use(signal, (client, abortSignal) =>
       client.listContainers({ all: true, filters, abortSignal }),
     )
-    const remove = async (id: string): Promise<void> => {
+    const remove = async (id: string, isJob: boolean): Promise<void> => {
       await context.startsEnded
       await engine.stop(id, graceSeconds, signal).catch(unlessStatus(404))
+      if (isJob) await context.keepLog(id)
       // `v` removes only the unnamed volumes that were created for this container. 409 means that its removal is already in progress.
       await engine
         .use(
@@ -110,7 +112,7 @@ export class OneOffs {
     const left = all.filter(
       ({ Labels }) => this.#active.get(Labels[LABELS.oneOff] ?? '')?.ending.signal.aborted ?? true,
     )
-    await Promise.all(left.map(({ Id }) => remove(Id))).catch((cause) => {
+    await Promise.all(left.map(({ Id, Labels }) => remove(Id, LABELS.run in Labels))).catch((cause) => {
       throw new NotYet('it cannot stop a one-off container yet', { cause })
     })
   }

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import type Docker from 'dockerode'
 import { abortable } from '../../../../runtime/wait.ts'
 import { attachTo, type ContainerProcess, execIn, type Invocation } from '../../../docker/engine/process.ts'
 import { ProjectError } from '../../errors.ts'
@@ -58,22 +59,16 @@ export async function run(
   let process: ContainerProcess | undefined
   const work = async (ending: AbortSignal, files: string[]): Promise<number> => {
     const signal = AbortSignal.any([ending, client.signal])
-    const { plan, places } = await openAssigned(context, signal)
-    const service = serviceIn(plan, asked.service)
-    files.push(...service.placed.map(({ path }) => path))
-    const labels = context.fenceLabels
-    const bindings = {
-      project: context.name,
-      places,
-      labels,
-      joined: await joinedBy(context, service, signal),
-    }
-    await createTemplate(context, name, plan, service, bindings)
-    const container = await context.containers.inspect(
-      await replaceTemplate(context, name, bindings, asked),
+    const container = await createOneOff(
+      context,
+      {
+        name,
+        service: asked.service,
+        files,
+        define: (template, bindings) => oneOffOf(name, template, bindings, asked),
+      },
       signal,
     )
-    if (container === null) throw new ProjectError('PRJ_FAILED', 'the one-off container was removed')
     process = await attachTo(context.with.engine, container.id, signal)
     await client.accept()
     await context.start(container, signal)
@@ -81,6 +76,41 @@ export async function run(
   }
   // The input stays open until the container is removed. Otherwise the command could mistake truncated input for complete input.
   return context.oneOffs.during(name, work).finally(() => process?.socket.destroy())
+}
+
+interface OneOffOrder {
+  readonly name: string
+  readonly service: string
+  /** Receives the paths that an update must leave in place. */
+  readonly files: string[]
+  /** Returns the engine's definition of the container. */
+  readonly define: (template: Docker.ContainerInspectInfo, bindings: HostBindings) => object
+}
+
+/** Creates a one-off container within `OneOffs.during`, and does not start it. @throws ProjectError, DockerError, NoData, NotYet */
+export async function createOneOff(
+  context: CopyContext,
+  order: OneOffOrder,
+  signal: AbortSignal,
+): Promise<ProjectContainer> {
+  const { name, files, define } = order
+  const { plan, places } = await openAssigned(context, signal)
+  const service = serviceIn(plan, order.service)
+  files.push(...service.placed.map(({ path }) => path))
+  const labels = context.fenceLabels
+  const bindings = {
+    project: context.name,
+    places,
+    labels,
+    joined: await joinedBy(context, service, signal),
+  }
+  await createTemplate(context, name, plan, service, bindings)
+  const container = await context.containers.inspect(
+    await replaceTemplate(context, name, (template) => define(template, bindings)),
+    signal,
+  )
+  if (container === null) throw new ProjectError('PRJ_FAILED', 'the one-off container was removed')
+  return container
 }
 
 /** Makes sure that the copy has all that a start needs: files, secrets, sources and data. @throws ProjectError, NoData, NotYet */
@@ -163,8 +193,7 @@ function createTemplate(
 function replaceTemplate(
   context: CopyContext,
   name: string,
-  bindings: HostBindings,
-  asked: Invocation,
+  define: (template: Docker.ContainerInspectInfo) => object,
 ): Promise<string> {
   return context.with.engine.use(
     UNABORTED,
@@ -173,7 +202,7 @@ function replaceTemplate(
       const seen = await template.inspect({ abortSignal })
       await template.remove({ v: true, abortSignal } as object)
       // Otherwise dockerode would repeat the variables in the URL, which proxies log.
-      const parts = { _query: { name }, _body: oneOffOf(name, seen, bindings, asked) }
+      const parts = { _query: { name }, _body: define(seen) }
       const { id } = await client.createContainer({ ...parts, abortSignal })
       // Docker 20.10 takes only one network at the creation.
       const networks = Object.keys(seen.NetworkSettings.Networks ?? {})

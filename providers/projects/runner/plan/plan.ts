@@ -140,7 +140,7 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
       needed.filter(({ restart }) => restart).map(({ plan }) => plan.inputs),
       shape.isJob || restartsWithOtherGroup(version.shape, name) ? version.number : null,
     ),
-    replicas: service.scale ?? replicas ?? 1,
+    replicas: shape.schedule ? 0 : (service.scale ?? replicas ?? 1),
     containerName: service.container_name ?? null,
     restart: restartOf(service),
     after: needed.map(({ plan, condition = 'service_started' }) => ({

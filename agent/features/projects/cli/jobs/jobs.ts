@@ -1,0 +1,155 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { scheduleText } from '../../../../../providers/projects/jobs/schedule-text.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import type { ApiClient, ApiRequest } from '../../../../cli/api-client.ts'
+import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { cell, localTime, renderTable, STALE_NOTE } from '../../../../cli/table.ts'
+import type { JobDetail, JobEntry, JobList, JobRequestAnswer } from '../../api/jobs/answers.ts'
+import { call, pathOf } from '../calls.ts'
+import { readLogs } from '../logs.ts'
+import { plainText } from '../words.ts'
+
+export interface JobsOptions extends ClientOptions {
+  readonly log?: string
+  readonly now?: boolean
+  readonly detach?: boolean
+}
+
+interface JobsCall {
+  readonly io: CliIo
+  readonly api: ApiClient
+  readonly project: string
+  readonly options: JobsOptions
+}
+
+/** How much is shown of each job of a project, and of one job alone. */
+const SHOWN = { each: { runs: 5, lines: 5 }, alone: { runs: Infinity, lines: 20 } }
+const LOOK_MS = 500
+
+/** `projects jobs`. */
+export async function runJobs(
+  io: CliIo,
+  project: string,
+  service: string | undefined,
+  options: JobsOptions,
+): Promise<void> {
+  const api = await connect(options, io)
+  const asked = { io, api, project, options }
+  if (options.log !== undefined) return printWholeLog(asked, options.log)
+  const { jobs: all, mayBeStale } = await call<JobList>(api, pathOf(project, 'jobs'))
+  const jobs = all.filter((job) => job.service === (service ?? job.service))
+  const known =
+    all.length > 0
+      ? `it has ${all.map((job) => job.service).join(', ')}`
+      : 'add one like x-constellation: {services: {cleanup: {schedule: "0 3 * * *"}}}'
+  if (jobs.length === 0 && (service !== undefined || options.now))
+    throw new CliError('CLI_FAILED', `"${project}" has no such scheduled job; ${known}`)
+  if (options.now && jobs.length > 1)
+    throw new CliError('CLI_USAGE', `name the job of "${project}" to run; ${known}`)
+  if (options.now && jobs[0]) return runNow(asked, jobs[0].service)
+  if (mayBeStale) io.note(STALE_NOTE)
+  if (options.json) return io.writeJson({ jobs, mayBeStale })
+  if (jobs.length === 0) io.print(`"${project}" has no scheduled job; ${known}`)
+  for (const job of jobs) {
+    if (job !== jobs[0]) io.print('')
+    await printJob(asked, job, service === undefined ? SHOWN.each : SHOWN.alone)
+  }
+}
+
+async function printJob(asked: JobsCall, job: JobDetail, shown: typeof SHOWN.each): Promise<void> {
+  const { service, next, node, obstacle, history } = job
+  const entries = history.slice(-shown.runs)
+  asked.io.print([
+    `${service} runs ${scheduleText(job)}`,
+    next === null
+      ? `Paused: ${obstacle}`
+      : `Next: ${localTime(next)}${node === null ? `, but ${obstacle}` : ` on ${node}`}`,
+    '',
+    ...renderTable(
+      ['TIME', 'RUN', 'NODE', 'TOOK', 'EXIT', 'RESULT'],
+      entries.map(rowOf),
+      'It has not run yet.',
+    ),
+  ])
+  const runs = entries.filter(({ run }) => run)
+  const { run } = runs.findLast(({ result }) => result === 'failed') ?? runs.at(-1) ?? {}
+  if (!run) return
+  asked.io.print(['', `End of the log of ${run.id}:`])
+  await printLogIfAllowed(asked, { run: run.id, node: run.node, tail: String(shown.lines) })
+}
+
+function rowOf({ result, time, exitCode, text, run, missed }: JobEntry): readonly string[] {
+  const took = run?.endedAt ? lasting(Math.max(0, Date.parse(run.endedAt) - Date.parse(run.startedAt))) : null
+  const more = missed && missed.count > 1 ? ` ${missed.count} times until ${localTime(missed.lastTime)}` : ''
+  return [
+    localTime(time),
+    ...[run?.id, run?.node, took, exitCode].map(cell),
+    `${result}${more}${run?.isRequested ? ' (requested)' : ''}${text && `: ${text}`}`,
+  ]
+}
+
+async function runNow(asked: JobsCall, service: string): Promise<void> {
+  const { io, api, project, options } = asked
+  const { id } = await call<JobRequestAnswer>(
+    api,
+    pathOf(project, `jobs/${encodeURIComponent(service)}/runs`),
+    { method: 'POST' },
+  )
+  if (options.detach) return options.json ? io.writeJson({ id }) : io.print(`The run ${id} is requested.`)
+  for (let told = ''; ; await sleep(LOOK_MS)) {
+    const { jobs, mayBeStale } = await call<JobList>(api, pathOf(project, 'jobs'))
+    const job = jobs.find((each) => each.service === service)
+    const entry = job?.history.find(({ run }) => run?.id === id)
+    if (entry?.run?.endedAt) {
+      if (options.json) io.writeJson(entry)
+      else await printLogIfAllowed(asked, { run: id, node: entry.run.node, tail: 'all' })
+      if (entry.result === 'failed')
+        throw new CliError('CLI_FAILED', `the run ${id} has failed: ${entry.text}`)
+      return io.note(`The run ${id} has succeeded.`)
+    }
+    if (!entry && job?.requested !== id && !mayBeStale)
+      throw new CliError('CLI_FAILED', 'the job was stopped or removed meanwhile')
+    const state = mayBeStale
+      ? 'waits for a leader'
+      : entry
+        ? `has begun on ${entry.run?.node}, and continues after Ctrl-C`
+        : `waits: ${job?.obstacle ?? 'it is next'}`
+    if (state !== told) io.note(`The run ${id} ${state}.`)
+    told = state
+  }
+}
+
+async function printWholeLog(asked: JobsCall, run: string): Promise<void> {
+  if ((await printLog(asked, { run, tail: 'all' })) === 0)
+    throw new CliError(
+      'CLI_FAILED',
+      `no host has lines of that run; \`constellation projects jobs ${asked.project}\` lists the runs`,
+    )
+}
+
+/** Logs need more rights than runs, and a caller without them still gets the runs. */
+async function printLogIfAllowed(asked: JobsCall, query: NonNullable<ApiRequest['query']>): Promise<void> {
+  try {
+    if ((await printLog(asked, query)) === 0) asked.io.print('(no lines)')
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error
+    asked.io.note(`warning: the log cannot be shown: ${error.message}`)
+  }
+}
+
+/** Returns the number of lines. */
+async function printLog(
+  { io, api, project, options }: JobsCall,
+  query: NonNullable<ApiRequest['query']>,
+): Promise<number> {
+  let count = 0
+  for await (const item of readLogs(api, project, query, new AbortController().signal)) {
+    if (options.json) io.writeJson(item)
+    else if ('text' in item) io.print(plainText(item.text))
+    else io.note(`warning: ${item.node}: ${item.problem}`)
+    if ('text' in item) count++
+  }
+  return count
+}

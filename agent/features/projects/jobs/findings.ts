@@ -1,0 +1,100 @@
+import { localTime } from '../../../../providers/notify/incidents/local-time.ts'
+import { projectOf } from '../../../../providers/projects/groups/records.ts'
+import {
+  type HistoryEntry,
+  isAhead,
+  isBad,
+  type JobHistory,
+  runningIn,
+} from '../../../../providers/projects/jobs/history.ts'
+import {
+  hostOfJob,
+  type ProjectJob,
+  pauseOf,
+  scheduledJobsOf,
+} from '../../../../providers/projects/jobs/jobs.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { counted, lasting } from '../../../../runtime/words.ts'
+import { explained, type Finding } from '../../../findings/finding.ts'
+import { finding } from '../findings/codes.ts'
+import { withNames } from '../findings/rules/with-names.ts'
+
+/** A job that runs each minute would otherwise hide its failure before anybody hears of it. */
+const SHOWN_MS = 900_000
+/** A run waits this long for a deploy or a failover before that is a fault. */
+const LATE_MS = 300_000
+
+/** Reports failed runs and missed times. The findings name no node, because notifications keep silent about an absent one. */
+export function jobFindings(
+  histories: ReadonlyMap<string, JobHistory>,
+  cluster: Cluster,
+): readonly Finding[] {
+  return scheduledJobsOf(cluster.projects).flatMap((job) => {
+    const history = histories.get(job.key)
+    if (!history?.times || pauseOf(job) !== null) return []
+    const project = projectOf(job.record)
+    const open = unsettledIn(history, cluster.nowMs)
+    const told = (code: 'project-job-failed' | 'project-job-missed', what: string, why: string): Finding => {
+      const found = withNames(
+        finding(code, {
+          node: null,
+          subject: job.key,
+          ...explained(`the job "${job.service}" of the project "${project}" ${what}`, why),
+        }),
+        project,
+      )
+      return { ...found, remedy: found.remedy.replaceAll('SERVICE', job.service) }
+    }
+    const failed = open.findLast(({ result }) => result === 'failed')
+    const missed = missesOf(job, history, open, cluster)
+    return [
+      ...(failed
+        ? [told('project-job-failed', `has failed in its run of ${timeText(job, failed.dueMs)}`, failed.text)]
+        : []),
+      ...(missed ? [told('project-job-missed', ...missed)] : []),
+    ]
+  })
+}
+
+/** Returns the bad entries that no success has followed, and the recent ones that no requested success has. */
+function unsettledIn({ entries }: JobHistory, nowMs: number): readonly HistoryEntry[] {
+  return entries.filter((entry, at) => {
+    const isRecent = nowMs - (entry.endedMs ?? 0) < SHOWN_MS
+    return (
+      isBad(entry) &&
+      !entries
+        .slice(at + 1)
+        .some(({ result, run }) => result === 'succeeded' && (run?.isRequested || !isRecent))
+    )
+  })
+}
+
+function missesOf(
+  job: ProjectJob,
+  history: JobHistory,
+  open: readonly HistoryEntry[],
+  cluster: Cluster,
+): readonly [what: string, why: string] | null {
+  const { nowMs } = cluster
+  if (isAhead(history, nowMs))
+    return [
+      `waits until ${timeText(job, history.nextMs)}`,
+      `a clock was ${lasting(history.plannedMs - nowMs)} ahead, or this one is behind`,
+    ]
+  const last = open.findLast(({ missed }) => missed)
+  const count = open.reduce((sum, { missed }) => sum + (missed?.count ?? 0), 0)
+  if (last?.missed)
+    return [
+      `has missed ${counted(count, 'run')}, the last at ${timeText(job, last.missed.lastMs)}`,
+      last.text,
+    ]
+  if (nowMs - history.nextMs < LATE_MS) return null
+  const why =
+    hostOfJob(job, cluster).obstacle ??
+    (runningIn(history) ? 'the run before has not ended' : 'its copy is busy')
+  return [`has not begun its run of ${timeText(job, history.nextMs)}`, why]
+}
+
+function timeText({ schedule }: ProjectJob, ms: number): string {
+  return localTime(schedule, ms)
+}

@@ -1,0 +1,88 @@
+import type { CallOptions } from '../../../../consensus/client.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import {
+  type HistoryEntry,
+  NO_HISTORY,
+  newRunId,
+  withTimes,
+} from '../../../../providers/projects/jobs/history.ts'
+import { hostOfJob, pauseOf, scheduledJobsOf } from '../../../../providers/projects/jobs/jobs.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { JobDetail, JobEntry } from '../api/jobs/answers.ts'
+
+/** Describes the scheduled jobs of all groups of a project. */
+export function jobDetailsOf({ store, clusterOf }: ProjectsContext, project: string): JobDetail[] {
+  const cluster = clusterOf()
+  return scheduledJobsOf(groupsOf(project, cluster.projects)).map((job) => {
+    const { nextMs, request, entries } = withTimes(
+      store.runs.values.get(job.key) ?? NO_HISTORY,
+      job.schedule,
+      cluster.nowMs,
+    )
+    return {
+      service: job.service,
+      ...job.schedule,
+      ...hostOfJob(job, cluster),
+      next: pauseOf(job) === null ? iso(nextMs) : null,
+      requested: request?.id ?? null,
+      history: entries.map(entryOf),
+    }
+  })
+}
+
+/** Asks for an additional run, and returns its id. Requests that wait together share one run. @throws ProjectError, ConsensusError */
+export async function requestJobRun(
+  { store, clusterOf }: ProjectsContext,
+  project: string,
+  service: string,
+  call: CallOptions,
+): Promise<string> {
+  const cluster = clusterOf()
+  const jobs = scheduledJobsOf(groupsOf(project, cluster.projects))
+  const job = jobs.find((each) => each.service === service)
+  if (job === undefined)
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `"${project}" has no such scheduled job; \`constellation projects jobs ${project}\` lists them`,
+    )
+  const { obstacle } = hostOfJob(job, cluster)
+  if (obstacle !== null)
+    throw new ProjectError(
+      pauseOf(job) === null ? 'PRJ_BUSY' : 'PRJ_REFUSED',
+      `"${service}" cannot run now: ${obstacle}; see \`constellation projects ${project}\``,
+    )
+  const request = { id: newRunId(), atMs: cluster.nowMs }
+  const history = await store.runs
+    .at(job.key)
+    .transact(
+      (old) => (old?.request ? undefined : { value: { ...(old ?? NO_HISTORY), request }, operations: [] }),
+      call,
+    )
+  if (!history?.request) throw new ProjectError('PRJ_BUSY', 'others keep changing this job; try again')
+  return history.request.id
+}
+
+function entryOf({ result, dueMs, endedMs, exitCode, text, run, missed }: HistoryEntry): JobEntry {
+  return {
+    result,
+    time: iso(dueMs),
+    exitCode,
+    text,
+    run: run
+      ? {
+          id: run.id,
+          node: run.node,
+          version: run.version,
+          isRequested: run.isRequested,
+          startedAt: iso(run.startedMs),
+          endedAt: endedMs === null ? null : iso(endedMs),
+        }
+      : null,
+    missed: missed ? { count: missed.count, lastTime: iso(missed.lastMs) } : null,
+  }
+}
+
+function iso(ms: number): string {
+  return new Date(ms).toISOString()
+}

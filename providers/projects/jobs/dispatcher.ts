@@ -1,0 +1,172 @@
+import type { Logger } from 'pino'
+import type { Clock, Timers } from '../../../runtime/clock.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { Loop } from '../../../runtime/loop.ts'
+import { shorten } from '../../../runtime/text.ts'
+import { pauseBy } from '../../../runtime/wait.ts'
+import { upHostsOf } from '../backups/tasks.ts'
+import type { Copy } from '../runner/copy.ts'
+import { type Cluster, isLost } from '../schedule/cluster.ts'
+import type { ProjectStore } from '../store.ts'
+import {
+  type JobHistory,
+  NO_HISTORY,
+  newRunId,
+  type RunEnd,
+  runningIn,
+  withEnd,
+  withMisses,
+  withRun,
+  withTimes,
+} from './history.ts'
+import { hostOfJob, type ProjectJob, pauseOf, scheduledJobsOf } from './jobs.ts'
+
+interface DispatcherCollaborators {
+  readonly store: Pick<ProjectStore, 'runs' | 'refresh' | 'onChange'>
+  readonly clusterOf: () => Cluster
+  /** Returns this host's copy of a record. */
+  readonly copyOf: (name: string) => Pick<Copy, 'runJob' | 'canRunJob'> | undefined
+  readonly clock: Clock & Timers
+  readonly log: Logger
+}
+
+/** Nothing announces that a time has come or that a host is lost. */
+const LOOK_MS = 1_000
+const WRITE_MS = 3_000
+const TEXT_CHARS_MAX = 300
+
+/** Begins the runs that are due on this host, and records their ends and the missed times. `history.ts` describes the model. */
+export class JobDispatcher {
+  readonly #node: string
+  readonly #with: DispatcherCollaborators
+  readonly #loop: Loop
+  /** By the key of the job. */
+  readonly #runs = new Map<string, Promise<void>>()
+  /** The id under which this agent has last tried to begin a run of each job. A write that got no answer may have committed. */
+  readonly #proposed = new Map<string, string>()
+
+  constructor(node: string, collaborators: DispatcherCollaborators) {
+    const { store, log, clock: timers } = collaborators
+    this.#node = node
+    this.#with = collaborators
+    const failed = (err: unknown): void => log.debug({ err }, 'scheduled jobs cannot begin now')
+    this.#loop = new Loop(
+      { retryMs: LOOK_MS },
+      { timers, failed, step: (signal) => this.#step(signal), watch: (wake) => [store.onChange(wake)] },
+    )
+  }
+
+  start(): void {
+    this.#loop.start()
+  }
+
+  /** Stops the runs of this host, which then count as failed. */
+  async stop(): Promise<void> {
+    await this.#loop.stop()
+    await Promise.all(this.#runs.values())
+  }
+
+  async #step(signal: AbortSignal): Promise<number> {
+    const { store, clusterOf } = this.#with
+    const cluster = clusterOf()
+    const jobs = new Map(scheduledJobsOf(cluster.projects).map((job) => [job.key, job]))
+    const keys = new Set([...jobs.keys(), ...store.runs.values.keys()]).difference(store.runs.unreadable)
+    for (const key of keys) {
+      const history = store.runs.values.get(key) ?? NO_HISTORY
+      if (this.#isToStart(key, history) || this.#decide(key, jobs.get(key), history, cluster) !== history)
+        await this.#commit(key, signal)
+    }
+    return keys.size > 0 ? LOOK_MS : Infinity
+  }
+
+  /** Decides again on the newest state, since a node without a leader has stale records. */
+  async #commit(key: string, signal: AbortSignal): Promise<void> {
+    const { store, clusterOf } = this.#with
+    await store.refresh({ signal })
+    const jobIn = ({ projects }: Cluster): ProjectJob | undefined =>
+      scheduledJobsOf(projects).find((job) => job.key === key)
+    const history = await store.runs.at(key).transact(
+      (stored) => {
+        const [old, cluster] = [stored ?? NO_HISTORY, clusterOf()]
+        const value = this.#decide(key, jobIn(cluster), old, cluster)
+        const run = value && runningIn(value)
+        if (run && run.id !== runningIn(old)?.id) this.#proposed.set(key, run.id)
+        return value === old ? undefined : { value, operations: [] }
+      },
+      { signal },
+    )
+    const entry = history?.entries.find(({ result }) => result === 'running')
+    if (!history || !entry?.run || !this.#isToStart(key, history)) return
+    this.#proposed.delete(key)
+    const ended = this.#run(key, jobIn(clusterOf()), entry.run.id, entry.dueMs, signal)
+    this.#runs.set(
+      key,
+      ended.finally(() => this.#runs.delete(key)),
+    )
+  }
+
+  /** Returns `old` if this host has nothing to record, and null to delete the history. */
+  #decide(key: string, job: ProjectJob | undefined, old: JobHistory, cluster: Cluster): JobHistory | null {
+    const { nowMs } = cluster
+    const host = job && hostOfJob(job, cluster)
+    const isInCharge = (host?.node ?? upHostsOf(cluster)[0]) === this.#node
+    const running = runningIn(old)
+    const giveUp = (id: string, why: string): JobHistory =>
+      withEnd(old, id, { exitCode: null, text: `its result is unknown, because ${why}` }, nowMs)
+    if (running?.node === this.#node) {
+      if (!this.#runs.has(key) && !this.#isToStart(key, old))
+        return giveUp(running.id, `the agent on ${running.node} has restarted`)
+    } else if (running && isInCharge && isLost(cluster, running.node))
+      return giveUp(running.id, `${running.node} was lost`)
+    if (!isInCharge) return old
+    if (job === undefined) return running ? old : null
+
+    const isBusy = running !== undefined || this.#runs.has(key)
+    const why =
+      host?.obstacle ??
+      (isBusy ? 'the run before had not ended' : 'the cluster had no quorum, or no host was ready')
+    const history = withTimes(
+      withMisses(old, shorten(why, TEXT_CHARS_MAX), nowMs),
+      pauseOf(job) === null ? job.schedule : null,
+      nowMs,
+    )
+    if (isBusy || host?.node !== this.#node || !this.#with.copyOf(job.record.name)?.canRunJob) return history
+    return withRun(history, { id: newRunId(), node: this.#node, version: job.version }, nowMs)
+  }
+
+  #isToStart(key: string, history: JobHistory): boolean {
+    const run = runningIn(history)
+    return run?.node === this.#node && run.id === this.#proposed.get(key)
+  }
+
+  /** Never rejects. */
+  async #run(
+    key: string,
+    job: ProjectJob | undefined,
+    id: string,
+    dueMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store, copyOf, clock, log } = this.#with
+    const failure = (why: unknown): RunEnd => ({
+      exitCode: null,
+      text: signal.aborted
+        ? `the agent on ${this.#node} was stopped`
+        : shorten(messageOf(why), TEXT_CHARS_MAX),
+    })
+    const order = job && { id, dueMs, service: job.service, timeoutMs: job.schedule.timeoutMs }
+    const end =
+      (order && (await copyOf(job.record.name)?.runJob(order, signal).catch(failure))) ??
+      failure('the job has left this host')
+    const endedMs = clock.wall()
+    log[end.exitCode === 0 ? 'info' : 'warn']({ job: key, run: id, ...end }, 'a scheduled job has ended')
+    const record = (): Promise<boolean> =>
+      store.runs
+        .at(key)
+        .update(({ value }) => (value ? withEnd(value, id, end, endedMs) : undefined), {
+          signal: AbortSignal.timeout(WRITE_MS),
+        })
+        .catch(() => false)
+    while (!(await record()) && !signal.aborted) await pauseBy(clock, LOOK_MS, signal)
+  }
+}

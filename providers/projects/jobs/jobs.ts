@@ -1,0 +1,83 @@
+import { compareText } from '../../../runtime/text.ts'
+import { unmetDependencies, waitingText } from '../groups/dependencies.ts'
+import { projectOf } from '../groups/records.ts'
+import type { Assignment, Project } from '../project.ts'
+import { isRemoved, versionOf } from '../record.ts'
+import { type Cluster, currentReport, serves } from '../schedule/cluster.ts'
+import { whyDown } from '../schedule/eligibility.ts'
+import { isolationOf } from '../spec/isolation.ts'
+import type { JobSchedule } from '../version.ts'
+
+/** A service with a schedule. */
+export interface ProjectJob {
+  /** `PROJECT/SERVICE`, which names its history, and stays when the service changes its group. */
+  readonly key: string
+  readonly service: string
+  readonly schedule: JobSchedule
+  readonly record: Project
+  readonly version: number
+}
+
+/** The host that may begin a run now, or why none may. */
+export type JobHost =
+  | { readonly node: string; readonly obstacle: null }
+  | { readonly node: null; readonly obstacle: string }
+
+/** Returns the jobs of the versions that serve. */
+export function scheduledJobsOf(records: Iterable<Project>): readonly ProjectJob[] {
+  return [...records].flatMap((record) => {
+    const { rollout, current } = record
+    const version = versionOf(
+      record,
+      rollout?.step === 'waiting' && rollout.phase === 'switched' ? rollout.to : current,
+    )
+    if (version === undefined || isRemoved(record)) return []
+    return version.shape.services.flatMap(({ name: service, schedule }) =>
+      schedule
+        ? { key: `${projectOf(record)}/${service}`, service, schedule, record, version: version.number }
+        : [],
+    )
+  })
+}
+
+/** Says why no time counts for a job; null if its times do. */
+export function pauseOf({ record }: ProjectJob): string | null {
+  if (isolationOf(record) !== undefined) return 'a restored copy runs no jobs'
+  return record.wanted === 'running' ? null : 'the project is stopped'
+}
+
+/** Chooses the host of a job's next run. If each copy has its own data, it is always the same copy. */
+export function hostOfJob(job: ProjectJob, cluster: Cluster): JobHost {
+  const { record, service, version } = job
+  const { rollout, move, homes, assignments } = record
+  const pause = pauseOf(job)
+  if (pause !== null) return hindered(pause)
+  if (move !== null) return hindered(`the project is moving to ${move.to}`)
+  if (rollout?.step === 'updating' || rollout?.step === 'rolling-back')
+    return hindered(`version ${rollout.to} is rolling ${rollout.step === 'updating' ? 'out' : 'back'}`)
+  const [unmet] = unmetDependencies(record, version, cluster).filter((each) => each.service === service)
+  if (unmet !== undefined) return hindered(waitingText(unmet))
+  const flaw = (copy: Assignment): number =>
+    Number(copy.role === 'leaving') + 2 * Number(!serves(record, copy, cluster))
+  const copies = assignments
+    .filter((copy) => copy.version === version && copy.node === (homes[0] ?? copy).node)
+    .sort((a, b) => flaw(a) - flaw(b) || compareText(a.node, b.node))
+    .map((copy) => hostAt(record, copy, cluster))
+  return copies.find(({ node }) => node !== null) ?? copies[0] ?? hindered('no host runs the project')
+}
+
+/** A sick copy counts, since the job may be what cures it. */
+function hostAt(record: Project, copy: Assignment, cluster: Cluster): JobHost {
+  const { node } = copy
+  const down = whyDown(cluster, node)
+  if (down !== null) return hindered(down)
+  const { state, text = 'preparing' } = currentReport(record, copy, cluster) ?? {}
+  if (state !== 'ready' && state !== 'sick') return hindered(`the copy on ${node} is not ready: ${text}`)
+  if (copy.isGuarded && cluster.holderOf(record.name) !== node)
+    return hindered(`${node} lacks the lease of the project`)
+  return { node, obstacle: null }
+}
+
+function hindered(obstacle: string): JobHost {
+  return { node: null, obstacle }
+}

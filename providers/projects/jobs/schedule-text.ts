@@ -1,0 +1,7 @@
+import { lasting } from '../../../runtime/words.ts'
+import type { JobSchedule } from '../version.ts'
+
+/** Such as `at "0 3 * * *" (Europe/Berlin), for at most 30 min`. */
+export function scheduleText({ cron, timeZone, timeoutMs }: JobSchedule): string {
+  return `at "${cron}" (${timeZone}), for at most ${lasting(timeoutMs)}`
+}

@@ -1,0 +1,148 @@
+import { abortable, pauseBy, within } from '../../../../runtime/wait.ts'
+import { lasting } from '../../../../runtime/words.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { ProjectError } from '../../errors.ts'
+import { projectOf } from '../../groups/records.ts'
+import type { RunEnd } from '../../jobs/history.ts'
+import { modeOf } from '../../mode.ts'
+import { LABELS } from '../../project.ts'
+import type { ProjectContainer } from '../containers.ts'
+import type { CopyContext } from '../copy-context.ts'
+import { endOf } from '../decisions.ts'
+import { unattendedOf } from './one-off-creation.ts'
+import { createOneOff } from './processes.ts'
+
+/** One run of a scheduled job. */
+export interface JobOrder {
+  readonly id: string
+  readonly service: string
+  /** Its scheduled time, in milliseconds since 1970. */
+  readonly dueMs: number
+  readonly timeoutMs: number
+}
+
+/** Enough for a new guard, and for the lease of a lost host to run out. */
+const LEASE_WAIT_MS = 60_000
+const RETRY_MS = 1_000
+
+/**
+ * Runs a job, and resolves when its container is gone. If the next run could be on another host, and the project has no lease of its own,
+ * the run takes one. The guard then ends it even if this agent is cut off, frozen or dead.
+ * @param claim adds a lease to those that this host claims, and returns the function that withdraws it
+ * @throws ProjectError, DockerError, NoData, NotYet
+ */
+export async function runJob(
+  context: CopyContext,
+  order: JobOrder,
+  claim: (lease: string) => () => void,
+  stopping: AbortSignal,
+): Promise<RunEnd> {
+  const { fence, timers } = context.with
+  const { hasLocalData, pinnedHosts } = modeOf(context.project)
+  const lease =
+    hasLocalData || context.isGuarded || pinnedHosts?.length === 1
+      ? null
+      : `${projectOf(context.project)}.${order.service}`
+  const name = `${context.name}-${order.service}-run-${order.id}`
+  // A crashed agent may have left the run before.
+  await context.oneOffs.sweep()
+  const withdraw = lease && claim(lease)
+  try {
+    return await context.oneOffs.during(name, async (ending, files) => {
+      const signal = AbortSignal.any([ending, stopping])
+      const labels = {
+        [LABELS.run]: order.id,
+        [COMPOSE_LABELS.service]: order.service,
+        ...(lease && fence.labels(lease)),
+      }
+      const env = [`CONSTELLATION_JOB_TIME=${new Date(order.dueMs).toISOString().slice(0, 19)}Z`]
+      const container = await createOneOff(
+        context,
+        {
+          name,
+          service: order.service,
+          files,
+          define: (template, bindings) =>
+            unattendedOf(name, template, { ...bindings, labels: { ...bindings.labels, ...labels } }, env),
+        },
+        signal,
+      )
+      const run = (held: AbortSignal): Promise<RunEnd> =>
+        runToEnd(context, container, order.timeoutMs, held).catch((error) =>
+          Promise.reject(held.reason ?? error),
+        )
+      return lease === null ? run(signal) : underLease(context, lease, run, signal)
+    })
+  } finally {
+    const isGone = (): Promise<boolean> =>
+      context.oneOffs.sweep().then(
+        () => true,
+        () => false,
+      )
+    let hasEnded = await isGone()
+    for (; !hasEnded && !stopping.aborted; hasEnded = await isGone())
+      await pauseBy(timers, RETRY_MS, stopping)
+    if (withdraw) withdraw()
+    if (lease !== null && hasEnded) fence.release(lease)
+  }
+}
+
+async function underLease(
+  { with: { fence, timers } }: CopyContext,
+  lease: string,
+  run: (signal: AbortSignal) => Promise<RunEnd>,
+  signal: AbortSignal,
+): Promise<RunEnd> {
+  const [granted, lost] = [Promise.withResolvers<boolean>(), new AbortController()]
+  let wasHeld = false
+  const look = (): void => {
+    const standing = fence.standing(lease)
+    wasHeld ||= standing === 'may-run'
+    if (wasHeld) granted.resolve(true)
+    if (wasHeld && standing === 'must-stop')
+      lost.abort(
+        new ProjectError('PRJ_FAILED', `it was stopped, because it has lost its lease: ${fence.note(lease)}`),
+      )
+  }
+  const unsubscribe = fence.onChange(look)
+  try {
+    look()
+    if (!(await within(timers, LEASE_WAIT_MS, abortable(granted.promise, signal), () => false)))
+      throw new ProjectError('PRJ_FAILED', `it could not start without its lease: ${fence.note(lease)}`)
+    return await run(AbortSignal.any([signal, lost.signal]))
+  } finally {
+    unsubscribe()
+  }
+}
+
+async function runToEnd(
+  context: CopyContext,
+  container: ProjectContainer,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<RunEnd> {
+  const { engine, timers } = context.with
+  await context.start(container, signal)
+  const exit = engine.use(
+    signal,
+    (client, abortSignal) => client.getContainer(container.id).wait({ abortSignal }),
+    Infinity,
+  )
+  if (
+    await within(
+      timers,
+      timeoutMs,
+      exit.then(() => false),
+      () => true,
+    )
+  ) {
+    await context.containers.stop(container, null, signal)
+    return { exitCode: null, text: `it was stopped at its time limit of ${lasting(timeoutMs)}` }
+  }
+  const ended = await context.containers.inspect(container.id, signal)
+  // Many programs exit with 0 when they are told to stop, although their work is not done.
+  signal.throwIfAborted()
+  if (ended === null || ended.isUp)
+    throw new ProjectError('PRJ_FAILED', 'its result is unknown, because the engine has not told it')
+  return { exitCode: ended.exitCode, text: ended.exitCode === 0 ? '' : `it ${endOf(ended)}` }
+}

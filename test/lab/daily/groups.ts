@@ -1,0 +1,9 @@
+import type { Group } from '../projects/groups.ts'
+import { JOBS } from './jobs.ts'
+
+/** For the command line, where it stands among the rows. */
+export const DAILY = { name: 'daily', what: 'all groups that begin with daily-' }
+
+export const DAILY_GROUPS: readonly Group[] = [
+  { name: 'daily-jobs', what: 'jobs each minute under faults, for four minutes a round', scenes: JOBS },
+]
