@@ -9,6 +9,7 @@ import type { DockerEngine } from '../../providers/docker/engine/docker-engine.t
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
+import type { NewsSource } from '../../providers/notify/news.ts'
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
@@ -75,6 +76,8 @@ interface DockerViews {
 
 /** Set by `features/projects`. */
 interface ProjectViews {
+  /** The newer images that people have not been told about. */
+  news?: NewsSource
   /** The secrets that the projects of this host have given to a container. */
   projectSecrets?: SecretsOf
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */

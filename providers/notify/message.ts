@@ -4,8 +4,8 @@ export type NotifySeverity = 'warn' | 'fail'
 
 /** What people are told. Its texts may hold what users wrote, so each receiver must keep them from becoming markup. */
 export interface Notice {
-  /** `update`: a part of the problem is over. `summary`: what waited during the quiet hours. */
-  readonly type: 'problem' | 'update' | 'resolved' | 'summary' | 'test'
+  /** `update`: a part of the problem is over. `summary`: what waited during the quiet hours. `news`: nothing is wrong. */
+  readonly type: 'problem' | 'update' | 'resolved' | 'summary' | 'news' | 'test'
   /** The same for a problem and its end. */
   readonly thread: string
   readonly severity: NotifySeverity

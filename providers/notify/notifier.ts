@@ -16,6 +16,7 @@ import { afterQuorumCouldReturn } from './direct.ts'
 import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { createNotifyMetrics } from './metrics.ts'
+import type { NewsSource } from './news.ts'
 import { RECEIVERS } from './options.ts'
 import { NotifyOutbox } from './outbox/outbox.ts'
 import { type QueueReport, queueOf, type RetrySelection, reportsOf, retryOf } from './outbox/queue.ts'
@@ -44,6 +45,7 @@ interface NotifierCollaborators extends Pick<NotifyContext, 'options' | 'log'> {
   readonly metrics: Registry
   /** A sender without a quorum passes what the cluster had told before. */
   readonly alertSource: (toldBefore: readonly Told[] | null) => AlertSource
+  readonly news?: () => NewsSource | undefined
   readonly onEvent: (listener: EventRelay['add']) => () => void
 }
 
@@ -186,6 +188,17 @@ export class Notifier {
       { ...this.#context, store: this.#held, maySend: holds },
       this.#with.alertSource(null),
     )
+    const news = this.#with.news?.()
+    if (news !== undefined) {
+      const step = async (stopped: AbortSignal): Promise<number> =>
+        (await import('./news.ts')).queueNews(
+          this.#context,
+          news,
+          (noting) => this.#store.fenced(guard, noting),
+          stopped,
+        )
+      this.#workers = [...this.#workers, startLoop(this.#context, step, [news.onChange])]
+    }
     for (const loop of this.#own) loop.wake()
     await once(signal, 'abort')
     await this.#stopWorkers()

@@ -50,6 +50,7 @@
 import type { TargetAccess } from './backups/policy.ts'
 import type { StoredBackup } from './backups/tags.ts'
 import type { PoolMoveKind, Standby } from './standby.ts'
+import type { AutoUpdate } from './updates/auto-update.ts'
 import type { Version } from './version.ts'
 
 /** The hosts that may run a project. */
@@ -267,6 +268,8 @@ export interface Project {
   /** Of a group: the number of each copy, by its host. */
   readonly copyNumbers?: Readonly<Record<string, number>>
   readonly follows?: FollowedSource
+  /** Of the main group. */
+  readonly autoUpdate?: AutoUpdate
   readonly standby?: Standby
   /** The pools that the project has given up, with their last epochs. A host deletes such a pool unless it has a later epoch. */
   readonly retiredPools?: readonly { readonly pool: string; readonly epoch: number }[]

@@ -15,6 +15,7 @@ import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
 import type { PoolReport } from './standby.ts'
+import type { TagCheck } from './updates/auto-update.ts'
 import type { Bundle, CallerEnvironment } from './version.ts'
 
 const boundsModule = onFirstUse<typeof import('./spec/bounds.ts')>(import.meta, './spec/bounds.ts')
@@ -107,13 +108,24 @@ export class ProjectStore {
   readonly runs: RecordMap<JobHistory>
   /** The data that removed groups have left, by the name of the group. */
   readonly formerGroups: RecordMap<GroupData>
+  /** What registries have said, by the full name of the image. */
+  readonly tags: RecordMap<TagCheck>
   /**
    * The key prefix of each kind of record. All are replicated and survive a failover; `keys.transient` only means that a restore does
    * not replace the keys.
    */
   readonly prefixes: Readonly<
     Record<
-      'projects' | 'secrets' | 'reports' | 'moves' | 'pools' | 'backups' | 'jobs' | 'runs' | 'formerGroups',
+      | 'projects'
+      | 'secrets'
+      | 'reports'
+      | 'moves'
+      | 'pools'
+      | 'backups'
+      | 'jobs'
+      | 'runs'
+      | 'formerGroups'
+      | 'tags',
       string
     >
   >
@@ -134,6 +146,7 @@ export class ProjectStore {
       backups: `${keys.backedUp}backups/`,
       jobs: `${keys.transient}jobs/`,
       runs: `${keys.transient}runs/`,
+      tags: `${keys.transient}tags/`,
       formerGroups: `${keys.backedUp}former-groups/`,
     }
     const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
@@ -158,6 +171,7 @@ export class ProjectStore {
     this.moves = records(this.prefixes.moves, { id: '', state: '' })
     this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
     this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, sealedPasswordsOf)
+    this.tags = records(this.prefixes.tags, { askedMs: 0, failures: 0 })
     this.jobs = records(this.prefixes.jobs, { tasks: {} })
     this.runs = records(this.prefixes.runs, { nextMs: 0, entries: [{ result: '' }] })
     this.formerGroups = records(this.prefixes.formerGroups, { name: '', project: '', keys: [''] })
@@ -297,6 +311,7 @@ export class ProjectStore {
       this.jobs,
       this.runs,
       this.formerGroups,
+      this.tags,
     ] as RecordMap<unknown>[]
   }
 }

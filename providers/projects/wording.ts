@@ -6,6 +6,12 @@
 /** Begins `Rollout.reason` if a user has ended the rollout. */
 export const GIVEN_UP = 'given up'
 
+/** Ends `Rollout.reason` if another deploy has replaced the rollout. */
+export const FOR_NEWER = 'for a newer one'
+/** Ends the outcome of a rollout that was aborted while it was preparing. */
+export const NOTHING_CHANGED = 'nothing has changed'
+/** `Version.by` of an automatic update. */
+export const AUTO_UPDATE = 'auto-update'
 const SECRET_CAUSE = 'the secret'
 
 /** Tells from `Rollout.reason` whether a user has ended the rollout, as opposed to a failure. */
@@ -46,4 +52,15 @@ export function withoutVersion(text: string): string {
 /** Returns the text of a failure so that it names its backup target exactly once. */
 export function withAddress({ address, text }: { readonly address: string; readonly text: string }): string {
   return text.includes(address) ? text : `${address}: ${text}`
+}
+
+/** Tells whether an `unsuccessfulText` is of a rollout that failed before any container started, or that a stop or a deploy cut short. */
+export function isUntriedText(text: string): boolean {
+  if (isFailureText(text)) return text.endsWith(`; ${NOTHING_CHANGED}`)
+  return text.includes(` was ${GIVEN_UP}; `) || text.endsWith(`${FOR_NEWER}; ${NOTHING_CHANGED}`)
+}
+
+/** Returns the id in the result of a successful backup, which begins with "backup ID has"; null for any other text. */
+export function backupIdIn(text: string): string | null {
+  return /^backup (\w+) has /.exec(text)?.[1] ?? null
 }

@@ -16,6 +16,8 @@ export const LEVEL = {
   groups: 5,
   /** It knows scheduled jobs. An older host would run such a service at each deploy, and never at its times. */
   schedules: 6,
+  /** It knows automatic updates. An older scheduler would never begin one. */
+  updates: 6,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

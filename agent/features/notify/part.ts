@@ -19,6 +19,7 @@ export function setUp(host: Host<NotifyOptions>): void {
     { node: host.node, cluster: host.config().cluster.name },
     {
       ...host,
+      news: () => host.views.news,
       alertSource: (toldBefore) => alertSource({ findings, catalog, membership }, toldBefore),
       onEvent: (listener) => events.onEvent(() => events.latest(1).filter(isNews).forEach(listener)),
     },

@@ -11,6 +11,7 @@ import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
 import type { ProjectsOptions } from './settings.ts'
+import { setUpUpdates } from './updates/part.ts'
 import { backupOperations, setUpOwnBackups } from './wiring/backups.ts'
 import { setUpData } from './wiring/data.ts'
 import { setUpImages } from './wiring/images.ts'
@@ -18,6 +19,7 @@ import type { OwnBackups } from './wiring/own-backups.ts'
 import { setUpScheduling } from './wiring/scheduling.ts'
 
 const followModule = onFirstUse<typeof import('./following/follow.ts')>(import.meta, './following/follow.ts')
+const updatesModule = onFirstUse<typeof import('./updates/loops.ts')>(import.meta, './updates/loops.ts')
 const runningModule = onFirstUse<typeof import('./wiring/running.ts')>(import.meta, './wiring/running.ts')
 
 /** Every node shows projects and takes commands. Only one with `providers.docker.projects` runs them. */
@@ -32,9 +34,10 @@ export function setUp(host: Host<ProjectsOptions>): void {
           .flatMap((each) => (sourcesOf(each).includes(source) ? [each.partOf ?? each.name] : [])),
       ),
     ].sort()
-  const scheduling = setUpScheduling(host, store, (lease, signal) =>
+  const scheduling = setUpScheduling(host, store, (lease, signal) => [
     followModule().followLoop(host, context, lease, signal),
-  )
+    ...updatesModule().updateLoops(host, { ...context, lookUp: images.lookUp }, lease),
+  ])
   const images = setUpImages(host, store)
   const data = setUpData(host, store, () => (ownBackups as () => OwnBackups)())
   const logs = setUpLogs(host, store)
@@ -42,6 +45,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     pin: images.pin,
+    imageCheck: () => host.options().imageCheck,
     volumesOf: images.volumesOf,
     survey: data.survey,
     pools: data.pools,
@@ -62,6 +66,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpJobs(host, context, runner)
   setUpExec(host, context, runner)
   setUpFindings(host, store, scheduling.clusterOf)
+  setUpUpdates(host, context)
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)
   setUpNetworkMetrics(host, () => runner?.clusterNetworks ?? null)

@@ -1,7 +1,7 @@
 import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { settingsOf } from '../../config/setting.ts'
-import { duration, path, text } from '../../config/values.ts'
+import { duration, oneOf, path, text } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
 export interface ProjectsOptions {
@@ -9,6 +9,8 @@ export interface ProjectsOptions {
   readonly dataDir: string
   /** The addresses from which networks that span hosts get their subnets. */
   readonly networkRange: string
+  /** Whether tags are checked daily, and whether a newer image causes a notification. */
+  readonly imageCheck: 'notify' | 'quiet' | 'off'
   /** How long the logs of removed containers are kept; 0 keeps none. */
   readonly logRetentionMs: number
 }
@@ -27,6 +29,13 @@ const TABLE = {
     '168h',
     'How long a host keeps the logs of replaced containers and of the runs of jobs. 0s keeps none.',
     'logRetentionMs',
+    { class: 'cluster', reloadable: true },
+  ),
+  'projects.image_check': setting(
+    oneOf(['notify', 'quiet', 'off']),
+    'notify',
+    'Whether registries are asked daily for newer images of projects. With quiet they are, but no notification is sent.',
+    'imageCheck',
     { class: 'cluster', reloadable: true },
   ),
   'projects.network_range': setting(

@@ -1,7 +1,7 @@
 import { IDLE_MS, type NotifyContext } from '../context.ts'
 import type { Notice, NotifyMessage } from '../message.ts'
-import type { ReceiverOptions } from '../options.ts'
-import { fresh, isWaiting, put, remove } from '../outbox/records.ts'
+import type { NotifyOptions, ReceiverOptions } from '../options.ts'
+import { fresh, isWaiting, type OutboxChange, put, remove } from '../outbox/records.ts'
 import { isQuiet } from './local-time.ts'
 import type { AlertSource } from './situation.ts'
 import { Tracker } from './tracker.ts'
@@ -35,7 +35,7 @@ export class Alerter {
     const { incidents, outbox } = await store.read()
     const situation = this.#alertSource.situation()
     if (situation === null) return IDLE_MS
-    const { policy, receivers } = options()
+    const { policy } = options()
     const wall = clock.wall()
     const news = this.#tracker.next({
       situation,
@@ -48,21 +48,34 @@ export class Alerter {
     if (news.notice === null) return store.write(news.changes).then(() => 0)
     const body = this.#isDirect ? asDirect(news.notice, node) : news.notice
     const message = { id: news.id, time: new Date(wall).toISOString(), cluster, body }
-    const isHeld = (body.severity === 'warn' || policy.quietSeverity === 'fail') && isQuiet(policy, wall)
-    const entries = receivers
-      .filter((receiver) => wants(receiver, body))
-      // A program behind a webhook does not sleep.
-      .map(({ name }) =>
-        put({ ...fresh(name, message, wall), state: isHeld && name !== 'webhook' ? 'held' : 'due' }),
-      )
+    const entries = entriesFor(message, options(), wall)
     const outdated = [...outbox.values()].filter((entry) => isWaiting(entry) && replaces(body, entry.message))
     await store.write([...news.changes, ...outdated.map(remove), ...entries])
     return 0
   }
 }
 
+/** Returns the changes that queue a notice for each receiver that wants it. */
+export function entriesFor(
+  message: NotifyMessage<Notice>,
+  { policy, receivers }: NotifyOptions,
+  wall: number,
+): readonly OutboxChange[] {
+  const { body } = message
+  const isHeld = (body.severity === 'warn' || policy.quietSeverity === 'fail') && isQuiet(policy, wall)
+  return (
+    receivers
+      .filter((receiver) => wants(receiver, body))
+      // A program behind a webhook does not sleep.
+      .map(({ name }) =>
+        put({ ...fresh(name, message, wall), state: isHeld && name !== 'webhook' ? 'held' : 'due' }),
+      )
+  )
+}
+
 function wants(receiver: ReceiverOptions, { severity, findings }: Notice): boolean {
-  const isAboutItself = findings.every((id) => id === `receiver-failing::${receiver.name}`)
+  const isAboutItself =
+    findings.length > 0 && findings.every((id) => id === `receiver-failing::${receiver.name}`)
   return takesNotices(receiver) && !isAboutItself && (severity === 'fail' || receiver.severity === 'warn')
 }
 

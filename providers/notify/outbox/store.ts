@@ -55,11 +55,11 @@ export class ReplicatedOutboxStore implements OutboxStore {
     this.#client = client
   }
 
-  /** The same records for the holder of the lease: its writes succeed only while `guard` does. */
-  fenced(guard: KvOperation): OutboxStore {
+  /** The same records for the holder of the lease: its writes succeed only together with these operations. */
+  fenced(...fence: readonly KvOperation[]): OutboxStore {
     return {
       read: () => this.read(),
-      write: (changes) => this.#write([guard], changes),
+      write: (changes) => this.#write(fence, changes),
       watch: (prefix, listener) => this.watch(prefix, listener),
     }
   }

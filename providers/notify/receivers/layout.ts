@@ -27,6 +27,6 @@ export function wholeOf(
 
 /** Good news makes no sound. */
 export function urgencyOf({ body: { type, severity } }: NotifyMessage<Notice>): 'low' | 'normal' | 'high' {
-  if (type === 'resolved' || type === 'update') return 'low'
+  if (type === 'resolved' || type === 'update' || type === 'news') return 'low'
   return severity === 'fail' ? 'high' : 'normal'
 }

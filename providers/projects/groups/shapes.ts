@@ -12,14 +12,19 @@ export function splitShapeOf(
   { dependencies, wishes }: ServiceRelations,
   images: Version['images'],
 ): SplitShape {
-  const references = Object.entries(images).map(([name, { reference }]) => `${name} ${reference}`)
   return {
     project,
     groups: groups.map(({ name, services, placed }) => ({ name, services, placed })),
     dependencies,
     declared: wishes,
-    images: hash('sha256', references.sort().join(), 'base64url'),
+    images: digestOfImages(images),
   }
+}
+
+/** Returns `SplitShape.images` for the images of all groups. */
+export function digestOfImages(images: Version['images']): string {
+  const references = Object.entries(images).map(([name, { reference }]) => `${name} ${reference}`)
+  return hash('sha256', references.sort().join(), 'base64url')
 }
 
 /** Returns the part of a project's shape that one group runs. It names all secrets, so that a changed one rolls out in all groups. */

@@ -131,11 +131,30 @@ export class Pinner {
     )
   }
 
+  /** Asks only the registry about a name, first through the engines of `nodes`. After a rate limit no further host asks. Never rejects. */
+  async lookUp(
+    name: string,
+    login: RegistryLogin | null,
+    nodes: readonly string[],
+    signal: AbortSignal,
+  ): Promise<RegistryAnswer> {
+    const { isRateLimit } = await import('./registry-answer.ts')
+    const rank = (host: ImageHost): number => (nodes.includes(host.name) ? 0 : 1)
+    const hosts = this.#with.hosts().toSorted((a, b) => rank(a) - rank(b))
+    return this.#askRegistry(
+      hosts,
+      { name, login },
+      signal,
+      (said) => said.kind !== 'unreachable' || isRateLimit(said),
+    )
+  }
+
   /** The first answer that says something about the image. One host may be cut off from a registry that others reach. */
   async #askRegistry(
     hosts: readonly ImageHost[],
     question: { readonly name: string; readonly login: RegistryLogin | null },
     signal: AbortSignal,
+    isFinal = (said: RegistryAnswer): boolean => said.kind !== 'unreachable',
   ): Promise<RegistryAnswer> {
     const { reports, timers } = this.#with
     const useful = Promise.withResolvers<RegistryAnswer>()
@@ -144,7 +163,7 @@ export class Pinner {
       const answer = questionsModule()
         .askRegistry(reports, host, question, signal)
         .then((said) => {
-          if (said.kind !== 'unreachable') useful.resolve(said)
+          if (isFinal(said)) useful.resolve(said)
           return said
         })
       asked.push(answer)
@@ -154,7 +173,7 @@ export class Pinner {
         Promise.race([useful.promise, answer]),
         () => null,
       )
-      if (signal.aborted || (first !== null && first.kind !== 'unreachable')) break
+      if (signal.aborted || (first !== null && isFinal(first))) break
     }
     const none: RegistryAnswer = { kind: 'unreachable', reason: 'no host runs projects now' }
     return Promise.race([useful.promise, Promise.all(asked).then(([first]) => first ?? none)])

@@ -51,6 +51,11 @@ export function readFailure(message: string, login: RegistryLogin | null): Regis
   return answer('unreachable')
 }
 
+/** Tells whether a registry has answered 429. An engine passes on only the words. */
+export function isRateLimit(answer: RegistryAnswer): boolean {
+  return answer.kind !== 'found' && /too ?many ?requests|(HTTP|status:?) 429/i.test(answer.reason)
+}
+
 /** What a registry or an engine has said, as one short line without control characters and without the password. */
 export function reasonOf(message: string, login: RegistryLogin | null): string {
   const hidden = login?.password ? message.replaceAll(login.password, '…') : message

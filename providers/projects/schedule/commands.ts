@@ -102,7 +102,7 @@ export function removed(
   const wanted = withData ? 'removed-with-data' : 'removed'
   if (project.wanted === wanted) return project
   const { move } = project
-  const idle = interrupted(without(project, 'follows'), 'removed', cluster)
+  const idle = interrupted(without(project, 'follows', 'autoUpdate'), 'removed', cluster)
   const base =
     move === null
       ? idle

@@ -6,7 +6,7 @@ import { modeOf } from '../mode.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
 import { isolationOf, requirePrivatePaths } from '../spec/isolation.ts'
-import { GIVEN_UP } from '../wording.ts'
+import { FOR_NEWER, GIVEN_UP } from '../wording.ts'
 import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
@@ -188,7 +188,7 @@ export function superseded(project: Project, by: string, cluster: Cluster): Proj
   const [name, { rollout }] = [projectOf(project), project]
   if (rollout === null) return project
   if (rollout.step === 'preparing')
-    return abortRollout(project, rollout, `${GIVEN_UP} by ${by} for a newer one`, cluster.nowMs)
+    return abortRollout(project, rollout, `${GIVEN_UP} by ${by} ${FOR_NEWER}`, cluster.nowMs)
   const end = `\`constellation projects rollback ${name}\``
   const advice = {
     updating: `is rolling out; wait for it, or end it with ${end}`,

@@ -106,8 +106,9 @@ export function followStatusOf(
     return is('deploying', `${what} is version ${rollout.to}, which ${ROLLOUT[rollout.step]}`)
   const coming = rollout === null || rollout.step === 'rolling-back' ? current : rollout.to
   const [made, running] = [versionOf(project, follows.version), versionOf(project, coming)]
+  const hasOnlyOtherImages = project.autoUpdate !== undefined && made?.bundle === running?.bundle
   // If the revision's version has left the history, changes of secrets have pushed it out, and its files still run.
-  if (made === undefined || (running !== undefined && hasSameFiles(made, running)))
+  if (made === undefined || hasOnlyOtherImages || (running !== undefined && hasSameFiles(made, running)))
     return is('current', `${what} is deployed`)
   const outcome = outcomes.findLast(({ of }) => of === follows.version)
   if (rollout?.to === follows.version)

@@ -3,7 +3,7 @@ import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
-import { isGivenUp, unsuccessfulText } from '../wording.ts'
+import { isGivenUp, NOTHING_CHANGED, unsuccessfulText } from '../wording.ts'
 import {
   type Cluster,
   currentReport,
@@ -54,7 +54,7 @@ export function advanceRollout(project: Project, cluster: SchedulerView): Projec
  */
 export function abortRollout(project: Project, rollout: Rollout, reason: string, nowMs: number): Project {
   if (rollout.step === 'preparing')
-    return endAbortedRollout(project, { ...rollout, reason }, 'nothing has changed', nowMs)
+    return endAbortedRollout(project, { ...rollout, reason }, NOTHING_CHANGED, nowMs)
   return {
     ...project,
     rollout: {

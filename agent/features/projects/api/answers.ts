@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { nullable } from '../../../http/base/schemas.ts'
+import { AutoUpdateDetail } from '../updates/answers.ts'
 import { BackupEntry, BackupStatus } from './backups/answers.ts'
 import {
   exactly,
@@ -184,6 +185,7 @@ export type ServiceMap = Static<typeof ServiceMap>
 export const ProjectDetail = Type.Object({
   ...RecordDetail.properties,
   urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
+  autoUpdate: Type.Optional(AutoUpdateDetail),
   follows: Type.Optional(
     Type.Object({
       source: Type.String(),

@@ -9,6 +9,7 @@ import type { Host } from '../../../contract/host.ts'
 import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
 import type { NetworkSurvey } from '../networks/survey.ts'
+import type { ProjectsOptions } from '../settings.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
 
@@ -26,6 +27,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   surveyNetworks(signal: AbortSignal): Promise<NetworkSurvey>
   readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
   readonly backups: BackupOperations
+  /** The setting `projects.image_check`. */
+  imageCheck(): ProjectsOptions['imageCheck']
   /** Returns what this host runs or prepares of a project. */
   ownCopyOf(name: string): Pick<Copy, 'waiveLease' | 'isLeaseWaived'> | undefined
   /** The names of the nodes that run projects, or did so when they last ran. */

@@ -1,5 +1,6 @@
 import type { Routes } from '../../../http/route-table.ts'
 import { addJobRoutes } from '../jobs/routes.ts'
+import { addUpdateRoutes } from '../updates/part.ts'
 import { addClusterBackupRoutes } from './backups/cluster-routes.ts'
 import { addBackupRoutes } from './backups/routes.ts'
 import { addChangeRoutes } from './change-routes.ts'
@@ -18,5 +19,6 @@ export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addClusterBackupRoutes(routes, context)
   addJobRoutes(routes, context)
   addFollowRoutes(routes, context)
+  addUpdateRoutes(routes, context)
   addSecretRoutes(routes, context, () => context.clusterOf().nowMs)
 }

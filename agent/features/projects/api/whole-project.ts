@@ -42,9 +42,13 @@ export async function wholeDetail(
     detail: await recordDetail(context, cluster, record, mayBeStale),
   })
   const parts = await Promise.all([described(project), ...others.map(described)])
+  const autoUpdate =
+    project.autoUpdate &&
+    (await import('../updates/listing.ts')).autoUpdateDetail(context, [project, ...others], cluster)
   const main = {
     ...parts[0].detail,
     ...sourcesDetail(project, context.sources),
+    ...(autoUpdate && { autoUpdate }),
     urls: await context.urlsOf(projectOf(project)),
     mayBeStale,
   }

@@ -95,6 +95,12 @@ export function deployCommand(io: CliIo): Command {
       `roll back if a new container is not healthy by then (at first ${HEALTHY_WITHIN_MS / 60_000}m)`,
       duration('1s', '24h'),
     )
+    .option(
+      '--auto-update <window>',
+      'from now on roll out newer images at these times, after a snapshot or backup: 03:00-05:00 (UTC), or "sun 03:00-05:00 Europe/Berlin"',
+      nonEmpty,
+    )
+    .option('--no-auto-update', 'take that back')
     .option('--dry-run', 'show the plan, and change nothing')
     .option(...DETACH_OPTION)
     .option(...JSON_OPTION)

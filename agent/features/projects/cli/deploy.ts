@@ -38,6 +38,7 @@ export interface DeployOptions extends ProjectWatchOptions {
   readonly takeover?: 'auto' | 'manual'
   readonly canary?: number
   readonly keepOld?: boolean
+  readonly autoUpdate?: string | false
   /** Milliseconds. */
   readonly healthyWithin?: number
   readonly dryRun?: boolean
@@ -122,6 +123,7 @@ async function requestOf(
     ...given({
       services,
       ungroup: options.ungroup,
+      autoUpdate: options.autoUpdate,
       healthyWithinMs: options.healthyWithin,
     }),
   }

@@ -41,6 +41,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
       'Backup',
       ofEachGroup(plan, ({ backup }) => (backup === undefined ? [] : [backup])),
     ),
+    ...section('Updates', plan.autoUpdate ? [`newer images are rolled out at ${plan.autoUpdate}`] : []),
     ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
     ...section(
       'Sources',

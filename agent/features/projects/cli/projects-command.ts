@@ -42,6 +42,7 @@ export function projectsCommand(io: CliIo): Command {
     restartCommand,
     stopCommand,
     startCommand,
+    outdatedCommand,
     unfollowCommand,
     removeCommand,
   ])
@@ -171,6 +172,19 @@ function startCommand(io: CliIo): Command {
       options.withoutQuorum
         ? (await import('./takeover.ts')).runWithoutQuorum(io, name, options)
         : (await changes()).runChange(io, name.replace(/\/.*/, ''), 'start', options),
+    )
+}
+
+function outdatedCommand(io: CliIo): Command {
+  return clientCommand('outdated', 'Show which images have a newer one under the same tag.', [
+    'constellation projects outdated',
+    'sudo constellation projects outdated shop --check',
+  ])
+    .argument('[project]', 'only this project', projectName)
+    .option('--check', 'ask the registries now; exit code 1 if an image cannot be checked')
+    .option(...JSON_OPTION)
+    .action(async (name: string | undefined, options: ClientOptions) =>
+      (await import('./updates/outdated.ts')).runOutdated(io, name, options),
     )
 }
 

@@ -83,6 +83,10 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ),
     ...section('Standby', ofEachGroup(standbyLines)),
     ...section('Backups', backupLines(project)),
+    ...section(
+      'Updates',
+      project.autoUpdate ? [`at ${project.autoUpdate.window}: ${project.autoUpdate.text}`] : [],
+    ),
     ...section('Follows', followsLines(project)),
     ...section('URL', urls),
     ...section('Copies', ofEachGroup(copyRows)),

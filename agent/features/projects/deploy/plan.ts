@@ -13,6 +13,7 @@ import { sealedNamesOf } from '../../../../providers/projects/store.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
 import { backupGapOf } from '../findings/rules/backups.ts'
+import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
 import {
   type PlanRemarks,
   surveyRemarks,
@@ -53,7 +54,7 @@ export function planOfRecord(
   const bundle = stored ?? inquiry.bundle
   const made = changeOf(context, inquiry, { old, bundle, by, group }, cluster)
   const change = 'next' in made ? made : null
-  const remarks = change && remarksOf(inquiry, change, cluster)
+  const remarks = change && remarksOf(context, inquiry, change, cluster)
   const bytes =
     change && stored === null
       ? context.store.usage.bytesIf(context.store.prefixes.projects + name, sealedNamesOf(change.next)) +
@@ -132,7 +133,12 @@ function changeOf(
     const made = withFirstHosts(deployed(old, deploy, cluster), survey, cluster)
     const version = versionOf(made, made.rollout?.to ?? made.current)
     if (version === undefined) throw new Error(`the deploy of "${name}" has made no version`)
-    const { next, operations } = withFollowing(context, inquiry, made, version.number)
+    const { next, operations } = withFollowing(
+      context,
+      inquiry,
+      withAutoUpdate(made, inquiry),
+      version.number,
+    )
     const hosts = previewOf(next, cluster).hosts.toSorted()
     return { old, next: withNewFolders(next, inquiry, hosts), version, operations, hosts }
   } catch (error) {
@@ -141,11 +147,17 @@ function changeOf(
   }
 }
 
-function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluster): PlanRemarks {
+function remarksOf(
+  context: ProjectsContext,
+  inquiry: DeployInquiry,
+  change: DeployChange,
+  cluster: Cluster,
+): PlanRemarks {
   const { old, next, hosts } = change
   const found = surveyRemarks(inquiry, next, hosts, cluster)
   const data = dataRemarks(inquiry, change)
   const standby = standbyRemarks(inquiry, change)
+  const updates = updateRemarks(context, inquiry, change)
   const { missing, wanted } = previewOf(next, cluster)
   const asked = inquiry.request.strategy?.kind ?? 'rolling'
   const messages = [
@@ -167,12 +179,13 @@ function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluste
       `the project stops following the source "${old.follows.source}"`,
   ]
   return {
-    refusals: [...found.refusals, ...data.refusals, ...standby.refusals],
+    refusals: [...found.refusals, ...data.refusals, ...standby.refusals, ...updates.refusals],
     notes: [
       ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
       ...found.notes,
       ...data.notes,
       ...standby.notes,
+      ...updates.notes,
       ...messages.flatMap((message) => (message ? { where: null, message } : [])),
     ],
   }
@@ -209,6 +222,7 @@ function factsOf(
     })),
     data: change === null ? [] : dataEffects(inquiry, change),
     ...(survival && { survival }),
+    ...(next?.autoUpdate && { autoUpdate: next.autoUpdate.window }),
     adopts: hosts.filter((node) => found.includes(node)),
     secrets: [...analysis.shape.secrets],
   }

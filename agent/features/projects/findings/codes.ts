@@ -214,6 +214,33 @@ export const PROJECT_CODES = {
     remedy:
       'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead. Look beside the Compose file for data that were written meanwhile, and remove leftover containers with `docker rm -f`.',
   },
+  'project-update-failed': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'The images of an automatic update did not get healthy, and were rolled back. It is a failure while the old version is not healthy either, as after a migration of the data. Otherwise it ends after a day.',
+    remedy:
+      'See why with `sudo constellation projects logs NAME`. These images are not tried again, but later ones are.',
+  },
+  'project-update-postponed': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'Three attempts at an automatic update have ended before a new container started, as when the backup or the pull fails. The old version runs, and the attempts go on.',
+    remedy:
+      '`constellation projects outdated NAME` says why. Remove that cause, or deploy with a longer window or with `--no-auto-update`.',
+  },
+  'project-image-check-failing': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A registry has not told the digest of a tag six times in a row, which takes the daily check more than a day.',
+    remedy:
+      'If the login has expired, run `docker login` and deploy again. Then run `sudo constellation projects outdated NAME --check`. Setting `projects.image_check` to `off` ends the checks.',
+  },
   'project-backup-failed': {
     check: 'projects',
     severity: 'warn',

@@ -17,6 +17,7 @@ import { planOf } from '../deploy/groups/plan.ts'
 import { inquire } from '../deploy/inquire.ts'
 import { type DeployInquiry, storedBundle } from '../deploy/inquiry.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
+import { withoutSkippedImages } from '../updates/deploying.ts'
 
 /** They lie in the record of the project. */
 const REFUSALS_KEPT = 5
@@ -48,7 +49,12 @@ export async function attempt(
           'PRJ_FAILED',
           'no key of this cluster opens the variables and logins of the project; run `constellation deploy --from` again',
         )
-      : await examine(context, name, { ...project.follows, source, revision, given }, signal)
+      : await examine(
+          withoutSkippedImages(context, name),
+          name,
+          { ...project.follows, source, revision, given },
+          signal,
+        )
   const decide = (): WriteDecision<Project | null> => {
     // A newer revision, a rollback or another deploy has come between.
     const now = dueOf(context, name)

@@ -12,7 +12,7 @@ import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 const ownImagesModule = onFirstUse<typeof import('./own-images.ts')>(import.meta, './own-images.ts')
 
 /** `fetch` works on a node that runs projects, and the rest on every node. */
-export type ProjectImages = Images & Pick<Pinner, 'pin' | 'volumesOf'>
+export type ProjectImages = Images & Pick<Pinner, 'pin' | 'lookUp' | 'volumesOf'>
 
 /** Pins images. A host that runs projects also fetches them, gives them to other hosts, and removes those of forgotten versions. */
 export function setUpImages(host: Host, store: ProjectStore): ProjectImages {
@@ -23,7 +23,11 @@ export function setUpImages(host: Host, store: ProjectStore): ProjectImages {
       .filter(({ meta }) => meta[RUNS_PROJECTS] !== undefined)
       .map(({ id, name, status }) => ({ id, name, isAlive: status === 'alive' || status === 'suspect' }))
   const pinner = new Pinner({ node, hosts, reports, timers })
-  const asking = { pin: pinner.pin.bind(pinner), volumesOf: pinner.volumesOf.bind(pinner) }
+  const asking = {
+    pin: pinner.pin.bind(pinner),
+    lookUp: pinner.lookUp.bind(pinner),
+    volumesOf: pinner.volumesOf.bind(pinner),
+  }
   const { containers } = host.views
   if (containers === undefined || !optionsOf(host.config(), DOCKER_SETTINGS)?.projects)
     return {

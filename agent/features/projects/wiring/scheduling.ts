@@ -41,14 +41,14 @@ export interface Scheduling {
   clusterOf(): Cluster
 }
 
-/** Creates the loop that deploys new revisions of the sources that projects follow. The signal aborts when the lease is lost. */
-type FollowLoopFactory = (lease: HeldLease, signal: AbortSignal) => Loop
+/** Creates the loops that deploy new revisions of sources and newer images. The signal aborts when the lease is lost. */
+type DeployLoopsFactory = (lease: HeldLease, signal: AbortSignal) => readonly Loop[]
 
 /** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */
 export function setUpScheduling(
   host: Host,
   store: ProjectStore,
-  createSourceLoop: FollowLoopFactory,
+  createDeployLoops: DeployLoopsFactory,
 ): Scheduling {
   const view = new ClusterView(host, store)
   host.run('the view of projects', view)
@@ -71,7 +71,7 @@ export function setUpScheduling(
     host.leases.define(SCHEDULER_LEASE)
   })
   const task = (lease: HeldLease, signal: AbortSignal) =>
-    schedule(host, store, view, lease, createSourceLoop(lease, signal), signal)
+    schedule(host, store, view, lease, createDeployLoops(lease, signal), signal)
   host.run(
     'the scheduler of projects',
     // The lease cannot be renewed during an election. With `survivesLapse` the scheduler only pauses then, and keeps its timers.
@@ -85,7 +85,7 @@ async function schedule(
   store: ProjectStore,
   view: ClusterView,
   lease: HeldLease,
-  sourceLoop: Loop,
+  deployLoops: readonly Loop[],
   signal: AbortSignal,
 ): Promise<void> {
   const { client, clock, log } = host
@@ -111,7 +111,7 @@ async function schedule(
     if (await load.measure(stopped)) rounds.wake()
     return LOAD_EVERY_MS
   }
-  const loops = [rounds, sourceLoop, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
+  const loops = [rounds, ...deployLoops, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
   for (const loop of loops) loop.start()
   if (!signal.aborted) await once(signal, 'abort')
   await Promise.all(loops.map((loop) => loop.stop()))

@@ -145,6 +145,7 @@ export class Uploads {
     )
     passes.pop()
     const problem = await this.#tidy(upload, false)
+    // `backupIdIn` reads this text.
     const text = `backup ${id} has ${sizeText(bytes)}, of which ${sizeText(Math.min(added, bytes))} were new`
     this.#outcomes.set(task.key, {
       isOk: true,

@@ -73,6 +73,12 @@ const DEPLOY_OPTIONS = {
   ungroup: Type.Optional(flag('Forget which services earlier deploys have placed')),
   strategy: Type.Optional(StrategySchema),
   standby: Type.Optional(StandbyRequest),
+  autoUpdate: Type.Optional(
+    Type.Union([Type.String({ maxLength: 100 }), Type.Literal(false)], {
+      description:
+        'The window for automatic updates, such as "sun 03:00-05:00 Europe/Berlin". False turns them off',
+    }),
+  ),
   healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
   dryRun: Type.Optional(flag('Only answer the plan')),
   confirmation: Type.Optional(Confirmation),
@@ -172,6 +178,7 @@ export const DeployPlan = Type.Object({
       { description: 'Of a split project. The fields of the same names above are those of the first group' },
     ),
   ),
+  autoUpdate: Type.Optional(text('The window in which newer images are rolled out')),
   adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
   secrets: Names,
   sources: Type.Optional(

@@ -7,7 +7,7 @@ import { whyDown } from '../../../../../providers/projects/schedule/eligibility.
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { POOL_MOVE_NAMES } from '../../../../../providers/projects/standby.ts'
-import { failureIn } from '../../../../../providers/projects/wording.ts'
+import { AUTO_UPDATE, failureIn } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding, PROJECT_CODES } from '../codes.ts'
@@ -23,6 +23,8 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
   const newest = versions.at(-1)?.number
   const outcome = outcomes.findLast(({ of }) => of === newest)
   if (rollout !== null || outcome?.result !== 'failed') return []
+  // An automatic update has findings of its own.
+  if (project.autoUpdate !== undefined && versions.at(-1)?.by === AUTO_UPDATE) return []
   const outdated = Object.entries(versionOf(project, current)?.secrets ?? {}).some(
     ([secret, revision]) => (cluster.secrets.get(secret)?.revision ?? revision) !== revision,
   )

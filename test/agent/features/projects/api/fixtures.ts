@@ -49,6 +49,7 @@ export function projectsOver(client: ConsensusClient) {
     /** The `VOLUME`s of an image by its name; null if no host has it. By default it has none. */
     volumes: {} as Record<string, readonly string[] | null>,
     pins: 0,
+    imageCheck: 'notify' as ReturnType<ProjectsContext['imageCheck']>,
     hasKey: true,
     hasTunnels: true,
     /** The files of revisions, by id. */
@@ -163,6 +164,7 @@ export function projectsOver(client: ConsensusClient) {
       }),
       () => undefined,
     ),
+    imageCheck: () => world.imageCheck,
     ownCopyOf: () => world.ownCopy,
     projectHosts: () => world.projectHosts,
     sources: {

@@ -1,0 +1,52 @@
+import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import type { UpdateAttempt } from '../../../../providers/projects/updates/auto-update.ts'
+import { needsBackup } from '../../../../providers/projects/updates/decisions.ts'
+import type { ProjectGroups } from '../../../../providers/projects/updates/images.ts'
+import { isWindowOpen } from '../../../../providers/projects/updates/window.ts'
+import { backupIdIn } from '../../../../providers/projects/wording.ts'
+import { type JobState, NEW_JOB, taskStateOf } from '../../../../providers/schedules/job.ts'
+import type { UpdatesContext } from './checking.ts'
+
+const LOOK_MS = 1_000
+/** Ends the wait in a window that never closes. */
+const WAIT_MS_MAX = 12 * 3_600_000
+
+/**
+ * Has the data that get no snapshot backed up, and returns those backups. Each copy with data needs one target that has succeeded.
+ * @throws ProjectError if there is no such backup by the end of the window; ConsensusError
+ */
+export async function backUpForUpdate(
+  context: UpdatesContext,
+  groups: ProjectGroups,
+  signal: AbortSignal,
+): Promise<NonNullable<UpdateAttempt['backups']>> {
+  const [{ store, clusterOf }, { name }] = [context, groups[0]]
+  const needy = groups.filter(needsBackup).map((each) => each.name)
+  if (needy.length === 0) return []
+  const policy = store.backups.values.get(name)
+  if (!policy?.targets.length) throw refused('its local data have neither a standby nor a target for backups')
+  const jobOf = (): JobState => store.jobs.values.get(backupJobOf(name)) ?? NEW_JOB
+  const tasks = backupTasksOf(policy, jobOf(), clusterOf()).filter(({ kind }) => kind === 'backup')
+  await context.backups.request(name, 'backup', undefined, { signal })
+  // A request lasts until the next run begins, so a run that was already under way does not count.
+  const isPending = ({ key }: BackupTask): boolean =>
+    taskStateOf(jobOf(), key).isRequested || jobOf().running?.tasks.includes(key) === true
+  for (let waitedMs = 0; tasks.some(isPending); waitedMs += LOOK_MS) {
+    const [cluster, window] = [clusterOf(), store.projects.values.get(name)?.autoUpdate?.window]
+    if (window === undefined || waitedMs > WAIT_MS_MAX || !isWindowOpen(window, cluster.nowMs))
+      throw refused('the backup has not ended within the window')
+    const possible = backupTasksOf(store.backups.values.get(name) ?? policy, jobOf(), cluster)
+    if (!possible.some((task) => task.node !== null && isPending(task)))
+      throw refused('the backup was interrupted')
+    await context.wait(LOOK_MS, signal)
+  }
+  const needed = tasks.filter(({ group = name }) => needy.includes(group))
+  return [...Map.groupBy(needed, ({ group, copy }) => `${group}/${copy}`).values()].map((same) => {
+    const results = same.flatMap(({ key }) => taskStateOf(jobOf(), key).last ?? [])
+    const id = backupIdIn(results.find(({ isOk }) => isOk)?.text ?? '')
+    if (id === null) throw refused(`the backup has failed: ${results[0]?.text ?? 'it has not run'}`)
+    return { group: same[0]?.group ?? name, id }
+  })
+}

@@ -1,0 +1,95 @@
+import type { KvOperation } from '../../../../consensus/client.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { DOCKER_HUB } from '../../../../providers/projects/images/names.ts'
+import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import { copiesOf, versionOf } from '../../../../providers/projects/record.ts'
+import {
+  checkAfter,
+  NEVER_CHECKED,
+  plannedChecks,
+  registryLimits,
+  type TagAnswer,
+} from '../../../../providers/projects/updates/checks.ts'
+import type { askDockerHub } from '../../../../providers/projects/updates/docker-hub.ts'
+import type { WatchedImage } from '../../../../providers/projects/updates/images.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { refresh } from '../deploy/records.ts'
+
+/** What checks and updates work with, on the node that holds the scheduler's lease. */
+export interface UpdatesContext extends ProjectsContext, Pick<Pinner, 'lookUp'> {
+  readonly askDockerHub: typeof askDockerHub
+  /** Fails a transaction once the lease is lost. */
+  readonly guard: KvOperation
+  /** Waits for so many milliseconds. @throws the reason of the signal */
+  wait(ms: number, signal: AbortSignal): Promise<void>
+}
+
+/** The pause before each question to a registry. */
+const PACE_MS = 1_000
+
+/** Checks one tag that is due, or forgets one that no project uses. Returns the milliseconds until the next is due. @throws ConsensusError */
+export async function checkNext(context: UpdatesContext, signal: AbortSignal): Promise<number> {
+  const { store, client, guard } = context
+  const look = () => {
+    const { projects, nowMs } = context.clusterOf()
+    const planned = plannedChecks(projects, store.tags.values, {
+      isDaily: context.imageCheck() !== 'off',
+      nowMs,
+    })
+    const used = new Set(planned.map(({ tag }) => tag))
+    const [unused] =
+      store.tags.values
+        .entries()
+        .find(([tag, { limitedUntilMs = 0 }]) => !used.has(tag) && limitedUntilMs < nowMs) ?? []
+    return { next: planned[0], unused, waitMs: unused ? 0 : (planned[0]?.dueMs ?? Infinity) - nowMs }
+  }
+  const early = look()
+  if (early.waitMs > 0) return early.waitMs
+  // The previous holder of the lease may have asked already.
+  await refresh(context, { signal })
+  const { next, unused, waitMs } = look()
+  if (unused !== undefined)
+    await client.propose(
+      { type: 'kv.txn', operations: [guard, { verb: 'delete', key: store.prefixes.tags + unused }] },
+      { signal },
+    )
+  else if (next !== undefined && waitMs <= 0) {
+    // Projects may have different logins for one tag, and one that has expired must not hide the others.
+    const { failures } = store.tags.values.get(next.tag) ?? NEVER_CHECKED
+    await checkTag(context, next.users[failures % next.users.length] as WatchedImage, 'digest', signal)
+  }
+  return 0
+}
+
+/** Asks the registry of an image with the login of its project, unless that registry limits requests, and stores the answer. @throws ConsensusError */
+export async function checkTag(
+  context: UpdatesContext,
+  image: WatchedImage,
+  needs: 'digest' | 'platforms',
+  signal: AbortSignal,
+): Promise<TagAnswer> {
+  const { store, guard } = context
+  const { tag, parts, record } = image
+  await context.wait(PACE_MS, signal)
+  const { nowMs } = context.clusterOf()
+  if (registryLimits(store.tags.values, nowMs).has(parts.registry))
+    return { kind: 'unreachable', reason: `${parts.registry} limits requests` }
+  const logins = store.bundle(versionOf(record, record.current)?.bundle ?? '')?.logins
+  const login = logins?.find(({ registry }) => registry === parts.registry) ?? null
+  const isHub = parts.registry === DOCKER_HUB
+  const hosts = copiesOf(record).map(({ node }) => node)
+  const head = isHub && needs === 'digest' ? await context.askDockerHub(parts, login, signal) : null
+  const answer: TagAnswer = head ?? {
+    ...(await context.lookUp(tag, login, hosts, signal)),
+    ...(isHub && { wasPull: true }),
+  }
+  signal.throwIfAborted()
+  const stored = await store.tags
+    .at(tag)
+    .transact((old) => ({ value: checkAfter(old ?? NEVER_CHECKED, answer, nowMs), operations: [guard] }), {
+      signal,
+    })
+  if (stored === undefined) throw new ProjectError('PRJ_BUSY', 'another node checks the tags now')
+  await store.refresh({ signal })
+  return answer
+}

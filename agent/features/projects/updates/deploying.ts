@@ -1,0 +1,80 @@
+import { groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { versionOf, without } from '../../../../providers/projects/record.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { isSkippedDigest } from '../../../../providers/projects/updates/images.ts'
+import { parseWindow } from '../../../../providers/projects/updates/window.ts'
+import { AUTO_UPDATE } from '../../../../providers/projects/wording.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { PlanRemarks } from '../deploy/adoption.ts'
+import type { DeployChange } from '../deploy/effects.ts'
+import { knownItems } from '../deploy/image-volumes.ts'
+import type { DeployInquiry } from '../deploy/inquiry.ts'
+
+/** Applies `--auto-update` or its negation to the record of a deploy. @throws ProjectError `PRJ_REFUSED` */
+export function withAutoUpdate(
+  record: Project,
+  { request: { autoUpdate }, analysis }: DeployInquiry,
+): Project {
+  if (autoUpdate === undefined || record.partOf !== undefined) return record
+  if (autoUpdate === false) return without(record, 'autoUpdate')
+  if (analysis.shape.isolation) throw refused('a restored copy keeps its images; leave out --auto-update')
+  return {
+    ...record,
+    autoUpdate: { skipped: [], ...record.autoUpdate, window: parseWindow(autoUpdate).text },
+  }
+}
+
+/** Returns what the plan of one record says about automatic updates. */
+export function updateRemarks(
+  { store, imageCheck }: ProjectsContext,
+  inquiry: DeployInquiry,
+  { next, version }: DeployChange,
+): PlanRemarks {
+  const [name, asked] = [projectOf(next), inquiry.request.autoUpdate]
+  const groups = groupsOf(name, store.projects.values.values())
+  const wasOn = groups[0]?.autoUpdate !== undefined
+  const isOn = asked === undefined ? wasOn : asked !== false
+  const hasData = next.homes.length > 0 || knownItems(inquiry, version).some(({ scope }) => scope === 'local')
+  const isUnprotected =
+    isOn && hasData && !next.standby?.isWanted && !store.backups.values.get(name)?.targets.length
+  const message = 'an automatic update needs a snapshot or a backup of the local data'
+  const backup = `\`constellation projects backup ${name} --to TARGET\``
+  const remedy = `add --standby; or deploy without --auto-update, run ${backup}, and deploy with it`
+  const notes = [
+    isUnprotected && !asked && `${message}, so there is none until you run ${backup}`,
+    isOn &&
+      imageCheck() === 'off' &&
+      'projects.image_check is off, so only `projects outdated --check` leads to an update',
+    wasOn && !isOn && 'the project is no longer updated automatically',
+    ...Object.entries(wasOn ? version.images : {}).map(
+      ([image, { digest = '' }]) =>
+        isSkippedDigest(groups, image, digest) &&
+        `this image of "${image}" has failed or was rolled back before`,
+    ),
+  ]
+  return {
+    refusals: isUnprotected && asked ? [{ where: null, message, remedy }] : [],
+    notes: notes.flatMap((note) => (note ? { where: null, message: note } : [])),
+  }
+}
+
+/** Returns the context for the revision of a source. Nobody watches that deploy, so it keeps the running image in place of a skipped one. */
+export function withoutSkippedImages(context: ProjectsContext, name: string): ProjectsContext {
+  const groups = groupsOf(name, context.store.projects.values.values())
+  if (groups[0]?.autoUpdate === undefined) return context
+  const running = groups.flatMap((each) => Object.entries(versionOf(each, each.current)?.images ?? {}))
+  const pin: ProjectsContext['pin'] = async (...given) => {
+    const pinned = await context.pin(...given)
+    const kept = running.filter(([image]) => {
+      const digest = pinned.images[image]?.digest ?? ''
+      const first = groups
+        .flatMap(({ versions }) => versions)
+        .find(({ images }) => images[image]?.digest === digest)
+      // An image that came with a deploy may have failed because of the files, which this revision corrects.
+      return (first === undefined || first.by === AUTO_UPDATE) && isSkippedDigest(groups, image, digest)
+    })
+    return { ...pinned, images: { ...pinned.images, ...Object.fromEntries(kept) } }
+  }
+  return { ...context, pin }
+}

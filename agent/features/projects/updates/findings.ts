@@ -1,0 +1,110 @@
+import { addressOf } from '../../../../providers/projects/groups/records.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { TagCheck, UpdateAttempt } from '../../../../providers/projects/updates/auto-update.ts'
+import { NEVER_CHECKED } from '../../../../providers/projects/updates/checks.ts'
+import {
+  needsBackup,
+  stateOfGroups,
+  unfinishedAttempt,
+} from '../../../../providers/projects/updates/decisions.ts'
+import {
+  type ProjectGroups,
+  watchedImages,
+  watchedProjects,
+} from '../../../../providers/projects/updates/images.ts'
+import { failureIn } from '../../../../providers/projects/wording.ts'
+import { explained, type Finding } from '../../../findings/finding.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { finding, PROJECT_CODES } from '../findings/codes.ts'
+import { withNames } from '../findings/rules/with-names.ts'
+
+/** With the pauses between them, so many daily checks take more than a day. */
+const CHECK_FAILURES = 6
+const UPDATE_TRIES = 3
+
+/** Reports failed updates, and checks or updates that keep failing. A newer image is no finding. */
+export function updateFindings({ store, clusterOf, imageCheck }: ProjectsContext): readonly Finding[] {
+  const cluster = clusterOf()
+  return watchedProjects(cluster.projects)
+    .filter(([{ wanted }]) => wanted === 'running')
+    .flatMap((groups) =>
+      [
+        ...failedUpdate(groups, cluster),
+        ...postponedUpdate(groups),
+        ...(imageCheck() === 'off' ? [] : failingCheck(groups, store.tags.values)),
+      ].map((each) => withNames(each, groups[0].name)),
+    )
+}
+
+function failedUpdate(groups: ProjectGroups, cluster: Cluster): readonly Finding[] {
+  const [main] = groups
+  const { name, current, versions, outcomes, autoUpdate } = main
+  const attempt = autoUpdate?.attempt
+  if (
+    attempt?.version === undefined ||
+    attempt.version !== versions.at(-1)?.number ||
+    unfinishedAttempt(main)
+  )
+    return []
+  const outcome = outcomes.findLast(({ of }) => of === attempt.version)
+  if (outcome?.result !== 'failed') return []
+  const state = stateOfGroups(groups, cluster)
+  const isDealtWith = outcome.isWithdrawn || groups.some((each) => each.outcomes.at(-1)?.result === 'done')
+  if (isDealtWith && state === 'running') return []
+  // A failed copy is `starting` during each of its retries.
+  const isBroken =
+    state === 'down' ||
+    state === 'degraded' ||
+    (state !== 'running' && groups.some(({ setbacks }) => setbacks))
+  const commands = restoreCommands(groups, attempt).map((words) => `\`sudo constellation projects ${words}\``)
+  const restore = ` If the new image has changed the data, deploy an image that can read them, which loses nothing. Or run ${commands.join(' and ')}: the project then lacks all writes since shortly before the update of ${new Date(attempt.atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC, and the replaced data are kept.`
+  return [
+    finding('project-update-failed', {
+      node: null,
+      subject: `${name}:${attempt.version}`,
+      severity: isBroken ? 'fail' : 'warn',
+      ...explained(
+        `the automatic update of the project "${name}" failed, and ${isBroken ? `version ${current} is no longer healthy either` : `it is back at version ${current}`}`,
+        failureIn(outcome.text) ?? outcome.text,
+      ),
+      remedy: PROJECT_CODES['project-update-failed'].remedy + (commands.length > 0 ? restore : ''),
+    }),
+  ]
+}
+
+function restoreCommands(groups: ProjectGroups, { backups = [], atMs }: UpdateAttempt): readonly string[] {
+  const withData = groups.filter((each) => modeOf(each).hasLocalData)
+  return withData.flatMap((record) => {
+    const restore = `restore ${addressOf(record)}`
+    if (needsBackup(record))
+      return backups.flatMap(({ group, id }) => (group === record.name ? `${restore} --backup ${id}` : []))
+    return withData.length === 1
+      ? 'rollback NAME --with-data'
+      : `${restore} --at ${new Date(atMs).toISOString()}`
+  })
+}
+
+function postponedUpdate([main]: ProjectGroups): readonly Finding[] {
+  const { tries = 0, problem } = unfinishedAttempt(main) ?? {}
+  if (tries - (problem === undefined ? 1 : 0) < UPDATE_TRIES) return []
+  const seen = explained(
+    `the automatic update of the project "${main.name}" keeps being put off`,
+    problem ?? 'it is being tried again',
+  )
+  return [finding('project-update-postponed', { node: null, subject: main.name, ...seen })]
+}
+
+function failingCheck(groups: ProjectGroups, checks: ReadonlyMap<string, TagCheck>): readonly Finding[] {
+  const [{ name }] = groups
+  const problems = watchedImages(groups, checks).flatMap((image) => {
+    const { failures, problem, askedMs } = checks.get(image.tag) ?? NEVER_CHECKED
+    return failures >= CHECK_FAILURES && askedMs >= image.checkedMs ? `"${image.name}": ${problem}` : []
+  })
+  if (problems.length === 0) return []
+  const seen = explained(
+    `the check for newer images of the project "${name}" keeps failing`,
+    problems.join('; '),
+  )
+  return [finding('project-image-check-failing', { node: null, subject: name, ...seen })]
+}

@@ -1,0 +1,47 @@
+import { askDockerHub } from '../../../../providers/projects/updates/docker-hub.ts'
+import { isConsensusError } from '../../../../consensus/errors.ts'
+import type { HeldLease } from '../../../../consensus/leases/while-held.ts'
+import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import { fixedDelayLoop, Loop } from '../../../../runtime/loop.ts'
+import { wait } from '../../../../runtime/wait.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { checkNext, type UpdatesContext } from './checking.ts'
+
+/** Nothing announces that a window has opened, or that the cluster has settled. */
+const LOOK_MS = 10_000
+
+/** Returns the loops that check tags and update projects while this node holds the scheduler's lease. */
+export function updateLoops(
+  { log, clock }: Pick<Host, 'log' | 'clock'>,
+  projects: ProjectsContext & Pick<Pinner, 'lookUp'>,
+  lease: Pick<HeldLease, 'guard' | 'holds'>,
+): readonly Loop[] {
+  const context: UpdatesContext = {
+    ...projects,
+    askDockerHub,
+    guard: lease.guard,
+    wait: (ms, signal) => wait({ clock, signal }, ms),
+  }
+  const { store } = context
+  const mayAct = (): boolean => lease.holds() && context.clusterOf().isSettled
+  const failed = (err: unknown): void =>
+    log[isConsensusError(err) || !lease.holds() ? 'debug' : 'warn'](
+      { err },
+      'cannot look after newer images now',
+    )
+  const check = async (signal: AbortSignal): Promise<number> =>
+    mayAct() ? Math.min(await checkNext(context, signal), LOOK_MS) : LOOK_MS
+  const watch = (wake: () => void) => [
+    store.onChange(() => store.tags.values.values().some(({ isRequested }) => isRequested) && wake()),
+  ]
+  const update = async (signal: AbortSignal): Promise<void> => {
+    if (store.projects.values.values().some(({ autoUpdate }) => autoUpdate) && mayAct())
+      await (await import('./updating.ts')).updateNext(context, signal)
+  }
+  return [
+    // An answer that could not be stored is asked for again, which must not happen often.
+    new Loop({ retryMs: 6 * LOOK_MS }, { step: check, watch, failed, timers: clock }),
+    fixedDelayLoop(LOOK_MS, { step: update, failed, timers: clock }),
+  ]
+}

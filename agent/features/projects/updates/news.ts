@@ -1,0 +1,59 @@
+import { parseLike } from '../../../../consensus/records/json.ts'
+import type { FeatureNews } from '../../../../providers/notify/news.ts'
+import { plannedChecks } from '../../../../providers/projects/updates/checks.ts'
+import { watchedImages, watchedProjects } from '../../../../providers/projects/updates/images.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import { counted } from '../../../../runtime/words.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+/** Tags that are checked within this time of each other share a notification. */
+const GATHER_MS = 60_000
+/** How many digests that are no longer newer stay noted, in case a tag or a project goes back. */
+const FORMER_KEPT = 200
+
+/** As `NewsSource.next`, for the newer digests that nobody was told yet. Readers of the outbox need no right on projects, so it names no image. */
+export async function imageNews(
+  context: ProjectsContext,
+  signal: AbortSignal,
+): Promise<FeatureNews | number> {
+  const { store, client, keys } = context
+  if (context.imageCheck() !== 'notify') return Infinity
+  const records = [...store.projects.values.values()]
+  const newer = watchedProjects(records).flatMap((groups) =>
+    watchedImages(groups, store.tags.values).flatMap(({ state, latest }) =>
+      state === 'newer' ? { main: groups[0], latest } : [],
+    ),
+  )
+  if (newer.length === 0) return Infinity
+  const key = `${keys.transient}told-images`
+  const entry = (await client.read('stale', { signal })).view.kvGet(key)
+  const told = new Set(entry && parseLike([''], entry.value))
+  const untold = newer.filter(({ latest }) => !told.has(latest))
+  if (untold.length === 0) return Infinity
+  const { nowMs } = context.clusterOf()
+  if (
+    plannedChecks(records, store.tags.values, { isDaily: true, nowMs }).some(
+      ({ dueMs }) => dueMs < nowMs + GATHER_MS,
+    )
+  )
+    return GATHER_MS
+  const present = new Set(newer.map(({ latest }) => latest))
+  const value = Buffer.from(
+    JSON.stringify([...[...told.difference(present)].slice(-FORMER_KEPT), ...present]),
+  )
+  const projects = [...Map.groupBy(untold, ({ main }) => main)]
+  return {
+    title: `Newer images for ${abridged(
+      projects.map(([{ name }]) => `"${name}"`),
+      3,
+    )}`,
+    lines: [
+      '`constellation projects outdated` lists them.',
+      ...projects.map(
+        ([{ name, autoUpdate }, { length }]) =>
+          `• "${name}" has ${counted(length, 'newer image')}; ${autoUpdate ? `it is updated in its window, ${autoUpdate.window}` : 'deploy it to update it'}`,
+      ),
+    ],
+    noting: { verb: 'cas', key, index: entry?.modifyIndex ?? 0, value, flags: 0n },
+  }
+}

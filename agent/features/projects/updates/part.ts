@@ -1,0 +1,60 @@
+import type { Host } from '../../../contract/host.ts'
+import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
+import { firstParam } from '../../../http/base/query.ts'
+import { query } from '../../../http/base/schemas.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { answering } from '../api/requests.ts'
+import { isCurrent } from '../deploy/records.ts'
+import type { ProjectsOptions } from '../settings.ts'
+import { OutdatedList } from './answers.ts'
+
+/** Every node shows newer images and their findings. Nothing more is loaded until a tag has been checked. */
+export function setUpUpdates(host: Host<ProjectsOptions>, context: ProjectsContext): void {
+  const { store } = context
+  host.findings.add({
+    isShared: true,
+    find: async () =>
+      store.tags.values.size === 0 ? [] : (await import('./findings.ts')).updateFindings(context),
+  })
+  host.views.news = {
+    next: async (signal) =>
+      store.tags.values.size === 0 ? Infinity : (await import('./news.ts')).imageNews(context, signal),
+    onChange: (listener) => store.onChange(listener),
+  }
+}
+
+/** Adds the routes of `projects outdated`. */
+export function addUpdateRoutes(routes: Routes, context: ProjectsContext): void {
+  const common = { url: '/api/v1/outdated', query: query({ project: 'Only this project' }) }
+  const responses = { 200: { description: 'OK', json: OutdatedList }, 404: 'There is no such project' }
+  routes.add({
+    ...common,
+    method: 'GET',
+    permission: 'project:read',
+    summary: 'The images of projects, and whether their tags have moved. It asks no registry.',
+    responses,
+    answer: answering(async (request, reply) => {
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      return (await import('./listing.ts')).outdatedList(
+        context,
+        firstParam(request.query, 'project'),
+        mayBeStale,
+      )
+    }),
+  })
+  routes.add({
+    ...common,
+    method: ['POST'],
+    permission: 'project:write',
+    summary: 'Have the tags of projects checked now. It answers before the registries do.',
+    responses: { ...responses, 422: 'A node is too old for that' },
+    answer: answering(async (request, reply) =>
+      (await import('./listing.ts')).requestChecks(
+        context,
+        firstParam(request.query, 'project'),
+        operationCall(reply),
+      ),
+    ),
+  })
+}

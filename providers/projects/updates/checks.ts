@@ -1,0 +1,79 @@
+import { backoffMs } from '../../../runtime/backoff.ts'
+import { DOCKER_HUB, registryOf } from '../images/names.ts'
+import { isRateLimit, type RegistryAnswer } from '../images/registry-answer.ts'
+import type { Project } from '../project.ts'
+import type { TagCheck } from './auto-update.ts'
+import { type WatchedImage, watchedImages, watchedProjects } from './images.ts'
+
+/** What a check has learnt. `platforms` is empty unless an engine has asked. */
+export type TagAnswer = RegistryAnswer & Pick<TagCheck, 'wasPull'> & { readonly retryAfterMs?: number }
+
+/** The next check of a tag. */
+export interface PlannedCheck {
+  readonly tag: string
+  readonly users: readonly WatchedImage[]
+  /** Milliseconds since 1970; Infinity if it waits for a request. */
+  readonly dueMs: number
+}
+
+export const NEVER_CHECKED: TagCheck = { found: null, askedMs: 0, problem: null, failures: 0 }
+
+const HOUR_MS = 3_600_000
+const EVERY_MS = 24 * HOUR_MS
+/** Docker Hub allows 100 anonymous pulls in six hours. Daily checks that count as pulls take at most 24 of them. */
+const AFTER_PULL_MS = 15 * 60_000
+
+/** Returns the next check of each distinct tag, the earliest first. */
+export function plannedChecks(
+  records: Iterable<Project>,
+  checks: ReadonlyMap<string, TagCheck>,
+  { isDaily, nowMs }: { readonly isDaily: boolean; readonly nowMs: number },
+): readonly PlannedCheck[] {
+  const images = watchedProjects(records).flatMap((groups) => watchedImages(groups, checks))
+  const limits = registryLimits(checks, nowMs)
+  // A time in the future was recorded by a wrong clock, and must not put off the checks.
+  const past = (ms: number): number => (ms > nowMs + HOUR_MS ? 0 : ms)
+  const pulledMs = Math.max(
+    0,
+    ...checks.values().map(({ wasPull, askedMs }) => (wasPull ? past(askedMs) : 0)),
+  )
+  const dueOf = ({ tag, parts: { registry }, checkedMs }: WatchedImage): number => {
+    const { askedMs, failures, isRequested } = checks.get(tag) ?? NEVER_CHECKED
+    const limitedMs = limits.get(registry) ?? 0
+    if (isRequested) return limitedMs
+    if (!isDaily) return Infinity
+    const ownMs =
+      failures > 0 ? past(askedMs) + retryMs(failures) : Math.max(past(checkedMs), past(askedMs)) + EVERY_MS
+    return Math.max(ownMs, limitedMs, registry === DOCKER_HUB ? pulledMs + AFTER_PULL_MS : 0)
+  }
+  return [...Map.groupBy(images, ({ tag }) => tag)]
+    .map(([tag, users]) => ({ tag, users, dueMs: Math.min(...users.map(dueOf)) }))
+    .sort((a, b) => a.dueMs - b.dueMs)
+}
+
+/** Returns the registries that must not be asked now, each with the end of its pause. */
+export function registryLimits(
+  checks: ReadonlyMap<string, TagCheck>,
+  nowMs: number,
+): ReadonlyMap<string, number> {
+  const limits = new Map<string, number>()
+  for (const [tag, { limitedUntilMs = 0 }] of checks)
+    if (limitedUntilMs > nowMs && limitedUntilMs <= nowMs + EVERY_MS + HOUR_MS)
+      limits.set(registryOf(tag), limitedUntilMs)
+  return limits
+}
+
+/** Returns the check after an answer. A failure keeps the last digest. */
+export function checkAfter(old: TagCheck, answer: TagAnswer, askedMs: number): TagCheck {
+  const asked = { askedMs, ...(answer.wasPull && { wasPull: answer.wasPull }) }
+  if (answer.kind === 'found')
+    return { ...NEVER_CHECKED, ...asked, found: { digest: answer.digest, atMs: askedMs } }
+  const failures = old.failures + 1
+  const pauseMs = Math.min(EVERY_MS, Math.max(answer.retryAfterMs || 0, retryMs(failures)))
+  const limit = isRateLimit(answer) && { limitedUntilMs: askedMs + pauseMs }
+  return { ...asked, ...limit, found: old.found, problem: answer.reason, failures }
+}
+
+function retryMs(failures: number): number {
+  return backoffMs({ firstMs: HOUR_MS, maxMs: EVERY_MS }, failures - 1)
+}

@@ -1,0 +1,119 @@
+import { backoffMs } from '../../../runtime/backoff.ts'
+import { abridged } from '../../../runtime/text.ts'
+import { asOneRollout } from '../groups/commands.ts'
+import { isSplit } from '../groups/records.ts'
+import { digestOfImages } from '../groups/shapes.ts'
+import { summaryOfGroups } from '../groups/summary.ts'
+import { modeOf } from '../mode.ts'
+import { isPooled } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { versionOf, without } from '../record.ts'
+import { checked } from '../schedule/checks.ts'
+import type { Cluster } from '../schedule/cluster.ts'
+import { type ProjectStatus, summaryOf } from '../schedule/summary.ts'
+import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
+import type { Version } from '../version.ts'
+import { AUTO_UPDATE } from '../wording.ts'
+import type { UpdateAttempt } from './auto-update.ts'
+import { type ProjectGroups, type WatchedImage, whyUntried } from './images.ts'
+import { isWindowOpen } from './window.ts'
+
+/* Pure functions that decide about automatic updates. */
+
+/** Each attempt may stop the project for a backup, so they must not follow each other closely. */
+const RETRY = { firstMs: 10 * 60_000, maxMs: 6 * 3_600_000 }
+/** A rollout waits without a limit for a lost host, which must not keep all other projects from their updates. */
+const TURN_MS = 2 * 3_600_000
+const ATTEMPT_KEPT_MS = 86_400_000
+const SKIPPED_KEPT = 50
+
+/** Returns the state of a project as `constellation projects` shows it. */
+export function stateOfGroups(groups: ProjectGroups, cluster: Cluster): ProjectStatus['state'] {
+  return summaryOfGroups(groups, (each) => summaryOf(each, cluster)).state
+}
+
+/** Tells whether a record has local data of which a rollout creates no snapshot. */
+export function needsBackup(record: Project): boolean {
+  return modeOf(record).hasLocalData && !isPooled(record)
+}
+
+/** Says why the rollout of an update must not begin now; null if it may. */
+export function updateObstacle(groups: ProjectGroups, cluster: Cluster): string | null {
+  const [{ autoUpdate }, state] = [groups[0], stateOfGroups(groups, cluster)]
+  if (autoUpdate === undefined) return 'automatic updates are off'
+  if (state !== 'running') return `the project is ${state}`
+  if (!isWindowOpen(autoUpdate.window, cluster.nowMs)) return 'the window is closed'
+  const other = cluster.projects.find(
+    (each) => isAutoUpdating(each) && cluster.nowMs - (each.rollout?.sinceMs ?? 0) < TURN_MS,
+  )
+  return other === undefined ? null : `"${other.name}" is being updated`
+}
+
+/** Tells whether the rollout of a main record is that of an automatic update. */
+export function isAutoUpdating({ rollout, autoUpdate }: Project): boolean {
+  return rollout !== null && rollout.to === autoUpdate?.attempt?.version
+}
+
+/** Returns the last attempt if it has not put its images to the test. It has no `problem` while it is under way, or was interrupted. */
+export function unfinishedAttempt(main: Project): (UpdateAttempt & { readonly retryAtMs: number }) | null {
+  const attempt = main.autoUpdate?.attempt
+  const problem = whyUntried(main, attempt?.version)
+  if (attempt === undefined || (attempt.version !== undefined && problem === null)) return null
+  return {
+    ...attempt,
+    ...(problem && { problem }),
+    retryAtMs: attempt.atMs + backoffMs(RETRY, attempt.tries - 1),
+  }
+}
+
+/** Returns the record with this attempt, unless automatic updates were turned off. */
+export function withAttempt(main: Project, attempt: UpdateAttempt): Project {
+  return main.autoUpdate ? { ...main, autoUpdate: { ...main.autoUpdate, attempt } } : main
+}
+
+/** Returns the records that roll out the current version with some images replaced. @throws ProjectError as a deploy */
+export function withNewerImages(
+  groups: ProjectGroups,
+  newer: Version['images'],
+  cluster: Cluster,
+): readonly Project[] {
+  const currentOf = (record: Project): Version => versionOf(record, record.current) as Version
+  const imagesOf = (record: Project): Version['images'] =>
+    Object.fromEntries(
+      Object.entries(currentOf(record).images).map(([name, old]) => [name, newer[name] ?? old]),
+    )
+  const all = digestOfImages(Object.assign({}, ...groups.map(imagesOf)))
+  const origin = { by: AUTO_UPDATE, cause: `newer ${abridged(Object.keys(newer), 3)}` }
+  const records = groups.map((record) => {
+    const content = contentOf(currentOf(record))
+    const { split } = content.shape
+    const shape = { ...content.shape, ...(split && { split: { ...split, images: all } }) }
+    // Repeated attempts would otherwise push the versions that ran out of the history.
+    const versions = record.versions.filter(
+      ({ by, number }) => by !== AUTO_UPDATE || whyUntried(record, number) === null,
+    )
+    const made = { ...content, ...origin, shape, images: imagesOf(record) }
+    return checked(withRollout({ ...record, versions }, made, ROLLING, cluster), cluster)
+  })
+  return groups.some(isSplit) ? asOneRollout(records, cluster) : records
+}
+
+/** Returns the main record with the skipped digests noted, and without an attempt that needs no more attention. */
+export function withUpdateNotes(
+  groups: ProjectGroups,
+  images: readonly WatchedImage[],
+  cluster: Cluster,
+): Project {
+  const [main] = groups
+  if (main.autoUpdate === undefined) return main
+  const { attempt, skipped } = main.autoUpdate
+  const present = new Set(images.flatMap(({ state, latest }) => (state === 'skipped' ? latest : [])))
+  const earlier = skipped.filter((digest) => !present.has(digest)).slice(-SKIPPED_KEPT)
+  const next = { ...main.autoUpdate, skipped: [...earlier, ...present] }
+  const isOver = unfinishedAttempt(main)
+    ? !images.some(({ state }) => state === 'newer')
+    : attempt &&
+      cluster.nowMs - attempt.atMs > ATTEMPT_KEPT_MS &&
+      stateOfGroups(groups, cluster) === 'running'
+  return { ...main, autoUpdate: isOver ? without(next, 'attempt') : next }
+}

@@ -1,0 +1,77 @@
+import { byProject } from '../groups/records.ts'
+import { type ImageName, parseName, repositoryOf } from '../images/names.ts'
+import type { Project } from '../project.ts'
+import { isRemoved, versionOf } from '../record.ts'
+import { isolationOf } from '../spec/isolation.ts'
+import type { Version } from '../version.ts'
+import { isUntriedText } from '../wording.ts'
+import type { TagCheck } from './auto-update.ts'
+
+/** The records of one project, the main one first. */
+export type ProjectGroups = readonly [Project, ...Project[]]
+
+/** An image of a current version that has come from a tag in a registry. */
+export interface WatchedImage {
+  /** As in the Compose file. */
+  readonly name: string
+  readonly parts: ImageName
+  /** The full name, which is the key of its check. */
+  readonly tag: string
+  /** A group that runs it. */
+  readonly record: Project
+  readonly running: string
+  /** The digest that the tag had at `checkedMs`. */
+  readonly latest: string
+  readonly checkedMs: number
+  /** `skipped`: the latest digest has failed or was rolled back. */
+  readonly state: 'current' | 'newer' | 'skipped'
+}
+
+/** Returns the projects that have a current version. Restored copies are meant to stay as they were, so they are left out. */
+export function watchedProjects(records: Iterable<Project>): readonly ProjectGroups[] {
+  return byProject([...records].filter((each) => !isRemoved(each))).filter(
+    ([main]) => main.partOf === undefined && main.current !== null && isolationOf(main) === undefined,
+  )
+}
+
+/** Compares the images of a project with the checks. It leaves out those that are built, local or named by a digest. */
+export function watchedImages(
+  groups: ProjectGroups,
+  checks: ReadonlyMap<string, TagCheck>,
+): readonly WatchedImage[] {
+  const images = new Map<string, WatchedImage>()
+  for (const record of groups)
+    for (const [name, { digest: running }] of Object.entries(
+      versionOf(record, record.current)?.images ?? {},
+    )) {
+      const parts = parseName(name)
+      if (running === undefined || parts === null || parts.digest !== null) continue
+      const tag = `${repositoryOf(parts)}:${parts.tag}`
+      const first = record.versions.find((each) => each.images[name]?.digest === running) as Version
+      const [pinned, found] = [{ digest: running, atMs: Date.parse(first.at) }, checks.get(tag)?.found]
+      // A check from before the deploy would make the previous image look like a newer one.
+      const { digest: latest, atMs: checkedMs } = found && found.atMs >= pinned.atMs ? found : pinned
+      const state =
+        latest === running ? 'current' : isSkippedDigest(groups, name, latest) ? 'skipped' : 'newer'
+      images.set(name, { name, parts, tag, record, running, latest, checkedMs, state })
+    }
+  return [...images.values()]
+}
+
+/** Tells whether a project has had this digest for an image, and has left it again. */
+export function isSkippedDigest(groups: readonly Project[], name: string, digest: string): boolean {
+  const has = (version?: Version): boolean => version?.images[name]?.digest === digest
+  if (groups.some((each) => has(versionOf(each, each.current)))) return false
+  return groups.some(
+    (record) =>
+      record.autoUpdate?.skipped.includes(digest) ||
+      record.versions.some(
+        (each) => has(each) && each.number !== record.rollout?.to && whyUntried(record, each.number) === null,
+      ),
+  )
+}
+
+/** Returns the outcome of a version whose end says nothing about its images, as after a failed pull; otherwise null. */
+export function whyUntried({ outcomes }: Project, version: number | undefined): string | null {
+  return outcomes.find(({ of, text }) => of === version && isUntriedText(text))?.text ?? null
+}
