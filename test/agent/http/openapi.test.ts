@@ -78,6 +78,8 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/backups/runs',
     'POST /api/v1/projects/*/backups/restore',
     'GET /api/v1/backups',
+    'GET /api/v1/outdated',
+    'POST /api/v1/outdated',
     'GET /api/v1/snapshot/backups',
     'POST /api/v1/snapshot/backups/search',
     'GET /api/v1/snapshot/backups/policy',

@@ -1,18 +1,14 @@
-/* What `status` says about projects: nothing while all goes well, and otherwise a remedy that works as it is printed. */
-import { execFileSync } from 'node:child_process'
-import { copyFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { api } from '../contenders/constellation.ts'
 import { asAdmin } from '../lab.ts'
-import { onPath } from '../machines/docker-hosts.ts'
 import { eventually, type Scene } from '../scenes.ts'
+import { REGISTRY, startRegistry, stopRegistry } from './registry.ts'
 import type { ProjectSite } from './site.ts'
 import { ROUTE } from './visited.ts'
 
 const PLUGIN = '/usr/libexec/docker/cli-plugins/docker-compose'
-const REGISTRY = '127.0.0.1:5000'
 const CONTAINER = '$(docker ps -q --filter label=constellation.project=db)'
 /** A container is critical for two seconds after its start, and as long as it has the file /tmp/sick. */
 const healthcheck = { test: 'test ! -e /tmp/sick', interval: '2s', retries: 1 }
@@ -179,8 +175,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
         )
         must(/docker login/.test(refusal), refusal)
       } finally {
-        await n1.must('systemctl stop registry')
-        for (const host of site.lab.others(n1)) await host.must('systemctl stop registry.socket registry')
+        await stopRegistry(site)
       }
       await site.command('projects move private n1 --yes')
       must(/^1+$/.test(await builds()), 'it does not run without the registry')
@@ -203,24 +198,6 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
   },
 ]
 
-/** Engines speak plain HTTP only to loopback, so the other hosts pass their port on to the first. */
-async function startRegistry({ lab }: ProjectSite): Promise<void> {
-  const [n1] = lab.hosts
-  const program = onPath('docker-registry')
-  if (program === undefined) throw new Error('this needs the program docker-registry')
-  copyFileSync(program, `/proc/${n1.pid}/root/usr/local/bin/docker-registry`)
-  const login = execFileSync('htpasswd', ['-Bin', 'ada'], { input: 'sesame' })
-  const config = {
-    ...{ version: '0.1', http: { addr: ':5000' }, storage: { inmemory: {} } },
-    auth: { htpasswd: { realm: 'lab', path: '/root/htpasswd' } },
-  }
-  await n1.must(`echo '${login}' >/root/htpasswd; echo '${JSON.stringify(config)}' >/root/registry.yml
-    systemd-run --collect -u registry docker-registry serve /root/registry.yml`)
-  for (const host of lab.others(n1))
-    await host.must(`systemd-run --collect -u registry --socket-property ListenStream=${REGISTRY} \\
-      /lib/systemd/systemd-socket-proxyd ${n1.address}:5000`)
-}
-
 const DATABASE = { volumes: ['data:/data'], ports: ['8080:80'] }
 
 function deployDatabase(site: ProjectSite, node: string, release: number, flags = ''): Promise<string> {
@@ -239,7 +216,7 @@ async function findingsOn(host: Host): Promise<readonly Finding[]> {
 }
 
 /** Waits until the first host has such a finding, and tells it. */
-async function told(site: ProjectSite, code: string): Promise<Finding> {
+export async function told(site: ProjectSite, code: string): Promise<Finding> {
   const found = await eventually(`${code} is found`, async () => {
     const all = await findingsOn(site.lab.hosts[0])
     const found = all.find((each) => each.code === code)
@@ -251,10 +228,10 @@ async function told(site: ProjectSite, code: string): Promise<Finding> {
 }
 
 /** Types the last command of a remedy. */
-function follow(site: ProjectSite, { remedy }: Finding): Promise<string> {
+export function follow(site: ProjectSite, { remedy }: Finding): Promise<string> {
   return site.command(`${[...remedy.matchAll(/`sudo constellation (.*?)`/g)].at(-1)?.[1]} --yes`)
 }
 
-function must(holds: boolean, otherwise: string): void {
+export function must(holds: boolean, otherwise: string): void {
   if (!holds) throw new Error(otherwise)
 }
