@@ -1,9 +1,11 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { abridged } from '../../../runtime/text.ts'
+import { backupJobOf } from '../backups/policy.ts'
 import { asOneRollout } from '../groups/commands.ts'
 import { isSplit } from '../groups/records.ts'
 import { digestOfImages } from '../groups/shapes.ts'
 import { summaryOfGroups } from '../groups/summary.ts'
+import { runningIn } from '../jobs/history.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
@@ -12,6 +14,7 @@ import { checked } from '../schedule/checks.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import { type ProjectStatus, summaryOf } from '../schedule/summary.ts'
 import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
+import type { ProjectStore } from '../store.ts'
 import type { Version } from '../version.ts'
 import { AUTO_UPDATE } from '../wording.ts'
 import type { UpdateAttempt } from './auto-update.ts'
@@ -47,6 +50,18 @@ export function updateObstacle(groups: ProjectGroups, cluster: Cluster): string 
     (each) => isAutoUpdating(each) && cluster.nowMs - (each.rollout?.sinceMs ?? 0) < TURN_MS,
   )
   return other === undefined ? null : `"${other.name}" is being updated`
+}
+
+/** Names the run of a project that an update would interrupt; null if there is none. */
+export function runObstacle(
+  { jobs, runs }: Pick<ProjectStore, 'jobs' | 'runs'>,
+  [{ name }]: ProjectGroups,
+): string | null {
+  if (jobs.values.get(backupJobOf(name))?.running) return 'a backup is under way'
+  const hasJob = runs.values
+    .entries()
+    .some(([key, history]) => key.startsWith(`${name}/`) && runningIn(history))
+  return hasJob ? 'a scheduled job is running' : null
 }
 
 /** Tells whether the rollout of a main record is that of an automatic update. */

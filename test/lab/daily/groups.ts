@@ -1,9 +1,11 @@
 import type { Group } from '../projects/groups.ts'
 import { JOBS } from './jobs.ts'
+import { AUTO_UPDATES } from './updates.ts'
 
 /** For the command line, where it stands among the rows. */
 export const DAILY = { name: 'daily', what: 'all groups that begin with daily-' }
 
 export const DAILY_GROUPS: readonly Group[] = [
   { name: 'daily-jobs', what: 'jobs each minute under faults, for four minutes a round', scenes: JOBS },
+  { name: 'daily-updates', what: 'good, bad and migrating images from a registry', scenes: AUTO_UPDATES },
 ]

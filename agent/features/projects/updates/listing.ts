@@ -6,6 +6,7 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import { NEVER_CHECKED, registryLimits } from '../../../../providers/projects/updates/checks.ts'
 import {
   isAutoUpdating,
+  runObstacle,
   unfinishedAttempt,
   updateObstacle,
 } from '../../../../providers/projects/updates/decisions.ts'
@@ -98,7 +99,7 @@ function progressOf({ store, imageCheck }: ProjectsContext, groups: ProjectGroup
   if (states.includes('newer')) {
     const problem = unfinishedAttempt(main)?.problem
     if (problem !== undefined) return `an update will be tried again: ${problem}`
-    const obstacle = updateObstacle(groups, cluster)
+    const obstacle = updateObstacle(groups, cluster) ?? runObstacle(store, groups)
     return obstacle === null ? 'an update is about to begin' : `an update waits, because ${obstacle}`
   }
   if (imageCheck() === 'off')

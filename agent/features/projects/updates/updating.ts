@@ -5,6 +5,7 @@ import type { Project, Rollout } from '../../../../providers/projects/project.ts
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { UpdateAttempt } from '../../../../providers/projects/updates/auto-update.ts'
 import {
+  runObstacle,
   stateOfGroups,
   unfinishedAttempt,
   updateObstacle,
@@ -48,7 +49,7 @@ export async function updateNext(context: UpdatesContext, signal: AbortSignal): 
         retryAtMs(groups) <= cluster.nowMs && imagesOf(groups).some(({ state }) => state === 'newer'),
     )
     .sort((a, b) => retryAtMs(a) - retryAtMs(b))
-    .find((groups) => updateObstacle(groups, cluster) === null)
+    .find((groups) => updateObstacle(groups, cluster) === null && runObstacle(store, groups) === null)
   if (due !== undefined) await update(context, due, signal)
 }
 

@@ -8,7 +8,7 @@ t.test(
       [...Array(24).keys()].filter((hour) => isWindowOpen(window, Date.parse(day) + hour * 3_600_000))
     t.same(openHours('03:00-05:00 Europe/Berlin', '2026-01-10'), [2, 3])
     t.same(openHours('03:00-05:00 Europe/Berlin', '2026-07-10'), [1, 2])
-    t.same(openHours('01:00-04:00 Europe/Berlin', '2026-03-29'), [0, 1])
+    t.same(openHours('01:00-04:00 Europe/Berlin', '2026-03-29'), [0, 1, 23])
     t.same(openHours('02:00-03:00 Europe/Berlin', '2026-03-29'), [1])
     t.same(openHours('Fri-Mon 23:00-1:00', '2026-01-09'), [23])
     t.same(openHours('Fri-Mon 23:00-1:00', '2026-01-13'), [0])

@@ -75,7 +75,17 @@ export async function updatesSite(t: Test) {
     },
     addTarget() {
       const targets = [
-        { id: 't', address: 'n3', password: 'r1', everyMs: null, verifyEveryMs: null, keep: {}, sinceMs: 0 },
+        {
+          id: 't',
+          address: 'n3',
+          secret: null,
+          hostKey: null,
+          password: 'r1',
+          everyMs: null,
+          verifyEveryMs: null,
+          keep: {},
+          sinceMs: 0,
+        },
       ]
       return write(`${store.prefixes.backups}shop`, {
         name: 'shop',

@@ -32,6 +32,10 @@ t.test('an update waits for its window, for a healthy project, and for its turn'
   await report('n1', { state: 'sick' })
   await waitsFor(1, /project is down/)
   await report('n1')
+  const job = `${context.store.prefixes.runs}shop/mail`
+  await write(job, { nextMs: 0, entries: [{ result: 'running', run: {} }] })
+  await waitsFor(0, /job is running/)
+  await write(job, { nextMs: 0, entries: [] })
   await run(requestOf(WEB, ALWAYS), {}, 'blog')
   const blog = record('blog')
   const rollout = { from: 1, to: 2, step: 'updating', sinceMs: context.clusterOf().nowMs }
@@ -47,7 +51,7 @@ t.test('an update waits for its window, for a healthy project, and for its turn'
 })
 
 t.test('all groups are updated after a backup, to what a deploy would give', async (t) => {
-  const { deploy, pass, script, settle, current, plan, addTarget, findings } = await updatesSite(t)
+  const { deploy, pass, script, settle, current, plan, addTarget, findings, report } = await updatesSite(t)
   await addTarget()
   await deploy(SHOP, { ...SPLIT, ...ALWAYS })
   Object.assign(script, { backupFails: true, releases: { postgres: '2' } })
@@ -61,7 +65,8 @@ t.test('all groups are updated after a backup, to what a deploy would give', asy
   t.ok((await plan(SHOP)).changesNothing)
   script.releases.postgres = '3'
   await pass(24)
-  await settle(/shop n1 [23]/)
+  await settle(/shop n1 3/)
+  await report('n1', { state: 'failed' })
   await pass(72)
   t.match(findings(), [
     { severity: 'fail', remedy: /`sudo constellation projects restore shop\/db --backup 0a1b`/ },
