@@ -3,6 +3,7 @@ import { accessCommand } from './cli/commands/access.ts'
 import { auditCommand } from './cli/commands/audit.ts'
 import { completionCommand } from './cli/commands/completion.ts'
 import { configCommand } from './cli/commands/config.ts'
+import { contextCommand } from './cli/commands/context.ts'
 import { cordonCommand, uncordonCommand } from './cli/commands/cordon.ts'
 import { debugCommand } from './cli/commands/debug.ts'
 import { devCommand } from './cli/commands/dev.ts'
@@ -39,6 +40,7 @@ import { snapshotCommand } from './cli/commands/snapshot.ts'
 import { statusCommand } from './cli/commands/status.ts'
 import { tlsCommand } from './cli/commands/tls.ts'
 import { txnCommand } from './cli/commands/txn.ts'
+import { uiCommand } from './cli/commands/ui.ts'
 import { validateCommand } from './cli/commands/validate.ts'
 import { versionCommand } from './cli/commands/version.ts'
 import { watchCommand } from './cli/commands/watch.ts'
@@ -52,8 +54,10 @@ export const CORE_COMMANDS: readonly CommandEntry[] = [
   { group: 'Get started', summary: 'Print the line with which another host joins', build: inviteCommand },
   { group: 'Get started', summary: 'Arrange a host of a cluster for serving a site', build: setupCommand },
   { group: 'Get started', summary: 'Try a cluster of three on this machine', build: devCommand },
+  { group: 'Get started', summary: 'Manage a cluster from this machine, through ssh', build: contextCommand },
   AGENT_COMMAND,
   { group: 'Inspect', summary: 'Say what is wrong and what to do about it', build: doctorCommand },
+  { group: 'Inspect', summary: 'Open the web UI in your browser', build: uiCommand },
   { group: 'Inspect', summary: 'List the nodes of the cluster', build: membersCommand },
   { group: 'Inspect', summary: 'Follow the events of nodes, services and leases', build: eventsCommand },
   { group: 'Inspect', summary: 'Show the latest log lines of an agent', build: logsCommand },

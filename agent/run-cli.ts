@@ -15,6 +15,10 @@ import { FEATURES } from './features/all.ts'
 import { VERSION } from './version.ts'
 
 const coreCommandsModule = onFirstUse<typeof import('./core-commands.ts')>(import.meta, './core-commands.ts')
+const dispatchModule = onFirstUse<typeof import('./cli/remote/dispatch.ts')>(
+  import.meta,
+  './cli/remote/dispatch.ts',
+)
 
 const EXIT_FAILED = 1
 const EXIT_USAGE = 64
@@ -31,12 +35,16 @@ export async function runCli(
 ): Promise<number> {
   const io = new CliIo(process, commandTablesOf(features))
   // The agent would keep the other commands in memory for as long as it runs.
-  const program = args[0] === 'agent' ? programOf([AGENT_COMMAND], io) : buildProgram(features, io)
+  const isAgent = args[0] === 'agent'
+  const program = isAgent ? programOf([AGENT_COMMAND], io) : buildProgram(features, io)
   try {
-    await program.parseAsync(withVerbFirst(program, withoutHelpCommand(program, args)), { from: 'user' })
+    const words = isAgent ? args : dispatchModule().routeCommands(program, args, io)
+    await program.parseAsync(withVerbFirst(program, withoutHelpCommand(program, words)), { from: 'user' })
     return io.exitCode
   } catch (error) {
     return report(error, io)
+  } finally {
+    io.ssh?.close()
   }
 }
 
@@ -47,11 +55,13 @@ export function commandTablesOf(features: readonly Feature[]): Tables {
 
 /** The tree of all commands. */
 export function buildProgram(features: readonly Feature[], io: CliIo): Command {
-  return programOf(
+  const program = programOf(
     [...coreCommandsModule().CORE_COMMANDS, ...features.flatMap(({ commands = [] }) => commands)],
     io,
     features,
   )
+  dispatchModule().addRemoteCommands(program, io)
+  return program
 }
 
 function programOf(commands: readonly CommandEntry[], io: CliIo, features: readonly Feature[] = []): Command {

@@ -6,14 +6,17 @@ import { isAnonymousDenied } from '../../runtime/consul-texts.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { readUpTo } from '../../runtime/read.ts'
 import { isLoopback, isWildcard, parseTarget } from '../config/host-port.ts'
+import { SSH_USER_HEADER } from '../process/service-socket.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError, NotAnAgentError } from './errors.ts'
+import type { AgentConnection, AgentTransport } from './io.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
+const UNREACHABLE: readonly unknown[] = ['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']
 const FILTERED_HEADER = 'x-consul-results-filtered-by-acls'
-/** What to do when another host refuses the connection. */
+/** What to do when the agent of another host cannot be reached. */
 export const REMOTE_HINT =
-  'By default an agent listens only on loopback. Run this command on that host, or enable access control and set `tls.auto` and `tls.listen` there'
+  'By default an agent listens only on loopback. Use --ssh USER@HOST in place of the address, or enable access control and set `tls.auto` and `tls.listen` there'
 /** What to do about a refusal for lack of a token. */
 export const TOKEN_HINT =
   "give a token with --token-file or CONSTELLATION_HTTP_TOKEN, or use sudo on the agent's host"
@@ -57,8 +60,10 @@ export interface ApiRequest {
 export class ApiClient {
   readonly #base: URL
   readonly #transport: ReturnType<ClientTls['options']> | { readonly socketPath: string } | undefined
-  /** The address as the operator wrote it. */
-  readonly address: string
+  readonly #address: string
+  readonly #ssh: AgentTransport | null
+  /** Whether another host has ever accepted a connection. Until then, a timeout points to a firewall. */
+  #hasConnected = false
   /** The secret of the token that every request carries. */
   secret: string | null = null
   /** Called when the agent may have left something out of a list. */
@@ -66,19 +71,32 @@ export class ApiClient {
 
   /**
    * @param source the option or variable that gave the address, for messages
-   * @throws CliError `CLI_USAGE` unless `address` is `HOST:PORT` or an http, https or unix URL
+   * @throws CliError `CLI_USAGE` unless `target` is a transport, `HOST:PORT` or an http, https or unix URL
    */
-  constructor(address: string, source: string, tls?: ClientTls) {
-    this.address = address
+  constructor(target: string | AgentTransport, source: string, tls?: ClientTls) {
+    const address = typeof target === 'string' ? target : target.address
+    this.#address = address
+    this.#ssh = typeof target === 'string' ? null : target
     const socketPath = /^unix:\/\/(.+)$/.exec(address)?.[1]
-    this.#base = socketPath
-      ? new URL('http://127.0.0.1')
-      : parseAddress(address, source, tls?.isDefault ? 'https' : 'http')
+    this.#base =
+      socketPath || this.isOverSsh
+        ? new URL('http://127.0.0.1')
+        : parseAddress(address, source, tls?.isDefault ? 'https' : 'http')
     if (socketPath) this.#transport = { socketPath }
     else if (this.#base.protocol === 'https:') this.#transport = tls?.options()
   }
 
-  /** Name or IP address of the agent's host. */
+  /** The address as the operator wrote it, or the host that ssh has reached. */
+  get address(): string {
+    return this.#ssh?.address ?? this.#address
+  }
+
+  /** Whether requests go through ssh. The agent then shares no files with this machine, and may change between two requests. */
+  get isOverSsh(): boolean {
+    return this.#ssh !== null
+  }
+
+  /** Name or IP address of the agent's host; loopback for a unix socket, also through ssh. */
   get host(): string {
     return this.#base.hostname.replace(/^\[|\]$/g, '')
   }
@@ -99,18 +117,30 @@ export class ApiClient {
    * @throws CliError `CLI_FAILED` if no answer came, `CLI_ABORTED` if `signal` was aborted first
    */
   async send(path: string, options: ApiRequest = {}): Promise<ApiResponse> {
+    try {
+      return await this.#send(path, options)
+    } catch (error) {
+      const isCutOff = this.isOverSsh && Object((error as Error).cause).code === 'ECONNRESET'
+      if (!isCutOff || !isRepeatable(path, options)) throw error
+      return this.#send(path, options)
+    }
+  }
+
+  async #send(path: string, options: ApiRequest): Promise<ApiResponse> {
     const { timeoutMs = 15_000, bodyBytesMax = BODY_BYTES_MAX, signal } = options
+    // The timeout begins after the login, for which somebody may have to type a password.
+    const connection = this.#ssh && (await this.#ssh.connect(signal))
     const timeout = AbortSignal.timeout(timeoutMs)
     const ended = signal === undefined ? timeout : AbortSignal.any([timeout, signal])
     try {
-      const incoming = await this.#open(path, options, ended)
+      const incoming = await this.#open(path, options, ended, connection)
       const body = await readAll(incoming, bodyBytesMax)
       const header = incoming.headers['x-consul-index']
       const indexText = typeof header === 'string' ? header : ''
       const index = Number(indexText)
       const status = incoming.statusCode ?? 0
       const deniesByDefault = incoming.headers['x-consul-default-acl-policy'] === 'deny'
-      const isAnonymous = deniesByDefault && this.secret === null && !this.address.startsWith('unix:')
+      const isAnonymous = deniesByDefault && this.secret === null && !/^(unix|ssh):\/\//.test(this.address)
       // The agent does not tell anonymous callers what it left out, so an empty list is all there is to go by.
       const isEmpty =
         indexText !== '' && body.length <= 2 && (status === 404 || /^(\[\]|\{\})$/.test(String(body)))
@@ -127,10 +157,11 @@ export class ApiClient {
    */
   async stream(path: string, options: ApiRequest & { readonly signal: AbortSignal }): Promise<ApiStream> {
     const { timeoutMs = 15_000, signal } = options
+    const connection = this.#ssh && (await this.#ssh.connect(signal))
     const ended = new AbortController()
     const timer = setTimeout(() => ended.abort(new DOMException('', 'TimeoutError')), timeoutMs)
     try {
-      const incoming = await this.#open(path, options, AbortSignal.any([ended.signal, signal]))
+      const incoming = await this.#open(path, options, AbortSignal.any([ended.signal, signal]), connection)
       return { status: incoming.statusCode ?? 0, body: incoming }
     } catch (error) {
       throw this.#explain(error as Error, timeoutMs, options)
@@ -139,7 +170,12 @@ export class ApiClient {
     }
   }
 
-  #open(path: string, options: ApiRequest, signal: AbortSignal): Promise<IncomingMessage> {
+  #open(
+    path: string,
+    options: ApiRequest,
+    signal: AbortSignal,
+    connection: AgentConnection | null,
+  ): Promise<IncomingMessage> {
     const { method = 'GET', query = {}, json, headers } = options
     const body = json === undefined ? options.body : Buffer.from(JSON.stringify(json))
     const base = this.#base
@@ -153,15 +189,22 @@ export class ApiClient {
         host: base.host,
         ...(body?.length === undefined ? {} : { 'content-length': body.length }),
         ...(this.secret === null ? {} : { 'x-consul-token': this.secret }),
+        ...(connection && { [SSH_USER_HEADER]: connection.user }),
         ...headers,
       },
-      agent: false,
+      ...(connection ? { createConnection: () => connection.socket } : { agent: false }),
       ...this.#transport,
       signal,
     }
     return new Promise((resolve, reject) => {
       const outgoing = (base.protocol === 'https:' ? requestHttps : requestHttp)(requestOptions, resolve)
       outgoing.on('error', reject)
+      if (this.isRemote)
+        outgoing.once('socket', (socket) =>
+          socket.once('connect', () => {
+            this.#hasConnected = true
+          }),
+        )
       if (body === undefined || body instanceof Uint8Array) outgoing.end(body)
       else pipeline(body.chunks, outgoing).catch(reject)
     })
@@ -211,19 +254,22 @@ export class ApiClient {
         options,
       )
     }
-    if (code === 'ECONNREFUSED' && this.isRemote)
+    const isTimeout = name === 'TimeoutError' || code === 'ABORT_ERR'
+    const isBlocked = !this.#hasConnected && (isTimeout || UNREACHABLE.includes(code))
+    if (this.isRemote && (code === 'ECONNREFUSED' || isBlocked))
       return new CliError('CLI_FAILED', `no agent answers at ${this.address}. ${REMOTE_HINT}`, options)
     if (code === 'ECONNREFUSED' || code === 'ENOENT') {
       return new CliError(
         'CLI_FAILED',
-        `no agent answers at ${this.address}; start one with \`constellation agent\` or name it with --http-addr`,
+        `no agent answers at ${this.address}; start one with \`constellation agent\` or name it with --http-addr or --ssh`,
         options,
       )
     }
     if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
       return new CliError('CLI_FAILED', `the host of ${this.address} is not known`, options)
     }
-    if (name === 'TimeoutError' || code === 'ABORT_ERR') {
+    if (isTimeout) {
+      this.#ssh?.recheck()
       return new CliError(
         'CLI_FAILED',
         `the agent at ${this.address} did not answer within ${timeoutMs / 1000} s${doubt}`,
@@ -232,7 +278,7 @@ export class ApiClient {
     }
     return new CliError(
       'CLI_FAILED',
-      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}${message === 'socket hang up' ? doubt : ''}`,
+      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}${message === 'socket hang up' || this.isOverSsh ? doubt : ''}`,
       options,
     )
   }
@@ -246,6 +292,11 @@ export function readAll(incoming: IncomingMessage, bytesMax: number): Promise<Bu
 /** Encodes a key for a path. Its slashes stay. */
 export function encodeKey(key: string): string {
   return key.split('/').map(encodeURIComponent).join('/')
+}
+
+/** Whether a request whose answer was lost may go to another agent. A write may have been done, and the index of a blocking query is that of one agent. */
+function isRepeatable(path: string, { method = 'GET', query = {} }: ApiRequest): boolean {
+  return method === 'GET' && !/[?&]index=/.test(path + queryText(query))
 }
 
 function queryText(query: NonNullable<ApiRequest['query']>): string {

@@ -48,3 +48,14 @@ export function duration(min: string, max: string): (value: string) => number {
     return ms
   }
 }
+
+/** Parses a whole number within bounds. */
+export function wholeNumber(min: number, max: number): (value: string) => number {
+  return (value) => {
+    const number = Number(value)
+    if (!/^\d+$/.test(value) || number < min || number > max) {
+      throw new InvalidArgumentError(`It must be a whole number ${min}-${max}.`)
+    }
+    return number
+  }
+}

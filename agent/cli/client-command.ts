@@ -8,7 +8,7 @@ import type { CliIo } from './io.ts'
 
 export const DEFAULT_ADDRESS = '127.0.0.1:8500'
 /** The first one that is set names the agent. */
-const ADDRESS_VARIABLES = ['CONSTELLATION_HTTP_ADDR', 'CONSUL_HTTP_ADDR']
+export const ADDRESS_VARIABLES = ['CONSTELLATION_HTTP_ADDR', 'CONSUL_HTTP_ADDR']
 
 /** Options of every command that talks to a running agent. */
 export interface ClientOptions extends TlsFlags {
@@ -26,7 +26,7 @@ export function newCommand(name: string, description: string, examples: readonly
 
 /** A `newCommand` that talks to a running agent: it has the options of {@link ClientOptions}, except `--json`. */
 export function clientCommand(name: string, description: string, examples: readonly string[]): Command {
-  return newCommand(name, description, examples)
+  return withRemoteOptions(newCommand(name, description, examples))
     .option(
       '--http-addr <address>',
       `agent to ask, HOST:PORT or URL (env ${ADDRESS_VARIABLES.join(' or ')}, default ${DEFAULT_ADDRESS})`,
@@ -38,6 +38,13 @@ export function clientCommand(name: string, description: string, examples: reado
       '--token-file <file>',
       'file with the secret of a token (or env CONSTELLATION_HTTP_TOKEN, CONSUL_HTTP_TOKEN)',
     )
+}
+
+/** Adds `--ssh` and `--context` to the help and the completion of a command. `remote/dispatch.ts` reads their values. */
+export function withRemoteOptions(command: Command): Command {
+  return command
+    .option('--ssh <hosts>', 'go through ssh, as in admin@n1 (env CONSTELLATION_SSH)')
+    .option('--context <context>', 'use this context (env CONSTELLATION_CONTEXT)')
 }
 
 /** The section of examples at the end of a command's help. */
@@ -60,6 +67,7 @@ export async function connect(options: ClientOptions, io: CliIo): Promise<ApiCli
 
 async function clientFor(options: ClientOptions, io: CliIo): Promise<ApiClient> {
   const { ApiClient } = await import('./api-client.ts')
+  if (io.ssh !== null) return new ApiClient(io.ssh, '--ssh')
   const { clientTls } = await import('./client-tls.ts')
   const variable = options.httpAddr === undefined ? ADDRESS_VARIABLES.find((name) => io.env[name]) : undefined
   const named = variable === undefined ? options.httpAddr : io.env[variable]
@@ -95,7 +103,7 @@ export function printBody(io: CliIo, body: Uint8Array): void {
 
 /** Whether the operator has said which agent to ask. */
 export function namesAgent(options: ClientOptions, io: CliIo): boolean {
-  return options.httpAddr !== undefined || ADDRESS_VARIABLES.some((name) => io.env[name])
+  return io.ssh !== null || options.httpAddr !== undefined || ADDRESS_VARIABLES.some((name) => io.env[name])
 }
 
 /** A JSON object of an answer. */

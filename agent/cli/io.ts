@@ -1,4 +1,4 @@
-import type { Readable } from 'node:stream'
+import type { Duplex, Readable } from 'node:stream'
 import { visible } from '../../runtime/visible-text.ts'
 import type { Tables } from '../contract/tables.ts'
 import { CliError } from './errors.ts'
@@ -23,6 +23,25 @@ export interface CliProcess {
   }
 }
 
+/** A connection to an agent's unix socket on another machine, for one request. */
+export interface AgentConnection {
+  readonly socket: Duplex
+  /** Who has logged in there. */
+  readonly user: string
+}
+
+/** Carries the requests of a command to an agent on another machine. */
+export interface AgentTransport {
+  /** The host in use, for messages. */
+  readonly address: string
+  /** Opens a connection, to another host if need be. @throws CliError, in which case nothing was sent */
+  connect(signal?: AbortSignal): Promise<AgentConnection>
+  /** Checks that the agent in use still answers, and otherwise chooses another for later requests. */
+  recheck(): void
+  /** Ends all connections and logins. */
+  close(): void
+}
+
 /**
  * What a command works with. Everything that it prints goes through here: `print` and `note` are for people, `write` is for
  * programs.
@@ -30,6 +49,8 @@ export interface CliProcess {
 export class CliIo {
   /** Exit code of the program. A command sets it to fail without an error. */
   exitCode = 0
+  /** Set before a command runs if it reaches its cluster through ssh. */
+  ssh: AgentTransport | null = null
   /** The settings and codes of the features. */
   readonly tables: Tables
   readonly #process: CliProcess

@@ -5,6 +5,8 @@ import { childrenOf, summaryOf } from './command-tree.ts'
 type Item = readonly [term: string, description: string]
 
 const ENVIRONMENT: readonly Item[] = [
+  ['CONSTELLATION_SSH', 'The hosts to reach through ssh, if no option names an agent.'],
+  ['CONSTELLATION_CONTEXT', 'The context to use in place of the current one.'],
   ['CONSTELLATION_HTTP_ADDR', 'The agent to ask, if there is no --http-addr.'],
   ['CONSUL_HTTP_ADDR', 'The agent to ask, if neither is given.'],
   ['CONSTELLATION_HTTP_TOKEN_FILE', 'The file with the secret of a token, if there is no --token-file.'],

@@ -8,6 +8,8 @@ import type { ScalarKind } from './values.ts'
 const OTHER_VARIABLES = ['CONSTELLATION_CONFIG', 'CONSTELLATION_HTTP_ADDR', 'CONSTELLATION_PARENT_PIPE']
 /** What only commands read, and what `lock` sets for its command. No setting is lost if one of them is misspelt. */
 const COMMAND_VARIABLES = [
+  'SSH',
+  'CONTEXT',
   'HTTP_TOKEN',
   'HTTP_TOKEN_FILE',
   'HTTP_SSL',

@@ -29,7 +29,7 @@ export function auditCommand(io: CliIo): Command {
     .option('--since <time>', 'from this time on: 30m or 7d ago, or 2026-01-31T12:00:00Z', time)
     .option('--until <time>', 'up to this time', time)
     .option('--node <node>', 'only what this node answered', nonEmpty)
-    .option('--who <caller>', 'a prefix of an accessor or of cert:NAME, or an address', nonEmpty)
+    .option('--who <caller>', 'a prefix of an accessor or of cert:NAME, an address, or ssh:USER', nonEmpty)
     .option('--match <text>', 'a part of the path, or of the name of a key or a service', nonEmpty)
     .addOption(new Option('--kind <kind>', 'only requests of this kind').choices(KINDS))
     .addOption(new Option('--outcome <outcome>', 'only requests with this outcome').choices(OUTCOMES))

@@ -1,5 +1,6 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { ENDING_SIGNALS, onSignals } from '../../process/signals.ts'
+import { wholeNumber } from '../argument-values.ts'
 import { newCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
@@ -70,14 +71,4 @@ export function devCommand(io: CliIo): Command {
         release()
       }
     })
-}
-
-function wholeNumber(min: number, max: number): (value: string) => number {
-  return (value) => {
-    const number = Number(value)
-    if (!/^\d+$/.test(value) || number < min || number > max) {
-      throw new InvalidArgumentError(`It must be a whole number ${min}-${max}.`)
-    }
-    return number
-  }
 }

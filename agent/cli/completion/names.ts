@@ -1,9 +1,13 @@
 import { encodeKey } from '../api-client.ts'
 import { type ClientOptions, connect, record, records } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
+import { LOCAL_CONTEXT, readContexts } from '../remote/contexts.ts'
+import { destinationOf } from '../remote/destination.ts'
+import { SshTransport } from '../remote/transport.ts'
 
 /** Somebody waits at the keyboard, so a slow or huge answer counts as none. */
 const LIMITS = { timeoutMs: 1000, bodyBytesMax: 4 * 1024 * 1024 }
+const WITH_LOGIN_MS = 3000
 
 /** Where the agent lists the names of one kind. */
 interface Source {
@@ -61,10 +65,19 @@ export async function namesFor(
   io: CliIo,
 ): Promise<readonly string[]> {
   const source = SOURCES[placeholder]
-  if (source === undefined) return []
   try {
+    if (placeholder === 'context') return [LOCAL_CONTEXT, ...readContexts(io.env).hosts.keys()]
+    if (source === undefined) return []
+    const hosts = destinationOf(options, io)
+    // In the middle of a command line, ssh must neither ask nor print anything.
+    if (hosts !== null)
+      io.ssh = new SshTransport(hosts, { env: io.env, note() {} }, ['-oBatchMode=yes', '-oConnectTimeout=1'])
     const api = await connect(options, io)
-    return source.names(await api.expectJson(source.path(typed), LIMITS)).map(String)
+    return source
+      .names(
+        await api.expectJson(source.path(typed), { ...LIMITS, signal: AbortSignal.timeout(WITH_LOGIN_MS) }),
+      )
+      .map(String)
   } catch {
     return []
   }

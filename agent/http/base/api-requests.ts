@@ -4,6 +4,7 @@ import type { CodedError } from '../../../runtime/errors.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { bodyBytes, bodyObject } from './body.ts'
 import { badRequest, HttpError } from './errors.ts'
+import { sshUserOf } from './local-admin.ts'
 import { callerOf } from './permissions.ts'
 
 /** The part of the path that `:name` stands for. */
@@ -16,7 +17,9 @@ export function authorOf(request: FastifyRequest): string {
   const { kind, name } = callerOf(request)
   if (kind === 'token') return `token ${name}`
   const { access } = request.server
-  return access.peerOf(request.raw.socket)?.isOperator === true ? `root on ${access.node}` : name
+  return access.peerOf(request.raw.socket)?.isOperator === true
+    ? `${sshUserOf(request) ?? 'root'} on ${access.node}`
+    : name
 }
 
 /** The JSON body; none counts as `{}`. An error names fields, and never quotes a value. @throws HttpError 400 */

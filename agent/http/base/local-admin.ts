@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import { PERMISSION_DENIED } from '../../../runtime/consul-texts.ts'
-import { SERVICE_SOCKET } from '../../process/service-socket.ts'
+import { SERVICE_SOCKET, SSH_USER_HEADER } from '../../process/service-socket.ts'
 import type { Right } from '../../security/access/caller.ts'
 import { HttpError } from './errors.ts'
 
@@ -29,6 +29,12 @@ export function isForRoot(right: string): boolean {
 /** Whether the request came through the unix socket. */
 export function isLocalAdmin({ server, raw }: FastifyRequest): boolean {
   return server.access.peerOf(raw.socket)?.isOperator === true
+}
+
+/** The user who has reached the unix socket through ssh; null for any other request. Only that socket's clients are believed, who are root anyway. */
+export function sshUserOf(request: FastifyRequest): string | null {
+  const user = request.headers[SSH_USER_HEADER]
+  return typeof user === 'string' && /^[!-~]{1,64}$/.test(user) && isLocalAdmin(request) ? user : null
 }
 
 /** Why a request that no rules judge may not use its route; null if it may. */

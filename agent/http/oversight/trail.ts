@@ -7,7 +7,7 @@ import type { Deed } from '../../security/audit/entry.ts'
 import { outcomeOf } from '../../security/audit/outcome.ts'
 import { answerFor, type ErrorAnswer } from '../base/error-answers.ts'
 import { HttpError } from '../base/errors.ts'
-import { isForRoot } from '../base/local-admin.ts'
+import { isForRoot, sshUserOf } from '../base/local-admin.ts'
 import { callerOf } from '../base/permissions.ts'
 import { namesInBody, namesInCommand, recordedPath } from './names.ts'
 
@@ -51,7 +51,8 @@ export class Trail {
     this.#caller = caller
     this.#request = request
     this.#auditLog = auditLog
-    this.#from = clientAddress(request.raw.socket)
+    const user = sshUserOf(request)
+    this.#from = user === null ? clientAddress(request.raw.socket) : `ssh:${user}`
     this.#isWrite = isWrite(request)
     const { url = '', config } = request.routeOptions
     this.#showsSecret = config.exportsKeys === true || HANDS_OUT_SECRETS.includes(url)

@@ -5,7 +5,8 @@ export type Environment = Readonly<Record<string, string | undefined>>
 export const OF_THE_USER: ReadonlySet<string> = new Set(['HOME', 'USER', 'LOGNAME'])
 
 /** What to do about a path below a home folder that is not known. */
-export const WRITE_IN_FULL = 'write it out, such as /home/alice: under sudo it could mean either you or root'
+export const WRITE_IN_FULL =
+  'write it out, such as /home/alice: under sudo it could mean either you or root, and through ssh it is not on the hosts'
 
 /** People also have names of their own such as DOCKER_DATA, so not all of Docker's prefix is among these. */
 const STEERING =
@@ -16,10 +17,15 @@ export function isReserved(name: string): boolean {
   return name !== 'COMPOSE_PROFILES' && STEERING.test(name)
 }
 
+/** Removes the variables that describe the user. Those of a laptop would turn `~/data` into a path that no host has. */
+export function withoutUser(env: Environment): Environment {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !OF_THE_USER.has(name)))
+}
+
 /** The part of the caller's environment that the files of a project may use. */
 export function offered(env: Environment): Environment {
   const isSudo = (env.SUDO_USER ?? 'root') !== 'root'
-  const kept = Object.entries(env).filter(([name]) => !isReserved(name) && !(isSudo && OF_THE_USER.has(name)))
+  const kept = Object.entries(isSudo ? withoutUser(env) : env).filter(([name]) => !isReserved(name))
   // `${PWD}/data` means `./data`. The caller's own folder does not exist on the hosts.
   return { ...Object.fromEntries(kept), PWD: '.' }
 }

@@ -493,7 +493,7 @@ t.test('an agent that does not answer, or is none', async (t) => {
   t.strictSame(await runInProcess(['members', '--http-addr', closed.address]), {
     code: 1,
     out: '',
-    err: `constellation: no agent answers at ${closed.address}; start one with \`constellation agent\` or name it with --http-addr\n`,
+    err: `constellation: no agent answers at ${closed.address}; start one with \`constellation agent\` or name it with --http-addr or --ssh\n`,
   })
   const other = await stubAgent({
     'GET /api/v1/nodes': { body: '<html>' },

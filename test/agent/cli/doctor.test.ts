@@ -145,7 +145,7 @@ t.test('an agent on another host that refuses the connection may listen on loopb
   t.intercept(ApiClient.prototype, 'host', { value: 'n1.example' })
   for (const command of ['status', 'doctor', 'members']) {
     const { out, err } = await inProcess(command, '--http-addr', agent.address)
-    t.match(out + err, /no agent answers.*only on loopback.*tls\.listen/s, command)
+    t.match(out + err, /no agent answers.*only on loopback.*--ssh.*tls\.listen/s, command)
     t.notMatch(out + err, /constellation (init|agent)/, command)
   }
 })

@@ -3,7 +3,7 @@ import type { HostSelector, Placement, Strategy } from '../../../../providers/pr
 import { analyse } from '../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../providers/projects/spec/collect.ts'
 import { OWN_DISK } from '../../../../providers/projects/spec/disk.ts'
-import { offered } from '../../../../providers/projects/spec/environment.ts'
+import { offered, withoutUser } from '../../../../providers/projects/spec/environment.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
@@ -81,13 +81,17 @@ async function requestOf(
   options: DeployOptions,
 ): Promise<{ readonly name: string; readonly notes: DeployPlan['notes']; readonly request: DeployRequest }> {
   const { env } = io
+  const variables = api.isOverSsh ? withoutUser(env) : env
   const { from } = options
   const disk =
     from === undefined ? OWN_DISK : await (await import('./from-source.ts')).openSource(io, api, from)
   const { name, folder, bundle, filledFolders, notes } = await collect(path, {
     disk,
     // A COMPOSE_FILE of this shell does not mean files of a source.
-    env: from === undefined ? env : { ...offered(env), COMPOSE_PROJECT_NAME: env.COMPOSE_PROJECT_NAME },
+    env:
+      from === undefined
+        ? variables
+        : { ...offered(variables), COMPOSE_PROJECT_NAME: env.COMPOSE_PROJECT_NAME },
     files: options.file,
     profiles: options.profile,
     name: options.name,
@@ -114,7 +118,8 @@ async function requestOf(
   const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
   const request: DeployRequest = {
     bundle: { ...bundle, logins },
-    folder,
+    // The agent would look for data in a folder of that name on its own host.
+    ...(!api.isOverSsh && { folder }),
     filledFolders: [...filledFolders],
     placement: given({ on: on?.get(''), copies: copies?.get(''), cpu, isOnce, failsBack }),
     strategy: strategyOf(options),

@@ -1,0 +1,24 @@
+import { spawn } from 'node:child_process'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { CliIo } from '../io.ts'
+
+const OPENERS: Partial<Record<NodeJS.Platform, string>> = { darwin: 'open', win32: 'explorer.exe' }
+
+/**
+ * Opens a secret address in the user's browser, if there is a desktop. Every user can read the arguments of a program, so the browser
+ * receives a private file that redirects it. Disposing of the result deletes that file.
+ */
+export function openInBrowser(url: string, io: CliIo): Disposable | null {
+  const { env } = io
+  const opener = OPENERS[process.platform] ?? (env.DISPLAY || env.WAYLAND_DISPLAY ? 'xdg-open' : null)
+  if (opener === null) return null
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'constellation-ui-'))
+  const file = join(folder.path, 'open.html')
+  writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}">\n`, { mode: 0o600 })
+  spawn(opener, [file], { env, stdio: 'ignore', detached: true })
+    .on('error', () => io.note(`warning: cannot run ${opener}; open the address yourself`))
+    .unref()
+  return folder
+}
