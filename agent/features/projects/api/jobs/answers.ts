@@ -1,4 +1,4 @@
-import Type, { type Static } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { nullable } from '../../../../http/base/schemas.ts'
 import { flag, mayBeStale, Time, text } from '../schemas.ts'
 
