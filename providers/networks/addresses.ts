@@ -3,6 +3,8 @@
  * Within a slice, 1 is the gateway, 2 is the link, the agent assigns 3 to 95 to services, and Docker assigns the rest.
  */
 
+import { toNumber, toText } from '../../runtime/ipv4-subnets.ts'
+
 export const NETWORK_BITS = 19
 const NETWORK_SIZE = 2 ** (32 - NETWORK_BITS)
 const SLICE_SIZE = 128
@@ -16,15 +18,6 @@ export interface Slice {
   readonly subnet: string
   /** Counts from 0. */
   readonly slice: number
-}
-
-/** Returns an IPv4 address, or the first address of a subnet, as an unsigned number. */
-export function toNumber(address: string): number {
-  return address.split('.').reduce((sum, byte) => sum * 256 + Number.parseInt(byte, 10), 0)
-}
-
-export function toText(address: number): string {
-  return [24, 16, 8, 0].map((shift) => (address >>> shift) & 255).join('.')
 }
 
 /** Returns the first address of the network that contains an address. */

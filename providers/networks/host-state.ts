@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
+import { toNumber } from '../../runtime/ipv4-subnets.ts'
 import { KeptFile } from '../../runtime/kept-file.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import type { AssignedAddress } from './address-book.ts'
-import { networkOf, type Slice, startOf, toNumber } from './addresses.ts'
+import { networkOf, type Slice, startOf } from './addresses.ts'
 import { type Allocation, sliceIn } from './allocations.ts'
 import type { NetworkEndpoint } from './table.ts'
 

@@ -1,4 +1,5 @@
-import { isForAll, isMemberAddress, networkOf, type Slice, sliceOf, startOf, toNumber } from '../addresses.ts'
+import { toNumber } from '../../../runtime/ipv4-subnets.ts'
+import { isForAll, isMemberAddress, networkOf, type Slice, sliceOf, startOf } from '../addresses.ts'
 import { AT, PACKET_BYTES_MIN, sourceOf, targetOf } from '../packet.ts'
 import type { LinkTable } from '../table.ts'
 import { Flows } from './flows.ts'

@@ -1,4 +1,5 @@
-import { sliceOf, toNumber } from '../addresses.ts'
+import { toNumber } from '../../../runtime/ipv4-subnets.ts'
+import { sliceOf } from '../addresses.ts'
 import { AT, isTcp, sourceOf, targetOf, transportAt } from '../packet.ts'
 import type { LinkTable, Redirect } from '../table.ts'
 import { type Connection, readdress, resetOf, TCP_AT, TCP_FLAGS } from './headers.ts'

@@ -3,7 +3,8 @@ import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messagesOf, overTcp, overUdp, withLength } from '../../../discovery/dns/transport.ts'
-import { linkAddressOf, type Slice, sliceOf, startOf, toNumber } from '../addresses.ts'
+import { toNumber } from '../../../runtime/ipv4-subnets.ts'
+import { linkAddressOf, type Slice, sliceOf, startOf } from '../addresses.ts'
 import { type Names, RCODES, readQuery, responseTo } from './names.ts'
 
 /** Docker's resolver in the link's own container, which asks the name servers of the host. */

@@ -1,6 +1,5 @@
 import { decode, encode } from 'dns-packet'
 import t from 'tap'
-import { toNumber } from '../../../providers/networks/addresses.ts'
 import { BridgePort } from '../../../providers/networks/link/bridge-port.ts'
 import { ETHER_TYPES, readdress, TCP_AT, TCP_FLAGS } from '../../../providers/networks/link/headers.ts'
 import { Names, type Query, readQuery } from '../../../providers/networks/link/names.ts'
@@ -11,6 +10,7 @@ import {
   type NetworkEndpoint,
   tableOf,
 } from '../../../providers/networks/table.ts'
+import { toNumber } from '../../../runtime/ipv4-subnets.ts'
 import { segment, wayOf } from './packets.ts'
 
 const [WEB, NEAR, OLD, NEW] = ['10.208.0.3', '10.208.0.4', '10.208.1.3', '10.208.2.3']

@@ -1,7 +1,7 @@
-import { toNumber, toText } from '../../../providers/networks/addresses.ts'
 import { PROXY_MAC } from '../../../providers/networks/link/bridge-port.ts'
 import { resetOf, TCP_AT, TCP_FLAGS } from '../../../providers/networks/link/headers.ts'
 import { AT, PACKET_BYTES_MIN, sourceOf, targetOf } from '../../../providers/networks/packet.ts'
+import { toNumber, toText } from '../../../runtime/ipv4-subnets.ts'
 
 /** Builds a TCP segment between two `ADDRESS:PORT`, with the sequence number 100, that acknowledges 500. */
 export function segment(from: string, to: string, flags: number = TCP_FLAGS.ack, payloadBytes = 0): Buffer {

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import t from 'tap'
-import { toNumber } from '../../../providers/networks/addresses.ts'
 import { Channel } from '../../../providers/networks/channel.ts'
 import { PacketQueue } from '../../../providers/networks/packet-queue.ts'
 import { Router } from '../../../providers/networks/router.ts'
+import { toNumber } from '../../../runtime/ipv4-subnets.ts'
 import { segment, wayOf } from './packets.ts'
 
 const [HERE, THERE] = ['10.208.0.3', '10.208.1.3']
