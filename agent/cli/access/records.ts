@@ -93,7 +93,10 @@ function createTokenCommand(io: CliIo): Command {
     'token create --policy web --description "web shop"',
   )
     .option('--ttl <duration>', 'how long it is valid (default: for ever)', duration('1s', '87600h'))
-    .option('--secret-file <file>', 'take the UUID in this file as its secret')
+    .option(
+      '--secret-file <file>',
+      'take the UUID in this file as its secret, which a terminal then does not show',
+    )
     .action(async (options: EditOptions) => {
       const { ttl, secretFile } = options
       const body = {
@@ -101,7 +104,11 @@ function createTokenCommand(io: CliIo): Command {
         ExpirationTTL: ttl === undefined ? undefined : `${ttl}ms`,
         SecretID: secretFile === undefined ? undefined : await readSecret(secretFile, '--secret-file', io),
       }
-      showSecret(io, options, await call(await connect(options, io), aclPath('token'), body))
+      const token = await call(await connect(options, io), aclPath('token'), body)
+      // The caller has this secret, so a screen need not show it. Scripts may rely on reading it from a pipe or from JSON.
+      if (secretFile !== undefined && io.isTerminal && options.json !== true)
+        io.print(`Created the token ${token.AccessorID} with the given secret.`)
+      else showSecret(io, options, token)
     })
 }
 

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import type { Command } from 'commander'
+import type { ApiClient, ApiRequest } from '../api-client.ts'
 import { nonEmpty, uint64 } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect, newCommand, printBody } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -64,7 +65,7 @@ function putCommand(io: CliIo): Command {
       const api = await connect(options, io)
       const body = await readValue(value, io)
       const query = { cas: options.cas, flags: options.flags }
-      const answer = await api.expectJson(await keyPath(key), { method: 'PUT', query, body })
+      const answer = await change(api, key, { method: 'PUT', query, body })
       requireTrue(answer, key, options.cas)
       io.print(`written: ${key}`)
     })
@@ -84,7 +85,7 @@ function deleteCommand(io: CliIo): Command {
       }
       const api = await connect(options, io)
       const query = { recurse: options.recurse, cas: options.cas }
-      const answer = await api.expectJson(await keyPath(key), { method: 'DELETE', query })
+      const answer = await change(api, key, { method: 'DELETE', query })
       requireTrue(answer, key, options.cas)
       io.print(`deleted: ${key}`)
     })
@@ -114,6 +115,17 @@ function listCommand(io: CliIo): Command {
       if (io.isTerminal) io.print(keys.map(String))
       else io.write(keys.map((key) => `${key}\n`).join(''))
     })
+}
+
+/** Sends a write, and returns its answer. @throws CliError */
+async function change(api: ApiClient, key: string, request: ApiRequest): Promise<unknown> {
+  const response = await api.send(await keyPath(key), request)
+  if (response.status === 200) return api.parse(response.body)
+  const { saysNoLeader } = await import('../no-leader.ts')
+  const refusal = api.refusal(response)
+  if (response.status !== 500 || !saysNoLeader(response)) throw refusal
+  const remedy = '"constellation status" says which hosts the cluster lacks; start them, and try again'
+  throw new CliError('CLI_FAILED', `${refusal.message}. ${remedy}`)
 }
 
 async function keyPath(key: string): Promise<string> {

@@ -437,6 +437,20 @@ t.test('kv get: bytes as they are, and a missing key fails', async (t) => {
   })
 })
 
+t.test('kv put and delete say what to do without a leader', async (t) => {
+  const refusal = { status: 500, body: 'No cluster leader' }
+  const { address, close } = await stubAgent({ 'PUT /v1/kv/a': refusal, 'DELETE /v1/kv/a': refusal })
+  t.teardown(close)
+  for (const words of [
+    ['put', 'a', '1'],
+    ['delete', 'a'],
+  ])
+    t.match(await runInProcess(['kv', ...words, '--http-addr', address]), {
+      code: 1,
+      err: /No cluster leader.*"constellation status".*try again/,
+    })
+})
+
 t.test('kv list: one key per line; the sentence about none is no key', async (t) => {
   t.strictSame(await runInProcess(['kv', 'list', ...at]), { code: 0, out: 'a/b\nc\n', err: '' })
   t.strictSame(await runInProcess(['kv', 'list', 'none/', ...at]), {

@@ -76,3 +76,15 @@ t.test('from an open cluster to a closed one and back', async (t) => {
   t.equal((await run('access disable', { CONSUL_HTTP_TOKEN: recovered.out })).code, 0)
   t.equal((await run('kv put app/a 1', { CONSUL_HTTP_TOKEN: 'wrong' })).code, 0)
 })
+
+t.test('a given secret is not shown on a terminal, and scripts still get it', async (t) => {
+  const { app } = await openServer(t)
+  const env = { CONSTELLATION_HTTP_ADDR: `127.0.0.1:${await listen(app)}` }
+  const create = (input: string, isTTY: boolean) =>
+    runInProcess('access token create --service web --secret-file -'.split(' '), { env, input, isTTY })
+  const [hidden, piped] = [crypto.randomUUID(), crypto.randomUUID()]
+  const { out, err } = await create(hidden, true)
+  t.match(out, /^Created the token [\da-f-]{36} /)
+  t.notOk((out + err).includes(hidden))
+  t.equal((await create(piped, false)).out, `${piped}\n`)
+})
