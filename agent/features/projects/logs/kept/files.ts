@@ -21,7 +21,7 @@ const HEADER_EXAMPLE = {
   first: '',
   last: '',
   lines: 0,
-  newestVersion: { number: 0, at: '' },
+  oldestVersion: { number: 0, at: '' },
 }
 
 /** The folder of kept logs. Each file is named after its container, and has lines of JSON: a `KeptLog`, and then each `KeptLine`. */
@@ -72,7 +72,7 @@ export class LogFiles {
 
   async #headerOf(id: string): Promise<KeptLog | null> {
     for await (const json of this.#lines(id)) {
-      const header = parseLike(HEADER_EXAMPLE, Buffer.from(json)) as KeptLog | null
+      const header = parseLike(HEADER_EXAMPLE, json) as KeptLog | null
       return header && { ...header, bytes: (await stat(join(this.#folder, id))).size }
     }
     return null

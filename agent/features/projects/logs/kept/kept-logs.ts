@@ -102,8 +102,8 @@ export class KeptLogs {
   async #store(engine: Engine, project: string, container: Container, onBegun: () => void): Promise<void> {
     const { host, store, pace } = this.#with
     const { id, mask, exitCode } = container
-    const newest = store.projects.values.get(project)?.versions.at(-1)
-    if (newest === undefined) return
+    const oldest = store.projects.values.get(project)?.versions[0]
+    if (oldest === undefined) return
     const read = new LastLines()
     const late = deadline(READ_MS_MAX, () => new Error('the engine is too slow'))
     try {
@@ -126,7 +126,7 @@ export class KeptLogs {
       id,
       project,
       ...origin,
-      newestVersion: { number: newest.number, at: newest.at },
+      oldestVersion: { number: oldest.number, at: oldest.at },
       isFailedRun: origin.run !== undefined && exitCode !== 0,
       keptAtMs: Date.now(),
       first,

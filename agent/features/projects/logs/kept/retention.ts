@@ -9,8 +9,8 @@ export interface KeptLog extends LogOrigin {
   readonly id: string
   /** The name of the whole project, also if the container belonged to a group. */
   readonly project: string
-  /** The project's newest version when the log was stored. It tells the project from a later one with the same name. */
-  readonly newestVersion: Pick<Version, 'number' | 'at'>
+  /** The project's oldest version when the log was stored. It tells the project from a later one with the same name. */
+  readonly oldestVersion: Pick<Version, 'number' | 'at'>
   readonly isFailedRun: boolean
   /** In milliseconds since 1970. */
   readonly keptAtMs: number
@@ -52,10 +52,10 @@ export function surplusOf(logs: readonly KeptLog[]): KeptLog[] {
 }
 
 /** Tells whether the project of a log was removed. A host that was down meanwhile may find a new project under that name. */
-export function isOfRemovedProject({ newestVersion }: KeptLog, record: Project | undefined): boolean {
+export function isOfRemovedProject({ oldestVersion }: KeptLog, record: Project | undefined): boolean {
   if (record === undefined || record.wanted === 'removed-with-data') return true
-  const next = record.versions.find(({ number }) => number >= newestVersion.number)
-  return next === undefined || (next.number === newestVersion.number && next.at !== newestVersion.at)
+  const next = record.versions.find(({ number }) => number >= oldestVersion.number)
+  return next === undefined || (next.number === oldestVersion.number && next.at !== oldestVersion.at)
 }
 
 /** Returns the logs that need not be read for the last `tail` lines, because enough lines of other logs are newer. */

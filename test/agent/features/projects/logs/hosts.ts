@@ -12,6 +12,7 @@ import { DockerEngine } from '../../../../../providers/docker/engine/docker-engi
 import { timeAt } from '../../../../../providers/docker/engine/log-times.ts'
 import { type Mask, maskOf } from '../../../../../providers/docker/masking/mask.ts'
 import { LABELS } from '../../../../../providers/projects/project.ts'
+import type { LogKeeper } from '../../../../../providers/projects/runner/collaborators.ts'
 import { Listeners } from '../../../../../runtime/listeners.ts'
 import { logFrame } from '../../../../providers/docker/engine/log-frame.ts'
 import { harness, listen } from '../../../http/harness.ts'
