@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net'
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
@@ -14,6 +15,7 @@ import { CopyContext, type CopyOptions } from './copy-context.ts'
 import { isTransient, NoData } from './errors.ts'
 import { explain, Interruptions } from './exec/interruptions.ts'
 import type { JobOrder } from './exec/job-run.ts'
+import type { ServicePort } from './exec/ports.ts'
 import type { ProcessClient, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
 import { removeNetworks } from './networks/networks.ts'
@@ -195,6 +197,12 @@ export class Copy {
    */
   whileStopped<T>(work: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
     return this.#interruptions.whileStopped(work, signal)
+  }
+
+  /** Connects to a port of a healthy container. The signal closes the socket. @throws ProjectError */
+  async connect(asked: ServicePort, signal: AbortSignal): Promise<Socket> {
+    const { connectToService } = await import('./exec/ports.ts')
+    return connectToService(this.#context, asked, signal).catch((error) => explain(this.#context, error))
   }
 
   /** Passes the dump of a running database to `write`. @throws ProjectError, DockerError, what `write` throws */

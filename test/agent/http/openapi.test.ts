@@ -65,6 +65,7 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/move',
     'POST /api/v1/projects/*/exec',
     'POST /api/v1/projects/*/run',
+    'POST /api/v1/projects/*/forward',
     'POST /api/v1/projects/*/restart',
     'POST /api/v1/projects/*/stop',
     'POST /api/v1/projects/*/start',

@@ -1,38 +1,20 @@
 import { execFile, execFileSync } from 'node:child_process'
-import { copyFileSync, createReadStream, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
-import { dockerClient } from '../../../discovery/health/probes/docker-client.ts'
 import { until } from '../../until.ts'
 import { runCli } from '../cli.ts'
 import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
-import { BUSYBOX } from '../docker/image.ts'
 import { HOST_ADDRESS } from '../docker/own-namespace.ts'
+import { loadRedis } from './redis-image.ts'
 import { redisCall } from './servers.ts'
 import { found, primaryAddress, rolesOf, settled } from './views.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/reference/roles.md'), 'utf8')
 const COMPOSE = /```yaml\n(services:\n {2}cache:[^`]*)```/.exec(PAGE)?.[1] ?? ''
 const password = 'correct-horse-battery'
-
-/** Stands in for the image `redis:7`: this machine's Redis with a shell, and the same working directory. */
-async function loadRedis(engine: RealEngine): Promise<void> {
-  const root = join(engine.folder, 'redis')
-  const program = execFileSync('sh', ['-c', 'command -v redis-server'], { encoding: 'utf8' }).trim()
-  const libraries = execFileSync('ldd', [program], { encoding: 'utf8' }).match(/\/\S+/g) ?? []
-  for (const file of [program, BUSYBOX, ...libraries]) {
-    mkdirSync(dirname(join(root, file)), { recursive: true })
-    copyFileSync(file, join(root, file))
-  }
-  for (const name of ['sh', 'cat']) symlinkSync(BUSYBOX, join(root, 'bin', name))
-  execFileSync('tar', ['-C', root, '-cf', `${root}.tar`, '.'])
-  const docker = await dockerClient({ path: engine.socket })
-  const changes = ['WORKDIR /data', 'EXPOSE 6379']
-  await text(await docker.importImage(createReadStream(`${root}.tar`), { repo: 'redis', tag: '7', changes }))
-}
 
 t.setTimeout(200_000)
 

@@ -9,6 +9,7 @@ import { backupCommand, backupsCommand, restoreCommand } from './backups/command
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
 import { CPU_OPTION, JSON_OPTION } from './deploy-command.ts'
 import { execCommand, restartCommand, runCommand } from './exec-commands.ts'
+import { forwardCommand } from './forward/command.ts'
 import { jobsCommand } from './jobs/command.ts'
 import type { LogsOptions } from './logs.ts'
 import { snapshotsCommand, takeoverCommand } from './standby-commands.ts'
@@ -39,6 +40,7 @@ export function projectsCommand(io: CliIo): Command {
     restoreCommand,
     execCommand,
     runCommand,
+    forwardCommand,
     restartCommand,
     stopCommand,
     startCommand,

@@ -1,4 +1,4 @@
-import type { Writable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { ByteReader } from '../../../../runtime/byte-reader.ts'
 import { FRAMES, frameHead } from '../../../../runtime/framed-socket.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
@@ -6,7 +6,8 @@ import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 /**
  * The same frames travel between the client and its agent, and between that agent and the host. The client sends `request`, then
  * `data`, `resize` and `end`. The host sends `accepted`, then `data` and `stderr`, and last `result` or `error`. The end of a
- * connection stands for none of these, so neither side takes a cut stream for a whole one.
+ * connection stands for none of these, so neither side takes a cut stream for a whole one. For `forward` the host also sends `end`,
+ * and `result` once both directions have ended.
  */
 export const KINDS = { ...FRAMES, stderr: 5, end: 6, resize: 7, accepted: 8, heartbeat: 9 } as const
 export const HEARTBEAT_MS = 2_000
@@ -38,6 +39,12 @@ export function fieldsIn({ body }: ExecFrame): Readonly<Record<string, unknown>>
 export function send(to: Writable, kind: number, content: object = Buffer.alloc(0)): Promise<void> {
   const body = Buffer.isBuffer(content) ? content : Buffer.from(JSON.stringify(content))
   return write(to, Buffer.concat([frameHead(kind, body.length), body]))
+}
+
+/** Sends what a socket receives as `data`, and then `end`. The socket stays open for writing. @throws what the socket throws */
+export async function sendStream(from: Readable, to: Writable): Promise<void> {
+  for await (const chunk of from.iterator({ destroyOnReturn: false })) await send(to, KINDS.data, chunk)
+  await send(to, KINDS.end)
 }
 
 /** Resolves when a stream has taken the bytes or has closed. It never rejects: whoever reads the connection notices its end. */

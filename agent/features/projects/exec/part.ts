@@ -12,14 +12,21 @@ const serveModule = onFirstUse<typeof import('./serve.ts')>(import.meta, './serv
 
 const PURPOSE = 'project-exec'
 const ORDERS_MAX = 16
+/** Each takes one of the 64 sockets that two nodes may have between them, and tunnels and moves need some too. */
+const FORWARDS_MAX = 48
 
-/** Any node takes `exec`, `run` and `restart` from its clients, and the host of the copy carries them out. Nothing runs at rest. */
+/** Any node takes `exec`, `run`, `forward` and `restart` from its clients, and the host of the copy carries them out. Nothing runs at rest. */
 export function setUpExec(host: Host, context: ProjectsContext, runner: Runner | null): void {
   const { node: self, mesh, membership } = host
   const connections = new Map<Duplex, PeerId>()
-  const serving = new Set<Promise<void>>()
-  const copyOf: CopyOf = (project) => {
-    if (serving.size > ORDERS_MAX)
+  const [commands, forwards] = [new Set<Duplex>(), new Set<Duplex>()]
+  const admit = (socket: Duplex, ...[project, verb]: Parameters<CopyOf>): ReturnType<CopyOf> => {
+    if (verb === 'forward' && forwards.add(socket).size > FORWARDS_MAX)
+      throw new ProjectError(
+        'PRJ_BUSY',
+        `it forwards ${FORWARDS_MAX} connections already; close some of them`,
+      )
+    if (verb !== 'forward' && commands.add(socket).size > ORDERS_MAX)
       throw new ProjectError('PRJ_BUSY', `it runs ${ORDERS_MAX} commands already; end one of them`)
     const copy = runner?.copyOf(project)
     if (copy !== undefined) return copy
@@ -33,10 +40,9 @@ export function setUpExec(host: Host, context: ProjectsContext, runner: Runner |
     return socket.once('close', () => connections.delete(socket))
   }
   const serve = (peer: PeerId, socket: Duplex): void => {
-    const done = serveModule()
-      .serve(watched(peer, socket), copyOf)
-      .finally(() => serving.delete(done))
-    serving.add(done)
+    void serveModule()
+      .serve(watched(peer, socket), (project, verb) => admit(socket, project, verb))
+      .finally(() => commands.delete(socket) || forwards.delete(socket))
   }
   mesh.sockets.accept(PURPOSE, (peer, socket) => serve(peer, socket.setNoDelay()))
   // TCP would need a quarter of an hour to notice.

@@ -15,7 +15,13 @@ import { isCurrent } from '../deploy/records.ts'
 import { unlessSilent } from '../logs/lines.ts'
 import { groupFor, hostFor } from './choice.ts'
 import { type ExecFrame, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from './frames.ts'
-import { type ExecOrder, ProcessRequest, type RestartAnswer, RestartRequest } from './requests.ts'
+import {
+  type ExecOrder,
+  ForwardRequest,
+  ProcessRequest,
+  type RestartAnswer,
+  RestartRequest,
+} from './requests.ts'
 
 /** The way from this node to the hosts of copies. */
 export interface CopyHosts {
@@ -24,6 +30,8 @@ export interface CopyHosts {
   /** Opens a connection whose other end is `serve`. @throws MeshError */
   connect(node: string, signal: AbortSignal): Promise<Duplex>
 }
+
+type StreamVerb = Exclude<ExecOrder['verb'], 'restart'>
 
 /** An order that its host has answered. */
 interface Placed {
@@ -49,9 +57,9 @@ export async function relayRestart(
   return { node, services: fieldsIn(first).services as string[] }
 }
 
-/** Has a host start a process, and carries the frames between it and the client. @throws ProjectError, HttpError */
-export async function relayProcess(
-  verb: 'exec' | 'run',
+/** Has a host start a process or open a connection, and carries the frames between it and the client. @throws ProjectError, HttpError */
+export async function relayStreams(
+  verb: StreamVerb,
   context: ProjectsContext,
   hosts: CopyHosts,
   reply: FastifyReply,
@@ -59,13 +67,9 @@ export async function relayProcess(
   const { request } = reply
   const input = framesOf(request.raw.iterator({ destroyOnReturn: false }))
   const opening = (await input.next().catch(() => null))?.value
-  const asked: unknown = opening?.kind === KINDS.request && fieldsIn(opening)
-  if (!Check(ProcessRequest, asked))
-    throw badRequest('the body does not begin with a frame that holds a valid request')
-  if (verb === 'exec' && (asked.command.length === 0 || asked.entrypoint !== undefined))
-    throw badRequest('exec needs a command, and takes no entrypoint')
+  const order = orderOf(verb, nameIn(request), opening?.kind === KINDS.request && fieldsIn(opening))
   liftTimeLimit(request.raw)
-  const { node, socket, rest } = await place({ verb, project: nameIn(request), asked }, context, hosts, reply)
+  const { node, socket, rest } = await place(order, context, hosts, reply)
   const body = new PassThrough()
   void send(body, KINDS.accepted, { node })
   const sent = forward(input, socket, [KINDS.end]).then((hasEnded) => hasEnded || socket.destroy())
@@ -79,6 +83,15 @@ export async function relayProcess(
     .header('x-accel-buffering', 'no')
     .header('connection', 'close')
     .send(body)
+}
+
+function orderOf(verb: StreamVerb, project: string, asked: unknown): ExecOrder {
+  if (verb === 'forward' && Check(ForwardRequest, asked)) return { verb, project, asked }
+  if (verb === 'forward' || !Check(ProcessRequest, asked))
+    throw badRequest('the body does not begin with a frame that holds a valid request')
+  if (verb === 'exec' && (asked.command.length === 0 || asked.entrypoint !== undefined))
+    throw badRequest('exec needs a command, and takes no entrypoint')
+  return { verb, project, asked }
 }
 
 const LOST = 'the connection to its agent broke off, so the outcome is unknown; see `constellation status`'
@@ -116,8 +129,9 @@ async function place(
   const isReady = (node: string): boolean =>
     context.store.reportsOf(project.name).get(node)?.state === 'ready'
   const node = hostFor(project, order, { ...hosts, isReady })
+  const port = order.verb === 'forward' ? String(order.asked.port) : []
   // Any word of the command may be a secret, so the audit log gets only names that the cluster knows.
-  trail?.transact([order.asked.service ?? [], node].flat(), true)
+  trail?.transact([order.asked.service ?? [], node, port].flat(), true)
   // With Fastify's own for a streamed answer, there are more than the ten listeners at which Node warns of a leak.
   reply.raw.setMaxListeners(20)
   server.streams.enterStream(reply, clientSignal(reply))

@@ -22,6 +22,12 @@ export const ProcessRequest = Type.Object(
   CLOSED,
 )
 
+/** The first frame of `forward`. */
+export const ForwardRequest = Type.Object(
+  { service: Name, node: Node, port: Type.Integer({ minimum: 1, maximum: 65_535 }) },
+  CLOSED,
+)
+
 export const RestartRequest = Type.Object({ service: Type.Optional(Name), node: Node }, CLOSED)
 export const RestartAnswer = Type.Object({
   node: Type.String(),
@@ -32,6 +38,7 @@ export type RestartAnswer = Static<typeof RestartAnswer>
 /** What a node asks of the host of a copy. */
 export const ExecOrder = Type.Union([
   Type.Object({ verb: Type.Enum(['exec', 'run']), project: Type.String(), asked: ProcessRequest }),
+  Type.Object({ verb: Type.Literal('forward'), project: Type.String(), asked: ForwardRequest }),
   Type.Object({ verb: Type.Literal('restart'), project: Type.String(), asked: RestartRequest }),
 ])
 export type ExecOrder = Static<typeof ExecOrder>

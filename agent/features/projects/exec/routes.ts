@@ -13,11 +13,12 @@ const REFUSALS = {
 const SUMMARIES = {
   exec: 'Run a command in the container of a service.',
   run: 'Run a command in a one-off container of a service.',
+  forward: 'Open one TCP connection to a port of a healthy container of a service.',
 } as const
 
 /** Adds the routes that act on the containers of one copy. */
 export function addExecRoutes(routes: Routes, context: ProjectsContext, hosts: CopyHosts): void {
-  for (const verb of ['exec', 'run'] as const)
+  for (const verb of ['exec', 'run', 'forward'] as const)
     routes.add({
       method: ['POST'],
       url: `/api/v1/projects/:name/${verb}`,
@@ -25,11 +26,11 @@ export function addExecRoutes(routes: Routes, context: ProjectsContext, hosts: C
       summary: `${SUMMARIES[verb]} Both bodies are streams of frames.`,
       streamsBody: true,
       responses: {
-        200: { description: 'The output, and then the exit code', media: 'application/octet-stream' },
+        200: { description: 'The output, and then the result', media: 'application/octet-stream' },
         ...REFUSALS,
       },
       handler: answering(async (_, reply) =>
-        (await import('./relay.ts')).relayProcess(verb, context, hosts, reply),
+        (await import('./relay.ts')).relayStreams(verb, context, hosts, reply),
       ),
     })
   routes.add({

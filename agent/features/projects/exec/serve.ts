@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { Check } from 'typebox/value'
 import type { ContainerProcess, TerminalSize } from '../../../../providers/docker/engine/process.ts'
 import { copyOutput } from '../../../../providers/docker/engine/process-output.ts'
@@ -13,12 +14,19 @@ import {
   KINDS,
   SILENT_MS_MAX,
   send,
+  sendStream,
   write,
 } from './frames.ts'
 import { ExecOrder, Size } from './requests.ts'
 
 /** Finds the copy of a project on this host. @throws ProjectError if it can take no order */
-export type CopyOf = (project: string) => Pick<Copy, 'execute' | 'restart'>
+export type CopyOf = (
+  project: string,
+  verb: ExecOrder['verb'],
+) => Pick<Copy, 'execute' | 'restart' | 'connect'>
+
+/** What takes the input of a client: a process, or a connection to a port. */
+type Receiver = Pick<ContainerProcess, 'socket'> & Partial<Pick<ContainerProcess, 'resize'>>
 
 /**
  * Carries out the order that arrives on a connection, and resolves when nothing is left of it. It never rejects. The other end closes
@@ -38,7 +46,7 @@ export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
       clearInterval(beating)
       gone.abort()
     })
-  const started = Promise.withResolvers<ContainerProcess | null>()
+  const started = Promise.withResolvers<Receiver | null>()
   const frames = framesOf(socket)
   const first = await frames.next().catch(() => null)
   clearTimeout(late)
@@ -49,9 +57,17 @@ export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
     const order: unknown = first?.value && fieldsIn(first.value)
     if (!Check(ExecOrder, order))
       throw new ProjectError('PRJ_REFUSED', 'its agent does not understand the request; upgrade it')
-    const copy = copyOf(order.project)
+    const copy = copyOf(order.project, order.verb)
     if (order.verb === 'restart')
       return await send(socket, KINDS.result, { services: await copy.restart(order.asked.service) })
+    if (order.verb === 'forward') {
+      const target = await copy.connect(order.asked, gone.signal)
+      await send(socket, KINDS.accepted)
+      started.resolve({ socket: target })
+      await sendStream(target, socket)
+      await finished(target)
+      return await send(socket, KINDS.result, {})
+    }
     const { terminal } = order.asked
     const exitCode = await copy.execute(order.verb, order.asked, {
       signal: gone.signal,
@@ -75,10 +91,7 @@ export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
 }
 
 /** Passes the frames of the client to the process, at the pace of the process. */
-async function feed(
-  frames: AsyncIterable<ExecFrame>,
-  started: Promise<ContainerProcess | null>,
-): Promise<void> {
+async function feed(frames: AsyncIterable<ExecFrame>, started: Promise<Receiver | null>): Promise<void> {
   for await (const frame of frames) {
     const process = await started
     if (process === null) continue
@@ -92,6 +105,6 @@ async function feed(
 }
 
 /** The engine refuses a resize once the process has ended, which is no failure of the command. */
-async function resize(process: ContainerProcess, size: TerminalSize): Promise<void> {
-  await process.resize(size).catch(() => {})
+async function resize(process: Receiver, size: TerminalSize): Promise<void> {
+  await process.resize?.(size).catch(() => {})
 }

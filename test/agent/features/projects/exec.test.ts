@@ -14,6 +14,7 @@ import { copy, refusal, scriptedAgent, shop } from './cli/scripted.ts'
 async function setUp(t: Test) {
   const host = { orders: [] as object[], sockets: [] as Duplex[], waiting: 0, failure: null as Error | null }
   const copyOf: CopyOf = () => ({
+    connect: () => Promise.reject(new Error('nothing listens')),
     restart: async () => ['web'],
     async execute(verb, asked, { accept, attend, signal }) {
       host.orders.push({ verb, ...asked })
@@ -60,7 +61,7 @@ async function setUp(t: Test) {
 
 t.test('the commands need the right to deploy, for as long as they run', async (t) => {
   const { cli, logIn, host, root } = await setUp(t)
-  const lines = ['exec shop web sh', 'run shop web', 'restart shop --node n1']
+  const lines = ['exec shop web sh', 'run shop web', 'forward shop web 0:80', 'restart shop --node n1']
   for (const line of lines) t.match(await cli(line), { code: 1, err: /Permission denied.*sudo/ }, line)
   await logIn('read')
   for (const line of lines)
@@ -93,6 +94,11 @@ t.test('the command line, and what goes wrong on the way', async (t) => {
     ['exec shop web -e UNSET sh', 64, /--preserve-env/],
     ['archive shop db', 64, /unknown command 'archive shop'; the commands are list, /],
     ['shop restrat', 64, /unknown command 'restrat' \(Did you mean restart\?\)/],
+    ['forward shop web 0', 64, /PORT or LOCAL:PORT/],
+    ['forward shop web 65536:80', 64, /PORT or LOCAL:PORT/],
+    ['forward shop web 127.0.0.1:80:80', 64, /PORT or LOCAL:PORT/],
+    ['forward shop db 0:80', 1, /no service "db"/],
+    ['forward shop web 0:80', 1, /n1: nothing listens/],
     ['exec shpo web sh', 1, /did you mean "shop"/],
     ['exec shop db sh', 1, /no service "db"; it has "web"/],
   ] as const)
