@@ -14,6 +14,7 @@ import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zon
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
+import type { CertificateState } from '../../providers/traefik/instance/defaults.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls/polls.ts'
 import type { TargetRules } from '../../providers/traefik/targets/allowed.ts'
 import type { Additions } from '../../providers/traefik/view/additions.ts'
@@ -37,6 +38,8 @@ export interface FeatureViews
 /** Set by `features/traefik`. */
 interface TraefikViews {
   traefik?: TraefikView
+  /** False if every node says that no Traefik polls it. */
+  hasTraefik?: () => Promise<boolean>
   /** Resolves when every Traefik of the cluster routes by what this node has registered, or has had its time for that. */
   routesApplied?: (signal: AbortSignal) => Promise<void>
 }
@@ -44,6 +47,12 @@ interface TraefikViews {
 /** Set by `features/certificates`. */
 interface CertificateViews {
   traefikAdditions?: TraefikAdditions
+  /** Which host names have or get a certificate, as `features/certificates/coverage.ts` explains. */
+  certificates?: {
+    readonly of: (name: string) => CertificateState
+    revision(): number
+    lacks(names: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, string>>
+  }
   /** The names, wildcards too, that the cluster wants to prove by DNS-01. */
   dnsProvenNames?: () => Promise<readonly string[]>
   /** Whether visitors of the Traefik on this host get a warning for a name that the cluster has a valid certificate for. */

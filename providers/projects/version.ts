@@ -1,4 +1,5 @@
 import type { CronTimes } from '../schedules/cron.ts'
+import type { Routing } from './domains/routing.ts'
 import type { SplitShape } from './groups/split.ts'
 
 /** A file of a project. */
@@ -106,6 +107,8 @@ export interface ProjectShape {
   readonly sources?: Readonly<Record<string, string>>
   /** The names of its external networks that the cluster creates, and that span hosts. Absent if there is none. */
   readonly networks?: readonly string[]
+  /** What `deploy --domain` has added to the files. Absent without a domain. */
+  readonly routing?: Routing
   /**
    * The project was restored beside its original, and shares no routes, ports, names or data with it, whatever its files say. That of
    * a `verification` also reaches nothing outside itself, and is removed when it has got healthy or has failed.

@@ -18,6 +18,8 @@ export const LEVEL = {
   schedules: 6,
   /** It knows automatic updates. An older scheduler would never begin one. */
   updates: 6,
+  /** It knows the domains of projects. An older host would start their containers without routes, and publish their ports. */
+  domains: 6,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

@@ -19,6 +19,7 @@ export function traefikOptions(
   resolvers: readonly string[] = [],
   targets?: TargetRules,
   tunnelsOnly?: TunnelEntrances,
+  certificates?: TraefikViewOptions['render']['certificates'],
 ): TraefikViewOptions {
   const { version, domain, nodeHosts, entryPoints, certResolver, guardPercent, holdMs, settleMs } = settings
   const retries = addsRetries(settings)
@@ -31,6 +32,7 @@ export function traefikOptions(
       certResolver,
       retries,
       resolvers,
+      ...(certificates && { certificates }),
       ...(targets && { targets }),
       ...(tunnelsOnly && { tunnelsOnly }),
     },

@@ -37,6 +37,11 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   addTraefikRoutes(host.routes, host.node, traefik, host.views)
   const pollers = new Pollers(host, traefik)
   addPollersRoute(host.routes, pollers)
+  host.views.hasTraefik = async () => {
+    if (traefik?.isPolled()) return true
+    const answer = await pollers.ask()
+    return answer.pollers.length + answer.missing.length > 0
+  }
   const published = () => host.catalog.local.published().version
   const handover = new Handover({ ...host, catalog, published, traefik })
   host.views.routesApplied = (signal) => handover.applied(signal)

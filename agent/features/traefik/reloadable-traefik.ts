@@ -16,6 +16,7 @@ import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import { takesConnections } from '../../../runtime/takes-connections.ts'
+import type { FeatureViews } from '../../contract/views.ts'
 import { prioritiesOf, traefikOptions, zonesOf } from './options.ts'
 import { OwnTraefik } from './own-traefik.ts'
 import { isTraefik } from './poller.ts'
@@ -47,6 +48,8 @@ interface TraefikCollaborators {
   readonly resolvers?: readonly string[]
   /** What `tunnelsOnlyOf` answers. It is asked again after `configure`. */
   readonly tunnelsOnly?: () => TunnelEntrances | undefined
+  /** It is read at each use, since the feature of certificates is set up later. */
+  readonly views?: Pick<FeatureViews, 'certificates'>
   /** `node.meta.zone` of this node. */
   readonly zone?: string | undefined
   /** Where this agent keeps its files, and in which boot of its host it runs. */
@@ -68,6 +71,7 @@ export class ReloadableTraefik {
   readonly own: OwnTraefik
   readonly hasZone: boolean
   readonly #tunnelsOnly: TraefikCollaborators['tunnelsOnly']
+  readonly #views: TraefikCollaborators['views']
   readonly #synced: () => boolean
   readonly #isStopping: () => boolean
   readonly #clock: Clock
@@ -76,6 +80,7 @@ export class ReloadableTraefik {
   readonly #names: LoopbackNames
   /** The rules that the view has; null if it has not been given the settings of the moment. */
   #given: TargetRules | null = null
+  #certificatesRevision: number | undefined
   #resolvers: readonly string[]
   #settings: TraefikConfig
   #syncedAt: number | null = null
@@ -84,6 +89,7 @@ export class ReloadableTraefik {
     const { catalog, membership, client, leases, synced, clock, log } = collaborators
     this.hasZone = Boolean(collaborators.zone)
     this.#tunnelsOnly = collaborators.tunnelsOnly
+    this.#views = collaborators.views
     this.#synced = synced
     this.#isStopping = collaborators.isStopping
     this.held = new HeldPolls(clock)
@@ -135,9 +141,15 @@ export class ReloadableTraefik {
   /** The view with the settings and rules of this moment, so that no document is rendered by older ones. */
   get #view(): TraefikView {
     const rules = this.targetRules()
+    const view = this.#views?.certificates
+    const certificates = view && { revision: view.revision(), of: view.of }
+    if (certificates?.revision !== this.#certificatesRevision) this.#given = null
     if (rules.agents !== this.#given?.agents || rules.loopbackNames !== this.#given.loopbackNames) {
       this.#given = rules
-      this.#rawView.configure(traefikOptions(this.#settings, this.#resolvers, rules, this.#tunnelsOnly?.()))
+      this.#certificatesRevision = certificates?.revision
+      this.#rawView.configure(
+        traefikOptions(this.#settings, this.#resolvers, rules, this.#tunnelsOnly?.(), certificates),
+      )
     }
     return this.#rawView
   }

@@ -1,13 +1,15 @@
 import { decodeUtf8, EncodingError } from '../../../runtime/encoding.ts'
 import { ComposeError } from '../../compose/errors.ts'
 import type { TargetRules } from '../../traefik/targets/allowed.ts'
+import { routedFiles } from '../domains/routed-files.ts'
+import type { Routing } from '../domains/routing.ts'
 import type { ProjectShape } from '../version.ts'
 import { type BundleFiles, excessOf, flawOf, SHIP_LESS } from './bounds.ts'
 import { dataOf } from './data.ts'
 import { type CheckTimes, checkTimesOf } from './health.ts'
 import { checkKeys } from './keys.ts'
 import { checkLabels } from './labels.ts'
-import { load, remarkOf } from './load.ts'
+import { type LoadedProject, load, remarkOf } from './load.ts'
 import { networksOf, type ProjectNetworks } from './networks.ts'
 import { relationsOf, type ServiceRelations } from './relations.ts'
 import { byPlace, type Remark, Remarks } from './remark.ts'
@@ -51,8 +53,14 @@ const NOTHING: Meaning = {
  * Reads a bundle from anybody, without touching the disk. Bad input is answered with refusals.
  * @param name of the project
  * @param targets where the cluster lets labels send Traefik
+ * @param routing the domains to add to the files
  */
-export async function analyse(bundle: BundleFiles, name: string, targets?: TargetRules): Promise<Analysis> {
+export async function analyse(
+  bundle: BundleFiles,
+  name: string,
+  targets?: TargetRules,
+  routing?: Routing,
+): Promise<Analysis> {
   const remarks = new Remarks()
   let meaning = NOTHING
   const excess = excessOf(bundle)
@@ -61,7 +69,7 @@ export async function analyse(bundle: BundleFiles, name: string, targets?: Targe
   else if (flaw !== null) remarks.refuse('', flaw, 'send the files as "constellation deploy" does')
   else {
     try {
-      meaning = await meaningOf(bundle, name, remarks, targets)
+      meaning = await meaningOf(bundle, name, remarks, targets, routing)
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
       refuse(error, remarks)
@@ -75,13 +83,10 @@ async function meaningOf(
   name: string,
   remarks: Remarks,
   targets?: TargetRules,
+  routing?: Routing,
 ): Promise<Meaning> {
   const shipped = new Shipped(bundle)
-  const loaded = await load(
-    bundle.composeFiles.map((file) => shipped.pathTo(file)),
-    (path) => textOf(path, shipped.bytes(path)),
-    { ...bundle.variables, COMPOSE_PROJECT_NAME: name },
-  )
+  const loaded = routedFiles(await loadBundle(bundle, name), routing)
   checkVariables(loaded, remarks)
   for (const error of loaded.errors) refuse(error, remarks)
   checkKeys(loaded, remarks)
@@ -103,7 +108,13 @@ async function meaningOf(
   )
   checkLabels({ ...loaded, services: new Map(labelled) }, remarks, targets)
   const sources = Object.fromEntries(mounted.map(({ volume, source }) => [volume, source]))
-  const shape = { services, data: data.items, secrets, ...(mounted.length > 0 && { sources }) }
+  const shape = {
+    services,
+    data: data.items,
+    secrets,
+    ...(mounted.length > 0 && { sources }),
+    ...(routing && { routing }),
+  }
   return {
     shape,
     mounted,
@@ -112,6 +123,16 @@ async function meaningOf(
     networks: networksOf(loaded),
     relations: relationsOf(loaded, others, data.items, remarks),
   }
+}
+
+/** Reads the Compose files of a bundle. @throws ComposeError */
+export function loadBundle(bundle: BundleFiles, name: string): Promise<LoadedProject> {
+  const shipped = new Shipped(bundle)
+  return load(
+    bundle.composeFiles.map((file) => shipped.pathTo(file)),
+    (path) => textOf(path, shipped.bytes(path)),
+    { ...bundle.variables, COMPOSE_PROJECT_NAME: name },
+  )
 }
 
 function textOf(path: string, bytes: Buffer | null): string | null {

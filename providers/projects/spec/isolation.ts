@@ -1,5 +1,6 @@
 import { ProjectError } from '../errors.ts'
 import type { Project } from '../project.ts'
+import { without } from '../record.ts'
 import type { ProjectShape } from '../version.ts'
 
 /**
@@ -11,7 +12,7 @@ export function isolated(
   isolation: NonNullable<ProjectShape['isolation']>,
 ): ProjectShape {
   return {
-    ...shape,
+    ...without(shape, 'routing'),
     isolation,
     services: shape.services.map((service) => ({ ...service, ports: [], isRouted: false })),
     data: shape.data.map((item) => ({

@@ -140,7 +140,7 @@ export function checkPorts(services: readonly LoadedService[], remarks: Remarks)
         remarks.note(
           where,
           `"${name}" cannot start on a host whose Traefik has port ${published}`,
-          'remove the port, and route to it with labels',
+          `let Traefik pass the requests on, with --domain NAME=${name} --unpublish. A proxy that only adds HTTPS can be removed; to keep its ports, choose a host without Traefik with --on`,
         )
       const others = taken.get(`${published}/${protocol}`) ?? []
       const other = others.find(

@@ -2,6 +2,7 @@ import type { ComposePort } from '../../compose/ports.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { isBehindTraefik } from '../../docker/labels/labels.ts'
+import { DOMAIN_ROUTERS } from '../../traefik/targets/own-objects.ts'
 import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
@@ -51,8 +52,9 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
     const isRouted =
       !schedule &&
       isBehindTraefik(Object.fromEntries([...labels].map(([label, { value }]) => [label, value])))
-    // Advice helps only if following it is enough.
-    if (isRouted && obstacles.every(({ remedy }) => remedy !== '')) {
+    // Advice helps only if following it is enough. For a service with a domain, the plan offers --unpublish instead.
+    const hasOffer = labels.has(DOMAIN_ROUTERS) && ports.length > 0
+    if (isRouted && !hasOffer && obstacles.every(({ remedy }) => remedy !== '')) {
       for (const { where, reason, remedy } of obstacles)
         remarks.note(where, `an update stops "${name}" before it starts the new one, since ${reason}`, remedy)
     }

@@ -18,8 +18,6 @@ import type { Ordered } from './resolvers.ts'
 export interface RenderOptions extends InstanceOptions {
   /** Whether there are also routes for `service.node.domain`; needs a domain. Default true. */
   readonly nodeHosts?: boolean
-  /** The certificate resolvers that the cluster stands in for. Default none. */
-  readonly resolvers?: readonly string[]
 }
 
 /** What may differ between the documents that one node serves. */

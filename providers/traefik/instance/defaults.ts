@@ -1,5 +1,6 @@
 import { domainToASCII } from 'node:url'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { LabelError } from '../errors.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { childObject, isObject, type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
@@ -8,9 +9,18 @@ import { ownName } from '../syntax/references.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { isOlder } from '../syntax/schema-node.ts'
 import type { TargetRules, TunnelEntrances } from '../targets/allowed.ts'
+import { DOMAIN_ROUTERS } from '../targets/own-objects.ts'
 import type { Mistake } from './mistakes.ts'
 import { placementOf } from './placement.ts'
 import { fillServers, hasPort, type Protocol, programPort } from './servers.ts'
+
+const domainRouters = onFirstUse<typeof import('./domain-routers.ts')>(import.meta, './domain-routers.ts')
+
+/** Whether the cluster has a certificate for a host name, and whether it orders one for a router that asks. */
+export interface CertificateState {
+  readonly isHeld: boolean
+  readonly isOrdered: boolean
+}
 
 /** Settings that shape the contribution of an instance. */
 export interface InstanceOptions {
@@ -25,6 +35,10 @@ export interface InstanceOptions {
   readonly domain?: string | null
   /** Certificate resolver of routers with TLS that name none; null or absent = Traefik's default. */
   readonly certResolver?: string | null
+  /** The certificate resolvers that the cluster stands in for. Default none. */
+  readonly resolvers?: readonly string[]
+  /** `of` gives the same answers for as long as `revision` is the same. */
+  readonly certificates?: { readonly revision: number; readonly of: (name: string) => CertificateState }
   /** Whether Traefik tries another server if it cannot connect, where labels say nothing else. Default false. */
   readonly retries?: boolean
   /** Where labels may send Traefik. Without it, as for a check of files on their own, only loopback is reported. */
@@ -58,6 +72,8 @@ export function complete(config: JsonObject, work: InstanceContext): void {
     const section = childObject(config, protocol)
     completeServices(protocol, section, name, work)
     completeRouters(protocol, section, name, work)
+    const ofDomains = protocol === 'http' && work.labels.get(DOMAIN_ROUTERS)
+    if (ofDomains) domainRouters().addHttps(section, ofDomains.split(','), work)
   }
 }
 

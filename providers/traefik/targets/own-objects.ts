@@ -9,6 +9,9 @@ export const UI_NAME = 'constellation.ui'
 /** Name of the objects that lead to the answers for a certificate authority. */
 export const CHALLENGE_NAME = 'constellation.challenge'
 
+/** The label that lists the routers of `deploy --domain`, which get HTTPS as far as the cluster has certificates. */
+export const DOMAIN_ROUTERS = 'constellation.domain-routers'
+
 /** Whether this is the name of an object that an agent adds to lead to itself. No label may refer to one. */
 export function leadsToAgent(name: string): boolean {
   return name === UI_NAME || name === CHALLENGE_NAME || name.startsWith(`${CHALLENGE_NAME}.`)

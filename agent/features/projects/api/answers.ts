@@ -3,6 +3,7 @@ import { nullable } from '../../../http/base/schemas.ts'
 import { AutoUpdateDetail } from '../updates/answers.ts'
 import { BackupEntry, BackupStatus } from './backups/answers.ts'
 import {
+  DOMAIN,
   exactly,
   flag,
   mayBeStale,
@@ -184,6 +185,7 @@ export type ServiceMap = Static<typeof ServiceMap>
 
 export const ProjectDetail = Type.Object({
   ...RecordDetail.properties,
+  domains: Type.Optional(Type.Array(Type.Object(DOMAIN), { description: 'Those of `deploy --domain`' })),
   urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
   autoUpdate: Type.Optional(AutoUpdateDetail),
   follows: Type.Optional(

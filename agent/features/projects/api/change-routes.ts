@@ -43,6 +43,10 @@ const changesModule = onFirstUse<typeof import('../../../../providers/projects/d
   import.meta,
   '../../../../providers/projects/data/changes.ts',
 )
+const claimsModule = onFirstUse<typeof import('../../../../providers/projects/domains/claims.ts')>(
+  import.meta,
+  '../../../../providers/projects/domains/claims.ts',
+)
 const groupCommands = () => import('../../../../providers/projects/groups/commands.ts')
 const standbyChanges = () => import('./standby-changes.ts')
 
@@ -228,6 +232,7 @@ function requireRunnable({ store, sources }: ProjectsContext, old: Project, next
       'PRJ_REFUSED',
       `no key of this cluster opens the secret "${locked}"; run \`constellation secrets set ${locked}\``,
     )
+  refuseIf(claimsModule().takenDomains(next.name, version.shape, store.projects.values.values())[0] ?? null)
   const gone = mountedBy([version]).find((name) => sources.get(name) === undefined)
   if (gone !== undefined)
     throw new ProjectError(

@@ -1,4 +1,5 @@
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
+import type { DomainRoute } from '../../../../providers/projects/domains/routing.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Copy } from '../../../../providers/projects/runner/copy.ts'
@@ -8,6 +9,7 @@ import type { TargetRules } from '../../../../providers/traefik/targets/allowed.
 import type { Host } from '../../../contract/host.ts'
 import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
+import type { DomainSurvey } from '../domains/survey.ts'
 import type { NetworkSurvey } from '../networks/survey.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
@@ -25,6 +27,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   ): Promise<DataSurvey>
   /** Asks all hosts for their networks. */
   surveyNetworks(signal: AbortSignal): Promise<NetworkSurvey>
+  /** Looks at the routes, certificates and Traefiks that the domains of a project depend on. */
+  surveyDomains(project: string, domains: readonly DomainRoute[], signal: AbortSignal): Promise<DomainSurvey>
   readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
   readonly backups: BackupOperations
   /** The setting `projects.image_check`. */

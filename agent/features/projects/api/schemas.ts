@@ -44,4 +44,10 @@ export const StrategySchema = typed<Strategy>(
     ),
   ]),
 )
+export const DOMAIN = {
+  name: Type.String(),
+  service: Type.String(),
+  port: Type.Integer({ description: 'In the container' }),
+}
+
 export const mayBeStale = flag('This node has no leader, so it may have missed changes')

@@ -1,3 +1,4 @@
+import { routingOf } from '../../../../providers/projects/domains/claims.ts'
 import {
   byProject,
   groupsOf,
@@ -45,10 +46,12 @@ export async function wholeDetail(
   const autoUpdate =
     project.autoUpdate &&
     (await import('../updates/listing.ts')).autoUpdateDetail(context, [project, ...others], cluster)
+  const domains = routingOf(project)?.domains.map(({ name, service, port }) => ({ name, service, port }))
   const main = {
     ...parts[0].detail,
     ...sourcesDetail(project, context.sources),
     ...(autoUpdate && { autoUpdate }),
+    ...(domains && { domains }),
     urls: await context.urlsOf(projectOf(project)),
     mayBeStale,
   }

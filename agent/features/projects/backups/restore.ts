@@ -4,6 +4,7 @@ import { poolBytesFor } from '../../../../providers/pools/pool.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
+import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { isSplit, projectOf } from '../../../../providers/projects/groups/records.ts'
 import { restoredTogether } from '../../../../providers/projects/groups/restore-command.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
@@ -18,6 +19,7 @@ import {
 import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
+import { refuseIf } from '../api/requests.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import { chosenBackup } from './choice.ts'
@@ -57,7 +59,12 @@ export async function restoreBackup(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
   if (!order.dryRun) await context.levels.require(chosen.manifest.split ? LEVEL.groups : LEVEL.backups, call)
+  const { shape: saved } = chosen.manifest.version
+  const hasDomains = saved.routing !== undefined && order.as === undefined
+  if (hasDomains && !order.dryRun) await context.levels.require(LEVEL.domains, call)
   const decide = (): WriteDecision<BegunRestore> => {
+    if (hasDomains && !isOneCopy)
+      refuseIf(takenDomains(newName, saved, store.projects.values.values())[0] ?? null)
     const [old, cluster] = [recordFor(context, isOneCopy ? chosen.name : newName, order), context.clusterOf()]
     const isolation =
       order.verifies !== undefined ? 'verification' : order.as === undefined ? undefined : 'copy'

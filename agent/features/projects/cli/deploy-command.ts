@@ -19,9 +19,10 @@ export const EXIT_CODES = 'Exit code 0 when it is done, 1 if it failed, 75 if it
 export function deployCommand(io: CliIo): Command {
   return clientCommand(
     'deploy',
-    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. Options for hosts, copies, standby and health stay in force for later deploys. ${EXIT_CODES}`,
+    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. Options for domains, hosts, copies, standby and health stay in force for later deploys. ${EXIT_CODES}`,
     [
       'sudo constellation deploy ./shop --copies 2',
+      'sudo constellation deploy ./app --domain app.example.com --unpublish',
       'sudo constellation deploy ./gitea --standby',
       'sudo constellation deploy ./miniflux --on db=n1 --copies miniflux=3',
       'sudo constellation deploy ./shop --dry-run',
@@ -44,6 +45,17 @@ export function deployCommand(io: CliIo): Command {
     .option('-f, --file <file>', 'Compose file; repeat it to merge several', repeated)
     .option('--profile <profile>', 'also run the services of this profile; repeatable', repeated)
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
+    .option(
+      '--domain <domain>',
+      'route this host name to the web port, with HTTPS where certificates are set up; NAME=SERVICE:PORT chooses the port; repeatable',
+      repeated,
+    )
+    .option('--remove-domain <domain>', 'stop routing this host name, or all; repeatable', repeated)
+    .option(
+      '--unpublish',
+      'do not publish the ports of the domains on the hosts, so that updates can run side by side',
+    )
+    .option('--no-unpublish', 'publish them as the files say')
     .option(
       '--on <hosts>',
       'any (at first), n1,n2 for a copy on each, or meta.zone=attic; db=n1 places one service; repeatable',

@@ -13,6 +13,7 @@ import { section } from '../../../cli/table.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/deploy/answers.ts'
 import { call, pathOf } from './calls.ts'
+import { askToUnpublish, checkDomains } from './domains/options.ts'
 import { goalAfter, type WatchGoal } from './goals.ts'
 import { groupIn } from './groups.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
@@ -28,6 +29,9 @@ export interface DeployOptions extends ProjectWatchOptions {
   readonly name?: string
   readonly on?: ByService<HostSelector>
   readonly copies?: ByService<Placement['copies']>
+  readonly domain?: string[]
+  readonly removeDomain?: string[]
+  readonly unpublish?: boolean
   readonly ungroup?: boolean
   readonly cpu?: number
   readonly once?: boolean
@@ -46,14 +50,19 @@ export interface DeployOptions extends ProjectWatchOptions {
 
 /** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
 export async function runDeploy(io: CliIo, path: string, options: DeployOptions): Promise<void> {
+  checkDomains(options)
   const api = await connectPrivately(options, io, 'the files and logins of a project')
   const { name, notes, request: whole } = await requestOf(io, api, path, options)
   const { from, file = [] } = options
-  const request = from === undefined ? whole : following(whole, { source: from, path, files: [...file] })
+  let request = from === undefined ? whole : following(whole, { source: from, path, files: [...file] })
   const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
   const put = (json: DeployRequest | ProjectFollowRequest) =>
     call<DeployAnswer>(api, url, { method: 'PUT', json })
-  const { plan: answered } = await put({ ...request, dryRun: true })
+  let answered = (await put({ ...request, dryRun: true })).plan
+  if (await askToUnpublish(io, answered, options)) {
+    request = { ...request, domains: { ...request.domains, unpublish: true } }
+    answered = (await put({ ...request, dryRun: true })).plan
+  }
   const plan = { ...answered, notes: [...answered.notes, ...notes] }
   const isLast = options.dryRun === true || plan.refusals.length > 0
   if (options.json === true && isLast) io.writeJson({ plan, project: null })
@@ -116,6 +125,7 @@ async function requestOf(
   const { on, copies, cpu, once: isOnce, failback: failsBack } = options
   const { standby: isWanted, standbyOn, takeover, standbyInclude: includes } = options
   const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
+  const domains = given({ add: options.domain, remove: options.removeDomain, unpublish: options.unpublish })
   const request: DeployRequest = {
     bundle: { ...bundle, logins },
     // The agent would look for data in a folder of that name on its own host.
@@ -125,6 +135,7 @@ async function requestOf(
     strategy: strategyOf(options),
     // An older agent refuses a request with these fields.
     ...(Object.keys(standby).length > 0 && { standby }),
+    ...(Object.keys(domains).length > 0 && { domains }),
     ...given({
       services,
       ungroup: options.ungroup,

@@ -16,6 +16,10 @@ export function planLines(plan: DeployPlan): readonly string[] {
   return [
     ...section('Project', [`${project}, version ${version}${change}`]),
     ...(plan.groups ? section('Groups', plan.groups.flatMap(groupRows)) : section('Hosts', where)),
+    ...section(
+      'Domains',
+      (plan.domains ?? []).map(({ url, service, port }) => [url, `leads to ${service}:${port}`]),
+    ),
     ...section('Update', strategyText(plan.strategy)),
     ...section(
       'Services',

@@ -88,6 +88,10 @@ function detailLines(project: ProjectDetail): readonly string[] {
       project.autoUpdate ? [`at ${project.autoUpdate.window}: ${project.autoUpdate.text}`] : [],
     ),
     ...section('Follows', followsLines(project)),
+    ...section(
+      'Domains',
+      (project.domains ?? []).map(({ name, service, port }) => [name, `leads to ${service}:${port}`]),
+    ),
     ...section('URL', urls),
     ...section('Copies', ofEachGroup(copyRows)),
     ...section('Spares', ofEachGroup(spareLines)),

@@ -1,4 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
+import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
@@ -13,6 +14,9 @@ const NAMED_MAX = 5
 export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): readonly Refusal[] {
   return [
     ...inquiry.analysis.refusals.map((each) => ({ ...each, where: each.where || null })),
+    ...takenDomains(inquiry.name, inquiry.analysis.shape, context.store.projects.values.values()).map(
+      (each) => ({ ...each, where: null }),
+    ),
     ...unreachable(context, inquiry),
     ...missingSecrets(context, inquiry),
     ...missingSources(context, inquiry),
@@ -29,6 +33,7 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 function levelFor({ analysis, standby, groups, request }: DeployInquiry): Level {
   if (analysis.shape.services.some(({ schedule }) => schedule)) return LEVEL.schedules
   if (request.autoUpdate) return LEVEL.updates
+  if (analysis.shape.routing) return LEVEL.domains
   if (groups !== undefined || analysis.shape.split || analysis.shape.networks) return LEVEL.groups
   if (standby.isWanted || standby.on !== undefined || standby.found) return LEVEL.standby
   return analysis.shape.services.some(({ setsOwners }) => setsOwners) ? LEVEL.levels : LEVEL.features

@@ -1,17 +1,19 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { routingOf } from '../../../../providers/projects/domains/claims.ts'
 import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
-import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
+import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import { isolated, isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
+import { analyseWithDomains } from '../domains/inquiry.ts'
 import { withClusterNetworks } from '../networks/plan.ts'
 import type { FromSource } from './from-source.ts'
 import { inquireGroups, mayBeSplit } from './groups/inquiry.ts'
@@ -28,7 +30,8 @@ export async function inquire(
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
 ): Promise<DeployInquiry> {
   const old = context.store.projects.values.get(name)
-  const read = withIsolationOf(old, await analyse(request.bundle, name, context.targetRules()))
+  const routed = await analyseWithDomains(context, name, request, signal)
+  const read = withIsolationOf(old, routed.analysis)
   const maySplit = mayBeSplit(context, name, request, read)
   const analysis = await withClusterNetworks(context, read, { maySplit, signal })
   const { shape } = analysis
@@ -49,9 +52,12 @@ export async function inquire(
   const inquiry = {
     ...{ name, request, from, analysis, pinned, volumes, survey },
 
+    domains: { plan: routed.domains, before: routingOf(old) },
     bundle: randomUUID(),
-    outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name) : new Map(),
-    before: running ? { bundle: current.bundle, outlines: await outlinesOf(running, name) } : null,
+    outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name, shape.routing) : new Map(),
+    before: running
+      ? { bundle: current.bundle, outlines: await outlinesOf(running, name, current.shape.routing) }
+      : null,
   }
   if (maySplit) return inquireGroups(context, inquiry, signal)
   return { ...inquiry, standby: await inquireStandby(context, name, request, survey, signal) }

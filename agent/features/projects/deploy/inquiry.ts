@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
+import type { Routing } from '../../../../providers/projects/domains/routing.ts'
 import type { FormedGroup } from '../../../../providers/projects/groups/forming.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
+import type { RoutedAnalysis } from '../domains/inquiry.ts'
 import type { FromSource } from './from-source.ts'
 import type { ServiceOutline } from './outline.ts'
 import type { StandbyInquiry } from './standby-inquiry.ts'
@@ -17,6 +19,8 @@ export interface DeployInquiry {
   /** Null for files that the caller has sent. */
   readonly from: FromSource | null
   readonly analysis: Analysis
+  /** What the plan says about domains, and those that were in force when the deploy was examined. */
+  readonly domains: { readonly plan: RoutedAnalysis['domains']; readonly before: Routing | undefined }
   /** The name for its bundle, unless a version has the same. */
   readonly bundle: string
   readonly outlines: ReadonlyMap<string, ServiceOutline>

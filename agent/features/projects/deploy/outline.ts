@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto'
 import { ComposeError } from '../../../../providers/compose/errors.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../../providers/compose/values.ts'
+import { routedFiles } from '../../../../providers/projects/domains/routed-files.ts'
+import type { Routing } from '../../../../providers/projects/domains/routing.ts'
 import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
 import {
   type LoadedProject,
@@ -34,6 +36,7 @@ export interface ServiceOutline {
 export async function outlinesOf(
   bundle: BundleFiles,
   project: string,
+  routing?: Routing,
 ): Promise<ReadonlyMap<string, ServiceOutline>> {
   const shipped = new Shipped(bundle)
   const files = new Map(
@@ -45,7 +48,12 @@ export async function outlinesOf(
       (path) => shipped.bytes(path)?.toString() ?? null,
       { ...bundle.variables, COMPOSE_PROJECT_NAME: project },
     )
-    return new Map([...loaded.services].map(([name, service]) => [name, outlineOf(service, loaded, files)]))
+    return new Map(
+      [...routedFiles(loaded, routing).services].map(([name, service]) => [
+        name,
+        outlineOf(service, loaded, files),
+      ]),
+    )
   } catch (error) {
     if (error instanceof ComposeError) return new Map()
     throw error

@@ -214,6 +214,7 @@ function factsOf(
     strategy: next?.rollout?.strategy ?? { kind: 'rolling' },
     ...(next && { healthyWithinMs: next.healthyWithinMs }),
     hosts: [...hosts],
+    ...inquiry.domains.plan,
     services: change === null ? [] : serviceEffects(inquiry, change, cluster),
     images: Object.entries(pinned.images).map(([image, { reference }]) => ({
       name: image,

@@ -74,6 +74,8 @@ export interface ModelService {
   readonly environment?: Readonly<Record<string, string | null>>
   readonly labels?: Readonly<Record<string, string>>
   readonly volumes?: readonly ModelMount[]
+  readonly ports?: readonly { readonly target: number; readonly protocol?: string }[]
+  readonly expose?: readonly string[]
   readonly secrets?: readonly ModelGrant[]
   readonly configs?: readonly ModelGrant[]
   readonly networks?: Readonly<Record<string, { readonly aliases?: readonly string[] } | null>>

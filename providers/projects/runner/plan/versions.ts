@@ -3,6 +3,7 @@ import { fieldsOf } from '../../../../runtime/json.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { Recipient } from '../../../docker/engine/container.ts'
 import { maskOf } from '../../../docker/masking/mask.ts'
+import { routedModel } from '../../domains/routed-model.ts'
 import { ProjectError } from '../../errors.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { Bundle, Version } from '../../version.ts'
@@ -128,7 +129,8 @@ export class Versions {
     const model = await this.#config(version, bundle, signal)
     const variables = await this.#variablesOf(model, version, bundle, signal)
     const folderOf = (source: string): string => this.#with.mounts.folderOf(source)
-    const isolated = isolatedModel(model, this.#nameIn(version), version.shape, folders.source)
+    const routed = routedModel(model, this.#nameIn(version), version.shape)
+    const isolated = isolatedModel(routed, this.#nameIn(version), version.shape, folders.source)
     const plan = planOf(withSpanningNetworks(isolated, version.shape), version, {
       bundle,
       folders,

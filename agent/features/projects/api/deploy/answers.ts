@@ -3,7 +3,17 @@ import type { Bundle } from '../../../../../providers/projects/version.ts'
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'
 import { ProjectDetail } from '../answers.ts'
-import { exactly, flag, Names, PLACEMENT, PlacementSchema, StrategySchema, text, typed } from '../schemas.ts'
+import {
+  DOMAIN,
+  exactly,
+  flag,
+  Names,
+  PLACEMENT,
+  PlacementSchema,
+  StrategySchema,
+  text,
+  typed,
+} from '../schemas.ts'
 import { StandbyRequest, SurvivalPlan } from '../standby-answers.ts'
 
 /* The bodies of a deploy's request and answer. No answer holds a file, a variable or a secret. */
@@ -53,7 +63,19 @@ const Refusal = Type.Object({
 })
 export type Refusal = Static<typeof Refusal>
 
+const Domains = (description: string) =>
+  Type.Array(Type.String({ maxLength: 1024, description }), { maxItems: 100 })
+const DomainsRequest = Type.Partial(
+  Type.Object({
+    add: Domains('NAME, NAME=SERVICE or NAME=SERVICE:PORT'),
+    remove: Domains('A name, or "all". It is removed before any is added'),
+    unpublish: flag('Do not publish the routed ports on the hosts'),
+  }),
+  { ...exactly, description: 'Host names to route without labels. Those of earlier deploys stay' },
+)
+
 const DEPLOY_OPTIONS = {
+  domains: Type.Optional(DomainsRequest),
   placement: Type.Optional(
     Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
   ),
@@ -179,6 +201,12 @@ export const DeployPlan = Type.Object({
     ),
   ),
   autoUpdate: Type.Optional(text('The window in which newer images are rolled out')),
+  domains: Type.Optional(Type.Array(Type.Object({ ...DOMAIN, url: Type.String() }))),
+  unpublishable: Type.Optional(
+    Type.Array(Type.Integer(), {
+      description: 'Ports of the host without which updates would run side by side; see `domains.unpublish`',
+    }),
+  ),
   adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
   secrets: Names,
   sources: Type.Optional(

@@ -1,4 +1,6 @@
 import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { routingOf } from '../../../../../providers/projects/domains/claims.ts'
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import { asOneRollout } from '../../../../../providers/projects/groups/commands.ts'
 import type { FormedGroup } from '../../../../../providers/projects/groups/forming.ts'
@@ -34,7 +36,11 @@ export function planOf(
   const isOutdated = groupsOf(inquiry.name, cluster.projects).some(
     (each) => !isRemoved(each) && (inquiry.groups ? !known.includes(each.name) : isSplit(each)),
   )
+  const routing = routingOf(context.store.projects.values.get(inquiry.name))
   const problems = [
+    ...(isDeepStrictEqual(routing, inquiry.domains.before)
+      ? []
+      : ['the domains have changed meanwhile; deploy again']),
     ...clashesOf(inquiry, cluster),
     ...(isOutdated ? ['the groups have changed meanwhile; deploy again'] : []),
   ]

@@ -1,0 +1,129 @@
+import { isDeepStrictEqual } from 'node:util'
+import { routingOf } from '../../../../providers/projects/domains/claims.ts'
+import { portsToUnpublish } from '../../../../providers/projects/domains/publishing.ts'
+import { resolveDomain } from '../../../../providers/projects/domains/resolve.ts'
+import { routedFiles } from '../../../../providers/projects/domains/routed-files.ts'
+import { DOMAINS_MAX, type Routing } from '../../../../providers/projects/domains/routing.ts'
+import { type DomainWish, parseDomain } from '../../../../providers/projects/domains/wish.ts'
+import { type Analysis, analyse, loadBundle } from '../../../../providers/projects/spec/analyse.ts'
+import { isolationOf } from '../../../../providers/projects/spec/isolation.ts'
+import type { LoadedProject, LoadedService } from '../../../../providers/projects/spec/load.ts'
+import { printable, Remarks } from '../../../../providers/projects/spec/remark.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import { compareText } from '../../../../runtime/text.ts'
+import { badRequest } from '../../../http/base/errors.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployPlan, DeployRequest } from '../api/deploy/answers.ts'
+import { checkRoutedPorts, noteRepublished, offerUnpublishing, plannedDomains } from './remarks.ts'
+
+/** The meaning of the files of a deploy together with its domains, and what the plan says about those. */
+export interface RoutedAnalysis {
+  readonly analysis: Analysis
+  readonly domains: Pick<DeployPlan, 'domains' | 'unpublishable'>
+}
+
+/** As `analyse`, with the domains of the request and of earlier deploys. @throws HttpError 400 for a text that is no domain */
+export async function analyseWithDomains(
+  context: ProjectsContext,
+  name: string,
+  { bundle, domains: asked = {} }: DeployRequest,
+  signal: AbortSignal,
+): Promise<RoutedAnalysis> {
+  const old = context.store.projects.values.get(name)
+  const before = routingOf(old)
+  const remarks = new Remarks()
+  const wishes = wishesAfter(before, asked, remarks)
+  const read = (routing?: Routing) => analyse(bundle, name, context.targetRules(), routing)
+  const plain = await read()
+  const unrouted = (): RoutedAnalysis => ({ analysis: withRemarks(plain, remarks), domains: {} })
+  if (wishes.length === 0) noteRepublished(before, plain.shape, remarks)
+  else if (isolationOf(old) !== undefined)
+    remarks.refuse('', 'a restored copy gets no routes', 'leave out --domain, or deploy under a new name')
+  if (wishes.length === 0 || plain.shape.services.length === 0 || remarks.refusals.length > 0)
+    return unrouted()
+
+  const loaded = await loadBundle(bundle, name)
+  const services = lastingServices(loaded, plain.shape)
+  const kept = asked.remove?.includes('all') ? [] : (before?.domains ?? [])
+  const domains = wishes.flatMap((wish) => {
+    const route = resolveDomain(
+      wish,
+      kept.find((each) => each.name === wish.name),
+      services,
+    )
+    if (!('message' in route)) return route
+    remarks.refuse(route.where, route.message, route.remedy)
+    return []
+  })
+  if (domains.length < wishes.length) return unrouted()
+
+  const routingWith = (unpublish: boolean | undefined): Routing => ({
+    domains,
+    ...(unpublish !== undefined && { unpublish }),
+    unpublished: portsToUnpublish(domains, services, unpublish),
+  })
+  const routing = routingWith(asked.unpublish ?? before?.unpublish)
+  const analysis = await read(routing)
+  const routed = lastingServices(routedFiles(loaded, routing), plain.shape)
+  const hasTunnels = context.reachesUnpublished()
+  checkRoutedPorts(routing, { written: services, routed, hasTunnels }, remarks)
+  noteRepublished(before, analysis.shape, remarks)
+  const closed = routingWith(true)
+  const mayOffer =
+    routing.unpublish === undefined && !isDeepStrictEqual(closed.unpublished, routing.unpublished)
+  const unpublishable = mayOffer
+    ? offerUnpublishing((await read(closed)).shape, routed, hasTunnels, remarks)
+    : []
+  const survey = await context.surveyDomains(name, domains, signal)
+  const planned = plannedDomains(domains, before, survey, remarks)
+  return {
+    analysis: withRemarks(analysis, remarks),
+    domains: { domains: planned, ...(unpublishable.length > 0 && { unpublishable }) },
+  }
+}
+
+/** Returns the domains that the project is to have, sorted by name. */
+function wishesAfter(
+  before: Routing | undefined,
+  { add = [], remove = [], unpublish }: NonNullable<DeployRequest['domains']>,
+  remarks: Remarks,
+): readonly DomainWish[] {
+  const wishes = new Map<string, DomainWish>(before?.domains.map(({ name }) => [name, { name }]))
+  // A script may repeat its command, so a name that is gone is no error.
+  for (const { name } of remove.filter((text) => text !== 'all').map(wishOf))
+    if (!wishes.delete(name)) remarks.note('', `the project has no domain "${name}" to remove`)
+  if (remove.includes('all')) wishes.clear()
+  const added = add.map(wishOf)
+  for (const wish of added) {
+    if (added.some((other) => other.name === wish.name && !isDeepStrictEqual(other, wish)))
+      remarks.refuse('', `"${wish.name}" is given twice`, 'give each port a name of its own')
+    wishes.set(wish.name, wish)
+  }
+  for (const { name } of before?.domains ?? [])
+    if (!wishes.has(name)) remarks.note('', `"${name}" is no longer routed`)
+  if (wishes.size > DOMAINS_MAX)
+    remarks.refuse('', `a project has at most ${DOMAINS_MAX} domains`, 'route more with Traefik labels')
+  if (wishes.size === 0 && unpublish)
+    remarks.refuse(
+      '',
+      '--unpublish applies to the ports of domains, and the project has none',
+      'add --domain NAME',
+    )
+  return [...wishes.values()].sort((a, b) => compareText(a.name, b.name))
+}
+
+function wishOf(text: string): DomainWish {
+  const wish = parseDomain(text)
+  if (typeof wish === 'string') throw badRequest(`the domain "${printable(text)}" is wrong; ${wish}`)
+  return wish
+}
+
+function lastingServices({ services }: LoadedProject, shape: ProjectShape): readonly LoadedService[] {
+  return shape.services
+    .flatMap(({ name, isJob }) => (isJob ? [] : (services.get(name) ?? [])))
+    .filter(({ replicas }) => replicas > 0)
+}
+
+function withRemarks(analysis: Analysis, { refusals, notes }: Remarks): Analysis {
+  return { ...analysis, refusals: [...analysis.refusals, ...refusals], notes: [...analysis.notes, ...notes] }
+}

@@ -1,0 +1,152 @@
+/* What the plan of a deploy says about its domains. */
+
+import {
+  bindingsOf,
+  isOpen,
+  publisherOf,
+  takesEntryPort,
+} from '../../../../providers/projects/domains/publishing.ts'
+import {
+  type DomainRoute,
+  portText,
+  type Routing,
+  unpublishedOf,
+} from '../../../../providers/projects/domains/routing.ts'
+import { TLS_PORTS } from '../../../../providers/projects/domains/web-ports.ts'
+import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
+import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
+import { isFixed } from '../../../../providers/projects/spec/shape.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import type { DeployPlan } from '../api/deploy/answers.ts'
+import type { DomainSurvey } from './survey.ts'
+
+const TUNNELS_ON = '`sudo constellation settings set providers.reach.tunnels true`'
+
+interface RoutedServices {
+  /** As the files have them. */
+  readonly written: readonly LoadedService[]
+  /** With the labels of the domains, and without the unpublished ports. */
+  readonly routed: readonly LoadedService[]
+  readonly hasTunnels: boolean
+}
+
+/** Refuses ports that Traefik needs itself or could not reach, and notes those that are no longer published. */
+export function checkRoutedPorts(
+  routing: Routing,
+  { written, routed, hasTunnels }: RoutedServices,
+  remarks: Remarks,
+): void {
+  for (const { service, port, published, where } of written.flatMap(bindingsOf)) {
+    const why = routing.unpublish ? '--no-unpublish takes that back' : 'Traefik needs ports 80 and 443'
+    if (unpublishedOf(routing, service).includes(port))
+      remarks.note(where, `"${service}" does not publish port ${published ?? port}`, why)
+  }
+  // After --no-unpublish the user knows better, as when Traefik runs on other hosts or ports.
+  const rivals = routing.unpublish === false ? [] : routed.flatMap(bindingsOf).filter(takesEntryPort)
+  for (const { service, published, where } of rivals)
+    remarks.refuse(
+      where,
+      `"${service}" publishes port ${published}, which Traefik needs for the domains`,
+      `if it only adds HTTPS, remove the service and route to the application behind it. If it also serves plain HTTP, use --domain NAME=${service}:PORT --unpublish. If its hosts have no Traefik, add --no-unpublish`,
+    )
+  for (const route of routing.domains) {
+    const { where, labels, ports, networkMode } = routed.find(
+      ({ name }) => name === route.service,
+    ) as LoadedService
+    const target = `"${portText(route)}"`
+    const tunnel = labels.get('constellation.tunnel')?.value.toLowerCase() ?? String(hasTunnels)
+    const hasAddress = labels.has('constellation.address') || labels.has('constellation.network')
+    // A service with a network of its own and without any port has this refusal already.
+    const isJudged = ports.length === 0 && !networkMode.startsWith('service:')
+    if (tunnel === 'false' && !hasAddress && !isJudged && !isOpen(route, routed))
+      remarks.refuse(
+        where,
+        `no Traefik could reach ${target}: it is not published to other hosts and gets no tunnel`,
+        `publish it, or turn tunnels on: ${TUNNELS_ON}`,
+      )
+    if (TLS_PORTS.has(route.port) && route.balancer === undefined)
+      remarks.note(where, `Traefik sends plain HTTP to ${target}`, 'if that port expects HTTPS, name another')
+    if (publisherOf(route, routed).networkMode !== 'host') continue
+    if ([80, 443].includes(route.port) && routing.unpublish !== false)
+      remarks.refuse(
+        where,
+        `${target} is a port of the host that Traefik needs`,
+        'remove network_mode, or let the program listen on another port. If its hosts have no Traefik, add --no-unpublish',
+      )
+    else
+      remarks.note(
+        where,
+        `${target} is in the network of its host, so it stays open there`,
+        'a firewall must let the other hosts reach it',
+      )
+  }
+}
+
+/** Warns of ports that open again, as when their domain is removed. */
+export function noteRepublished(
+  before: Routing | undefined,
+  { routing, services }: ProjectShape,
+  remarks: Remarks,
+): void {
+  for (const each of before?.unpublished ?? []) {
+    const hasPorts = services.some(({ name, ports }) => name === each.service && ports.length > 0)
+    if (hasPorts && !(routing && unpublishedOf(routing, each.service).includes(each.port)))
+      remarks.note('', `"${portText(each)}" is published again as the files say`)
+  }
+}
+
+/**
+ * Notes what `--unpublish` would gain. Returns the ports of the host that alone keep updates from running side by side.
+ * @param closed the shape with `--unpublish`
+ */
+export function offerUnpublishing(
+  closed: ProjectShape,
+  services: readonly LoadedService[],
+  hasTunnels: boolean,
+  remarks: Remarks,
+): number[] {
+  const ports = new Set<number>()
+  for (const { service, port, published, where } of services.flatMap(bindingsOf).filter(isFixed)) {
+    if (!closed.routing || published === null || !unpublishedOf(closed.routing, service).includes(port))
+      continue
+    const obstacle = closed.services.find(({ name }) => name === service)?.stopsFirst
+    const gain = obstacle
+      ? `though an update still stops it first, since ${obstacle}`
+      : 'so that updates run side by side'
+    remarks.note(
+      where,
+      `"${service}" still publishes port ${published}`,
+      `--unpublish closes it, ${gain}${hasTunnels ? '' : `. That needs tunnels: ${TUNNELS_ON}`}`,
+    )
+    if (!obstacle && hasTunnels) ports.add(published)
+  }
+  return [...ports]
+}
+
+/** Returns the domains with their URLs, and says what keeps visitors from them. */
+export function plannedDomains(
+  domains: readonly DomainRoute[],
+  before: Routing | undefined,
+  { hasTraefik, names }: DomainSurvey,
+  remarks: Remarks,
+): NonNullable<DeployPlan['domains']> {
+  if (!hasTraefik)
+    remarks.note(
+      '',
+      'no Traefik polls this cluster, so nothing serves the domains yet',
+      'run `sudo constellation setup --traefik` on the hosts that visitors reach',
+    )
+  return domains.map(({ name, service, port }) => {
+    const { routedBy = null, whyNoHttps = null } = names.get(name) ?? {}
+    // A rival that came later must not block the updates of the project.
+    const verdict = before?.domains.some((each) => each.name === name) ? 'note' : 'refuse'
+    if (routedBy !== null)
+      remarks[verdict](
+        '',
+        `${routedBy} routes "${name}" already`,
+        'remove that route, or choose another name',
+      )
+    if (whyNoHttps !== null) remarks.note('', whyNoHttps)
+    return { name, service, port, url: `${whyNoHttps === null ? 'https' : 'http'}://${name}/` }
+  })
+}

@@ -1,0 +1,95 @@
+import { serviceName } from '../../../../providers/docker/catalog/translate.ts'
+import { takesHost } from '../../../../providers/projects/domains/own-labels.ts'
+import type { DomainRoute } from '../../../../providers/projects/domains/routing.ts'
+import { LABELS } from '../../../../providers/projects/project.ts'
+import { OWN_RESOLVER } from '../../../../providers/traefik/document/resolvers.ts'
+import { perPart } from '../../../../providers/traefik/parts/part.ts'
+import { DOMAIN_ROUTERS } from '../../../../providers/traefik/targets/own-objects.ts'
+import { Collector } from '../../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../../runtime/steps.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { TRAEFIK_SETTINGS } from '../../traefik/settings.ts'
+
+/** What the cluster can do for the domains of a project. */
+export interface DomainSurvey {
+  /** False only if all nodes say that none polls them. */
+  readonly hasTraefik: boolean
+  readonly names: ReadonlyMap<string, DomainStanding>
+}
+
+interface DomainStanding {
+  /** Who else routes the name by labels or a setting, such as `the project "shop"`. */
+  readonly routedBy: string | null
+  /** A sentence with its remedy; null if the name has or gets a certificate. */
+  readonly whyNoHttps: string | null
+}
+
+/** The routers of `--domain` are left out, because the records of projects decide about those. */
+const RULES = new Collector(
+  perPart(({ contributions }) =>
+    contributions.flatMap(({ gone, declared, labels, instance }) =>
+      declared
+        .filter(
+          ({ section, kind, name }) =>
+            section === 'http' && kind === 'routers' && !gone && !isDomainRouter(name, labels),
+        )
+        .map(({ value }) => ({
+          rule: String(value.rule).toLowerCase(),
+          service: instance.service.name,
+          project: labels.get(LABELS.partOf) ?? labels.get(LABELS.project),
+        })),
+    ),
+  ),
+)
+
+/** Looks at the routes, certificates and Traefiks of the cluster. It changes nothing. */
+export async function surveyDomains(
+  host: Host,
+  project: string,
+  domains: readonly DomainRoute[],
+  signal: AbortSignal,
+): Promise<DomainSurvey> {
+  const { traefik, certificates, hasTraefik } = host.views
+  const { uiHost, certResolver } = optionsOf(host.config(), TRAEFIK_SETTINGS) ?? {}
+  const rules = traefik ? await inTurns(RULES.from((await traefik.latest()).parts)) : []
+  const rivalOf = ({ name, service }: DomainRoute): string | null => {
+    if (name === uiHost) return 'the setting providers.traefik.ui_host'
+    // The deploy takes over the containers that plain Compose runs under this name.
+    const adopted = serviceName({ labels: {}, name: `${service}-${project}` })
+    const rival = rules.find(
+      (each) =>
+        each.project !== project &&
+        each.service !== adopted &&
+        each.rule.includes(name) &&
+        takesHost(each.rule, name),
+    )
+    if (rival === undefined) return null
+    return rival.project === undefined ? `the service "${rival.service}"` : `the project "${rival.project}"`
+  }
+  const ordersItself = (certResolver ?? OWN_RESOLVER) !== OWN_RESOLVER
+  const lacks = ordersItself
+    ? undefined
+    : await certificates?.lacks(
+        domains.map(({ name }) => name),
+        signal,
+      )
+  return {
+    hasTraefik: (await hasTraefik?.()) ?? true,
+    names: new Map(
+      domains.map((each) => [
+        each.name,
+        { routedBy: rivalOf(each), whyNoHttps: lacks?.get(each.name) ?? null },
+      ]),
+    ),
+  }
+}
+
+function isDomainRouter(name: string, labels: ReadonlyMap<string, string>): boolean {
+  return (
+    labels
+      .get(DOMAIN_ROUTERS)
+      ?.split(',')
+      .includes(name.replace(/-http$/, '')) === true
+  )
+}

@@ -1,0 +1,34 @@
+import type { Project } from '../project.ts'
+import { isRemoved, liveVersions } from '../record.ts'
+import type { Remark } from '../spec/remark.ts'
+import type { ProjectShape } from '../version.ts'
+import type { Routing } from './routing.ts'
+
+/** Returns the domains that are in force: those of the version that runs or rolls out. */
+export function routingOf(project: Project | undefined): Routing | undefined {
+  if (project === undefined || isRemoved(project)) return undefined
+  return liveVersions(project).at(project.rollout?.step === 'rolling-back' ? 0 : -1)?.shape.routing
+}
+
+/** Returns a refusal for each domain of a shape that another project has, even a stopped one. */
+export function takenDomains(
+  project: string,
+  { routing, split }: ProjectShape,
+  all: Iterable<Project>,
+): readonly Remark[] {
+  if (routing === undefined) return []
+  const others = [...all].filter(
+    (each) => !each.partOf && each.name !== (split?.project ?? project) && !isRemoved(each),
+  )
+  return routing.domains.flatMap(({ name }) => {
+    const owner = others.find((other) =>
+      liveVersions(other).some(({ shape }) => shape.routing?.domains.some((each) => each.name === name)),
+    )
+    if (owner === undefined) return []
+    return {
+      where: '',
+      message: `the domain "${name}" belongs to the project "${owner.name}"`,
+      remedy: `first deploy that project with --remove-domain ${name}, or remove it`,
+    }
+  })
+}

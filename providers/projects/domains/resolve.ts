@@ -1,0 +1,129 @@
+import { abridged } from '../../../runtime/text.ts'
+import type { LoadedService } from '../spec/load.ts'
+import type { Remark } from '../spec/remark.ts'
+import {
+  balancersOf,
+  containerPortOf,
+  isHidden,
+  mayBeProtected,
+  reliesOnMainPort,
+  routesHost,
+} from './own-labels.ts'
+import { networkOwnerOf } from './publishing.ts'
+import { type DomainRoute, portText } from './routing.ts'
+import { webPorts } from './web-ports.ts'
+import type { DomainWish } from './wish.ts'
+
+const LISTED_MAX = 12
+
+/**
+ * Decides where a domain leads, or returns the refusal. A domain never moves to another service by itself, because that could make
+ * an internal one public.
+ * @param before its route in the version before
+ * @param services those that keep running
+ */
+export function resolveDomain(
+  wish: DomainWish,
+  before: DomainRoute | undefined,
+  services: readonly LoadedService[],
+): DomainRoute | Remark {
+  const route = targetOf(wish, before, services)
+  const result = 'message' in route ? route : withOwnLabels(route, services)
+  if (!('message' in result) || before === undefined) return result
+  return { ...result, remedy: `${result.remedy}; --remove-domain ${wish.name} drops the domain` }
+}
+
+function targetOf(
+  wish: DomainWish,
+  before: DomainRoute | undefined,
+  services: readonly LoadedService[],
+): DomainRoute | Remark {
+  const { name } = wish
+  const kept =
+    wish.port === undefined && (wish.service ?? before?.service) === before?.service ? before : undefined
+  const service = wish.service ?? kept?.service
+  const among = services.filter((each) => each.name === (service ?? each.name))
+  const refusal = (message: string): Remark => ({
+    where: '',
+    message,
+    remedy: `name a service and the port in its container: --domain ${name}=${among.length === 1 ? among[0]?.name : 'SERVICE'}:PORT`,
+  })
+  if (among.length === 0) {
+    const names = abridged(
+      services.map((each) => each.name),
+      LISTED_MAX,
+    )
+    return refusal(
+      `"${name}" leads to "${service}", which is not among the services that keep running: ${names}`,
+    )
+  }
+  const named = wish.port ?? (kept?.isPortChosen ? undefined : kept?.port)
+  const candidates =
+    named === undefined
+      ? webPorts(among)
+      : among
+          .filter((each) => among.length === 1 || mentions(each, named))
+          .map((each) => ({
+            service: each.name,
+            port: containerPortOf(networkOwnerOf(each, services), named),
+          }))
+  // A user who deletes the entry of `ports` has not moved the program to another port.
+  const stays =
+    kept?.isPortChosen && (candidates.length === 0 || among.some((each) => mentions(each, kept.port)))
+  const [first, ...others] = stays ? [kept] : candidates
+  if (first === undefined)
+    return refusal(`the files show no ${named === undefined ? 'web port' : `port ${named}`} for "${name}"`)
+  if (others.length > 0)
+    return refusal(`"${name}" could lead to several ports: ${abridged(candidates.map(portText), LISTED_MAX)}`)
+  return {
+    name,
+    service: first.service,
+    port: first.port,
+    ...(named === undefined && { isPortChosen: true }),
+  }
+}
+
+function mentions({ ports, exposed }: LoadedService, port: number): boolean {
+  return (
+    exposed.includes(port) || ports.some(({ target, published }) => target === port || published === port)
+  )
+}
+
+/** A second load balancer would leave the routers of the user's labels without a clear service, so the route shares theirs. */
+function withOwnLabels(route: DomainRoute, services: readonly LoadedService[]): DomainRoute | Remark {
+  const { name, port } = route
+  const service = services.find((each) => each.name === route.service) as LoadedService
+  const refusal = (what: string, remedy: string, of = service): Remark => ({
+    where: of.where,
+    message: `"${of.name}" ${what}`,
+    remedy,
+  })
+  const rival = services.find((each) => routesHost(each, name))
+  if (rival !== undefined)
+    return refusal(`has labels that route "${name}" already`, 'use either the labels or --domain', rival)
+  if (isHidden(service))
+    return refusal(
+      'has a label that turns its routes off',
+      'remove traefik.enable=false or constellation.enable=false',
+    )
+  if (service.networkMode === 'none') return refusal('has no network', 'remove its network_mode')
+  if (mayBeProtected(service))
+    return refusal(
+      `has a router that may restrict access, and "${name}" would bypass it`,
+      `add Host(\`${name}\`) to the rule of that router instead`,
+    )
+  const balancers = balancersOf(service)
+  const balancer = balancers.get(port)
+  if (balancer !== undefined) return { ...route, balancer }
+  if (balancers.size > 0)
+    return refusal(
+      `has Traefik labels, and they do not lead to port ${port}`,
+      `add the label traefik.http.services.NAME.loadbalancer.server.port=${port}, and give each router its "service"`,
+    )
+  if (reliesOnMainPort(service))
+    return refusal(
+      'has a TCP router without a port',
+      'add the label traefik.tcp.services.NAME.loadbalancer.server.port',
+    )
+  return route
+}

@@ -1,0 +1,39 @@
+import { isIP } from 'node:net'
+import { domainToASCII } from 'node:url'
+import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../runtime/host-name.ts'
+
+/** A domain as a user asks for it. What is left out is found in the files. */
+export interface DomainWish {
+  /** In lower case and ASCII. */
+  readonly name: string
+  readonly service?: string
+  readonly port?: number
+}
+
+/** Reads `NAME`, `NAME=SERVICE`, `NAME=PORT` or `NAME=SERVICE:PORT`. NAME may be a pasted URL. A text in return says what to write instead. */
+export function parseDomain(text: string): DomainWish | string {
+  const [written = '', ...rest] = text.trim().split('=')
+  const bare = written.replace(/^https?:\/\//i, '').replace(/\.?\/?$/, '')
+  if (/[/?#]/.test(bare)) return 'leave out the path; routing by path needs Traefik labels'
+  if (bare.includes('*')) return 'name each host; a wildcard needs Traefik labels'
+  if (bare.includes(',')) return 'repeat the option for each name'
+  if (isIP(bare.replace(/^\[|\]$/g, '')) !== 0) return 'write a host name, not an address'
+  if (/:\d+$/.test(bare)) return 'write the port of the container as in app.example.com=web:8080'
+  // `domainToASCII` reads a URL, so it would decode a percent sign and cut the name at a backslash.
+  const name = /[^\P{ASCII}\w.-]/u.test(bare) ? '' : domainToASCII(bare)
+  const labels = name.split('.')
+  if (
+    labels.length < 2 ||
+    !labels.every(isHostLabel) ||
+    name.length > HOST_NAME_CHARS_MAX ||
+    isIP(name) !== 0
+  )
+    return 'write a full host name, such as app.example.com'
+  if (rest.length === 0) return { name }
+  const [, service, digits] =
+    /^([\w.-]{1,100})?(?::(\d+))?$/.exec(rest.join('=').replace(/^\d+$/, ':$&')) ?? []
+  const port = Number(digits ?? 1)
+  if ((service ?? digits) === undefined || port < 1 || port > 65_535)
+    return 'write NAME=SERVICE:PORT, with a port from 1 to 65535'
+  return { name, ...(service && { service }), ...(digits && { port }) }
+}
