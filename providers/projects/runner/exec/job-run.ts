@@ -23,7 +23,7 @@ export interface JobOrder {
 
 /** Enough for a new guard, and for the lease of a lost host to run out. */
 const LEASE_WAIT_MS = 60_000
-const RETRY_MS = 1_000
+const LOOK_MS = 500
 
 /**
  * Runs a job, and resolves when its container is gone. If the next run could be on another host, and the project has no lease of its own,
@@ -80,8 +80,7 @@ export async function runJob(
         () => false,
       )
     let hasEnded = await isGone()
-    for (; !hasEnded && !stopping.aborted; hasEnded = await isGone())
-      await pauseBy(timers, RETRY_MS, stopping)
+    for (; !hasEnded && !stopping.aborted; hasEnded = await isGone()) await pauseBy(timers, LOOK_MS, stopping)
     if (withdraw) withdraw()
     if (lease !== null && hasEnded) fence.release(lease)
   }
@@ -121,28 +120,21 @@ async function runToEnd(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<RunEnd> {
-  const { engine, timers } = context.with
+  const {
+    containers,
+    with: { timers },
+  } = context
   await context.start(container, signal)
-  const exit = engine.use(
-    signal,
-    (client, abortSignal) => client.getContainer(container.id).wait({ abortSignal }),
-    Infinity,
-  )
-  if (
-    await within(
-      timers,
-      timeoutMs,
-      exit.then(() => false),
-      () => true,
-    )
-  ) {
-    await context.containers.stop(container, null, signal)
-    return { exitCode: null, text: `it was stopped at its time limit of ${lasting(timeoutMs)}` }
+  // Unlike a request that waits for the exit, looking outlasts a slow or restarting engine.
+  for (const endMs = timers.now() + timeoutMs; ; await pauseBy(timers, LOOK_MS, signal)) {
+    const now = await containers.inspect(container.id, signal).catch(() => undefined)
+    // Many programs exit with 0 when they are told to stop, although their work is not done.
+    signal.throwIfAborted()
+    if (now === null) return { exitCode: null, text: 'its container was removed' }
+    if (now?.isUp === false)
+      return { exitCode: now.exitCode, text: now.exitCode === 0 ? '' : `it ${endOf(now)}` }
+    if (timers.now() >= endMs) break
   }
-  const ended = await context.containers.inspect(container.id, signal)
-  // Many programs exit with 0 when they are told to stop, although their work is not done.
-  signal.throwIfAborted()
-  if (ended === null || ended.isUp)
-    throw new ProjectError('PRJ_FAILED', 'its result is unknown, because the engine has not told it')
-  return { exitCode: ended.exitCode, text: ended.exitCode === 0 ? '' : `it ${endOf(ended)}` }
+  await containers.stop(container, null, signal)
+  return { exitCode: null, text: `it was stopped at its time limit of ${lasting(timeoutMs)}` }
 }
