@@ -17,7 +17,7 @@ import type { DomainWish } from './wish.ts'
 const LISTED_MAX = 12
 
 /**
- * Decides where a domain leads, or returns the refusal. A domain never moves to another service by itself, because that could make
+ * Decides where a domain leads, or returns the refusal. A domain never moves to another port by itself, because that could make
  * an internal one public.
  * @param before its route in the version before
  * @param services those that keep running
@@ -70,11 +70,13 @@ function targetOf(
   // A user who deletes the entry of `ports` has not moved the program to another port.
   const stays =
     kept?.isPortChosen && (candidates.length === 0 || among.some((each) => mentions(each, kept.port)))
+  const listed = abridged(candidates.map(portText), LISTED_MAX)
+  if (kept?.isPortChosen && !stays)
+    return refusal(`"${name}" leads to ${portText(kept)}, but the files now have ${listed}`)
   const [first, ...others] = stays ? [kept] : candidates
   if (first === undefined)
     return refusal(`the files show no ${named === undefined ? 'web port' : `port ${named}`} for "${name}"`)
-  if (others.length > 0)
-    return refusal(`"${name}" could lead to several ports: ${abridged(candidates.map(portText), LISTED_MAX)}`)
+  if (others.length > 0) return refusal(`"${name}" could lead to several ports: ${listed}`)
   return {
     name,
     service: first.service,

@@ -17,7 +17,7 @@ export interface ServicePort {
 export interface DomainRoute extends ServicePort {
   /** In lower case and ASCII. */
   readonly name: string
-  /** The user has not named the port, so the route follows if the service gets another web port. */
+  /** The user has not named the port, so a deploy asks again if the files replace it with another. */
   readonly isPortChosen?: true
   /** The load balancer of the service's own labels, which the route shares; "" if the labels only imply one. */
   readonly balancer?: string

@@ -260,3 +260,12 @@ t.test('following and mounting need the right to read the source', async (t) => 
   t.same(await statuses('files infra write'), [403, 403], safety('without the right to deploy'))
   t.same(await statuses('project write, files infra read'), [404, 422])
 })
+
+t.test('later revisions keep the domains', async (t) => {
+  const { begin, take, record } = await following(t)
+  await begin({ domains: { add: ['shop.example.com=80'] } })
+  await take(release(2))
+  t.same(record().versions[1]?.shape.routing?.domains, [
+    { name: 'shop.example.com', service: 'web', port: 80 },
+  ])
+})

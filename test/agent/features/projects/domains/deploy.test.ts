@@ -120,7 +120,10 @@ t.test('domains stay in force until they are removed', async (t) => {
   t.ok((await plan(APP, adding())).changesNothing)
   t.same((await root('GET /api/v1/projects/shop')).json().domains, [{ name: NAME, service: 'web', port: 80 }])
   t.equal(verdictOf(await plan(APP, adding('b.example.com=81'))), 'web:80,web:81')
-  t.equal(verdictOf(await plan(fileOf({ web: ports('8080:3000') }))), 'web:3000')
+  t.match(
+    verdictOf(await plan(fileOf({ web: ports('8080:3000') }))),
+    /leads to web:80, but the files now have web:3000/,
+  )
   t.equal(verdictOf(await plan(fileOf({ web: {}, admin: ports('81:81') }))), 'web:80')
   t.match(
     verdictOf(await plan(fileOf({ admin: ports('81:80') }))),
