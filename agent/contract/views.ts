@@ -14,7 +14,7 @@ import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zon
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
-import type { CertificateState } from '../../providers/traefik/instance/defaults.ts'
+import type { CertificateState } from '../../providers/traefik/instance/domain-routers.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls/polls.ts'
 import type { TargetRules } from '../../providers/traefik/targets/allowed.ts'
 import type { Additions } from '../../providers/traefik/view/additions.ts'

@@ -2,13 +2,13 @@ import { REQUIRES } from '../../discovery/catalog/requirements.ts'
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
 import { compareText } from '../../runtime/text.ts'
 import type { RenderedDocument } from './document/render.ts'
-import { OWN_RESOLVER } from './document/resolvers.ts'
 import { ADDITIONS } from './document/retries.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { isPlacementLabel } from './instance/placement.ts'
 import { messageWithoutInstance, type TraefikProblem } from './problem.ts'
 import { isObject, type JsonObject, objectAt } from './syntax/json.ts'
 import { isConfigLabel } from './syntax/labels.ts'
+import { OWN_RESOLVER } from './targets/own-objects.ts'
 
 /** The effect of one label. */
 interface ExplainedLabel {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { coveringNames } from '../../../providers/certificates/certificate.ts'
 import { isWithin, whyUnorderable } from '../../../providers/certificates/ordering/names.ts'
 import type { CertificateStore } from '../../../providers/certificates/store.ts'
-import type { CertificateState } from '../../../providers/traefik/instance/defaults.ts'
+import type { CertificateState } from '../../../providers/traefik/instance/domain-routers.ts'
 import type { Host } from '../../contract/host.ts'
 import type { CertificatesOptions } from './settings.ts'
 

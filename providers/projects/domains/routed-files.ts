@@ -3,7 +3,8 @@ import { readService } from '../../compose/service.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf } from '../../compose/values.ts'
 import type { LoadedProject, LoadedService } from '../spec/load.ts'
-import { type Routing, routeLabels, unpublishedOf } from './routing.ts'
+import { routeLabels } from './route-labels.ts'
+import { type Routing, unpublishedOf } from './routing.ts'
 import { portsIn } from './web-ports.ts'
 
 /** Returns a project as if its files had what `routedModel` changes, so that a plan checks what the hosts will run. */

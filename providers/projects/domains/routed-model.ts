@@ -1,6 +1,7 @@
 import type { Model, ModelService } from '../runner/plan/model.ts'
 import type { ProjectShape } from '../version.ts'
-import { routeLabels, unpublishedOf } from './routing.ts'
+import { routeLabels } from './route-labels.ts'
+import { unpublishedOf } from './routing.ts'
 
 /** Adds the labels of a version's domains to the model of Compose, and removes the ports that the version does not publish. */
 export function routedModel(model: Model, project: string, { routing }: ProjectShape): Model {

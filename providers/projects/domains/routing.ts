@@ -4,9 +4,6 @@
  * the same labels to its containers (`routed-model.ts`).
  */
 
-import { hash } from 'node:crypto'
-import { DOMAIN_ROUTERS } from '../../traefik/targets/own-objects.ts'
-
 /** A TCP port in the containers of a service. */
 export interface ServicePort {
   readonly service: string
@@ -35,24 +32,6 @@ export interface Routing {
 
 /** The names of the routers of one service must fit into one label. */
 export const DOMAINS_MAX = 20
-
-/** Returns the labels that route the domains of a service; none if it has no domain. */
-export function routeLabels(project: string, service: string, { domains }: Routing): Record<string, string> {
-  const prefix = `${service}-${project}`.replace(/[._]/g, '-')
-  const labels: Record<string, string> = {}
-  const routers: string[] = []
-  for (const { name, port, balancer } of domains.filter((each) => each.service === service)) {
-    // One rule with all names would be long, and Traefik would prefer it to the rule of another service for one path.
-    const router = `${prefix}-${hash('sha256', name).slice(0, 8)}`
-    routers.push(router)
-    labels[`traefik.http.routers.${router}.rule`] = `Host(\`${name}\`)`
-    if (balancer !== '') labels[`traefik.http.routers.${router}.service`] = balancer ?? `${prefix}-${port}`
-    if (balancer === undefined)
-      labels[`traefik.http.services.${prefix}-${port}.loadbalancer.server.port`] = String(port)
-  }
-  if (routers.length === 0) return {}
-  return { ...labels, 'traefik.enable': 'true', [DOMAIN_ROUTERS]: routers.join() }
-}
 
 /** Returns the container ports of a service that are no longer published. */
 export function unpublishedOf({ unpublished }: Routing, service: string): readonly number[] {

@@ -7,9 +7,7 @@ import type { Contribution } from '../instance/contribution.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { parseRule, type RouterRule } from '../rules/parse.ts'
 import { type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
-
-/** The certificate resolver that means the cluster while it orders. */
-export const OWN_RESOLVER = 'constellation'
+import { OWN_RESOLVER } from '../targets/own-objects.ts'
 
 /** A certificate that a router asks the cluster for. As in Traefik, each entry of `tls.domains` is one. */
 export interface Ordered {

@@ -10,20 +10,15 @@ import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { isOlder } from '../syntax/schema-node.ts'
 import type { TargetRules, TunnelEntrances } from '../targets/allowed.ts'
 import { DOMAIN_ROUTERS } from '../targets/own-objects.ts'
+import type { CertificateOptions } from './domain-routers.ts'
 import type { Mistake } from './mistakes.ts'
 import { placementOf } from './placement.ts'
 import { fillServers, hasPort, type Protocol, programPort } from './servers.ts'
 
 const domainRouters = onFirstUse<typeof import('./domain-routers.ts')>(import.meta, './domain-routers.ts')
 
-/** Whether the cluster has a certificate for a host name, and whether it orders one for a router that asks. */
-export interface CertificateState {
-  readonly isHeld: boolean
-  readonly isOrdered: boolean
-}
-
 /** Settings that shape the contribution of an instance. */
-export interface InstanceOptions {
+export interface InstanceOptions extends CertificateOptions {
   /** Entry points of HTTP routers that name none; empty = Traefik's default. */
   readonly entryPoints: readonly string[]
   /** The Traefik that reads the document, such as "3.4"; default the newest known. */
@@ -35,10 +30,6 @@ export interface InstanceOptions {
   readonly domain?: string | null
   /** Certificate resolver of routers with TLS that name none; null or absent = Traefik's default. */
   readonly certResolver?: string | null
-  /** The certificate resolvers that the cluster stands in for. Default none. */
-  readonly resolvers?: readonly string[]
-  /** `of` gives the same answers for as long as `revision` is the same. */
-  readonly certificates?: { readonly revision: number; readonly of: (name: string) => CertificateState }
   /** Whether Traefik tries another server if it cannot connect, where labels say nothing else. Default false. */
   readonly retries?: boolean
   /** Where labels may send Traefik. Without it, as for a check of files on their own, only loopback is reported. */
@@ -73,7 +64,9 @@ export function complete(config: JsonObject, work: InstanceContext): void {
     completeServices(protocol, section, name, work)
     completeRouters(protocol, section, name, work)
     const ofDomains = protocol === 'http' && work.labels.get(DOMAIN_ROUTERS)
-    if (ofDomains) domainRouters().addHttps(section, ofDomains.split(','), work)
+    if (!ofDomains) continue
+    const sound = ofDomains.split(',').filter((router) => !isSpoilt(`http.routers.${router}`, work))
+    domainRouters().addHttps(section, sound, work.options)
   }
 }
 

@@ -1,24 +1,33 @@
-import { OWN_RESOLVER } from '../document/resolvers.ts'
 import { scopeOf } from '../rules/scope.ts'
 import { childObject, type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
-import type { InstanceContext } from './defaults.ts'
+import { OWN_RESOLVER } from '../targets/own-objects.ts'
+
+/** Whether the cluster has a certificate for a host name, and whether it orders one for a router that asks. */
+export interface CertificateState {
+  readonly isHeld: boolean
+  readonly isOrdered: boolean
+}
+
+/** What the document knows about the certificates of the cluster. */
+export interface CertificateOptions {
+  /** The certificate resolvers that the cluster stands in for. Default none. */
+  readonly resolvers?: readonly string[]
+  /** `of` gives the same answers for as long as `revision` is the same. */
+  readonly certificates?: { readonly revision: number; readonly of: (name: string) => CertificateState }
+}
 
 /**
  * Gives the routers of `deploy --domain` the HTTPS that the cluster can offer now, so that they follow certificates without a deploy.
  * Plain HTTP is redirected only once there is a certificate, because visitors would get a warning before that.
  * @param section the completed section `http` of an instance, which is changed
  */
-export function addHttps(
-  section: JsonObject,
-  names: readonly string[],
-  { options, mistakes }: InstanceContext,
-): void {
+export function addHttps(section: JsonObject, names: readonly string[], options: CertificateOptions): void {
   const routers = childObject(section, 'routers')
   for (const name of names) {
     const { tls, ...router } = objectAt(routers, name)
     const rule = String(router.rule)
     const [host] = scopeOf(rule).hosts ?? []
-    if (host === undefined || mistakes.some(({ spoils }) => spoils === `http.routers.${name}`)) continue
+    if (host === undefined) continue
     const { isHeld, isOrdered } = options.certificates?.of(host) ?? {}
     if (!isHeld && !isOrdered && tls === undefined) continue
     const secure = objectOf({ ...(isOrdered && { certResolver: OWN_RESOLVER }), ...objectAt(tls) })

@@ -9,6 +9,9 @@ export const UI_NAME = 'constellation.ui'
 /** Name of the objects that lead to the answers for a certificate authority. */
 export const CHALLENGE_NAME = 'constellation.challenge'
 
+/** The certificate resolver that means the cluster while it orders. */
+export const OWN_RESOLVER = 'constellation'
+
 /** The label that lists the routers of `deploy --domain`, which get HTTPS as far as the cluster has certificates. */
 export const DOMAIN_ROUTERS = 'constellation.domain-routers'
 

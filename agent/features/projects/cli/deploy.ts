@@ -13,7 +13,7 @@ import { section } from '../../../cli/table.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/deploy/answers.ts'
 import { call, pathOf } from './calls.ts'
-import { askToUnpublish, checkDomains } from './domains/options.ts'
+import { askToUnpublish, checkDomains, type DomainOptions } from './domains/options.ts'
 import { goalAfter, type WatchGoal } from './goals.ts'
 import { groupIn } from './groups.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
@@ -21,7 +21,7 @@ import { thenStandby } from './standby-goal.ts'
 import type { ByService } from './values.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
-export interface DeployOptions extends ProjectWatchOptions {
+export interface DeployOptions extends DomainOptions, ProjectWatchOptions {
   /** The name of a source. */
   readonly from?: string
   readonly file?: readonly string[]
@@ -29,9 +29,6 @@ export interface DeployOptions extends ProjectWatchOptions {
   readonly name?: string
   readonly on?: ByService<HostSelector>
   readonly copies?: ByService<Placement['copies']>
-  readonly domain?: string[]
-  readonly removeDomain?: string[]
-  readonly unpublish?: boolean
   readonly ungroup?: boolean
   readonly cpu?: number
   readonly once?: boolean

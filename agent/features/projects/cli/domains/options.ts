@@ -3,7 +3,13 @@ import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { Dialogue } from '../../../../cli/setup/dialogue.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
-import type { DeployOptions } from '../deploy.ts'
+
+/** The flags of `deploy` about domains. */
+export interface DomainOptions {
+  readonly domain?: string[]
+  readonly removeDomain?: string[]
+  readonly unpublish?: boolean
+}
 
 /**
  * Asks a person who adds a domain whether to stop publishing its port. Returns false if there is nothing to ask, or nobody.
@@ -12,7 +18,7 @@ import type { DeployOptions } from '../deploy.ts'
 export async function askToUnpublish(
   io: CliIo,
   { unpublishable, refusals }: DeployPlan,
-  { domain, dryRun, json }: DeployOptions,
+  { domain, dryRun, json }: DomainOptions & { readonly dryRun?: boolean; readonly json?: boolean },
 ): Promise<boolean> {
   if (!unpublishable || refusals.length > 0 || !domain || dryRun || json) return false
   using dialogue = Dialogue.on(io)
@@ -27,7 +33,7 @@ export async function askToUnpublish(
 }
 
 /** Refuses a text that is no domain before anything is built or sent. @throws CliError `CLI_USAGE` */
-export function checkDomains({ domain = [], removeDomain = [] }: DeployOptions): void {
+export function checkDomains({ domain = [], removeDomain = [] }: DomainOptions): void {
   for (const text of [...domain, ...removeDomain.filter((each) => each !== 'all')]) {
     const wish = parseDomain(text)
     if (typeof wish === 'string') throw new CliError('CLI_USAGE', `the domain "${text}" is wrong; ${wish}`)
