@@ -34,7 +34,7 @@ export async function jobs(t: Test, bench: Bench, engine: RealEngine): Promise<v
   t.same([bench.claims.size, bench.steps.at(-1)], [0, 'release'])
 
   const slow = run('slow', 3_000)
-  await until(count, { within: 60_000 })
+  await until(async () => (await count()) > 0, { within: 60_000 })
   t.equal(await bench.copy.whileStopped(count, NEVER), 0, 'a backup waits for the run')
   t.match(
     await slow,
@@ -44,7 +44,7 @@ export async function jobs(t: Test, bench: Bench, engine: RealEngine): Promise<v
 
   bench.steps.length = 0
   const fenced = run('slow')
-  await until(count, { within: 60_000 })
+  await until(async () => (await count()) > 0, { within: 60_000 })
   bench.lease('must-stop')
   await until(() => bench.steps.includes('release'), { within: 60_000 })
   t.equal(await count(), 0, safety('a run has ended before the release'))
