@@ -99,6 +99,12 @@ export class HostImages implements Images {
     for (const host of here === null ? await this.#sourcesOf(wanted, platform, signal) : [])
       if (here === null) await attempt(host.name, () => this.#copy(host, wanted, tell, signal))
     if (here === null) throw new ProjectError('PRJ_FAILED', notFetched(name, image, failures))
+    // Such an image would run, but the engine also hides its VOLUMEs, whose data would then be lost.
+    if (here.platform === '/')
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `Docker on ${node} cannot inspect the image "${name}", as happens if its containerd store has the same layers from "docker load": upgrade Docker there, or choose other hosts with --on`,
+      )
     checkPlatform([here.platform])
   }
 
