@@ -78,7 +78,8 @@ export const AUTO_UPDATES: readonly Scene<ProjectSite>[] = [
     what: 'with a standby, that command restores the snapshot',
     async play(site) {
       await publish(site, 'mended')
-      await site.command('deploy ./notes --on any --standby-on n3')
+      // n3 has loaded the layers of this image, so its containerd store cannot inspect it: https://github.com/moby/moby/issues/51566
+      await site.command('deploy ./notes --on any --standby-on n1')
       await update(site, 'migrating-again', 7, 'failed')
       await recover(site, 'mended')
       site.options.tell(await site.command('projects history notes'))

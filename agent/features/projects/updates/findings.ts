@@ -58,7 +58,7 @@ function failedUpdate(groups: ProjectGroups, cluster: Cluster): readonly Finding
     state === 'degraded' ||
     (state !== 'running' && groups.some(({ setbacks }) => setbacks))
   const commands = restoreCommands(groups, attempt).map((words) => `\`sudo constellation projects ${words}\``)
-  const restore = ` If the new image has changed the data, deploy an image that can read them, which loses nothing. Or run ${commands.join(' and ')}: the project then lacks all writes since shortly before the update of ${new Date(attempt.atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC, and the replaced data are kept.`
+  const restore = ` If the new image has changed the data, deploy an image that can read them, which loses nothing. Or run ${commands.join(' and ')}: the project then lacks all writes since shortly before the update of ${new Date(attempt.atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC, and the replaced data are kept.${attempt.backups?.length ? ' That backup may expire after a day.' : ''}`
   return [
     finding('project-update-failed', {
       node: null,

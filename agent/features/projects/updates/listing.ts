@@ -1,6 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { NEVER_CHECKED, registryLimits } from '../../../../providers/projects/updates/checks.ts'
@@ -18,7 +17,6 @@ import {
 } from '../../../../providers/projects/updates/images.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import { projectAt } from '../api/project-routes.ts'
 import { refresh } from '../deploy/records.ts'
 import type { AutoUpdateDetail, OutdatedList } from './answers.ts'
 
@@ -26,7 +24,7 @@ type ListedImage = OutdatedList['projects'][number]['images'][number]
 
 const FIXED = { state: 'fixed', latest: null, checkedAt: null, problem: null, isRequested: false } as const
 
-/** Lists the images of one project or of all. @throws ProjectError `PRJ_NOT_FOUND` */
+/** Lists the images of one project or of all. */
 export function outdatedList(
   context: ProjectsContext,
   only: string | undefined,
@@ -111,8 +109,7 @@ function progressOf({ store, imageCheck }: ProjectsContext, groups: ProjectGroup
 }
 
 function chosen(context: ProjectsContext, only: string | undefined): readonly ProjectGroups[] {
-  const name = only === undefined ? null : projectOf(projectAt(context, only))
   return watchedProjects(context.store.projects.values.values()).filter(
-    ([main]) => main.name === (name ?? main.name),
+    ([main]) => main.name === (only ?? main.name),
   )
 }

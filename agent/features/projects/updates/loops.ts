@@ -1,7 +1,7 @@
-import { askDockerHub } from '../../../../providers/projects/updates/docker-hub.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
 import type { HeldLease } from '../../../../consensus/leases/while-held.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import { askDockerHub } from '../../../../providers/projects/updates/docker-hub.ts'
 import { fixedDelayLoop, Loop } from '../../../../runtime/loop.ts'
 import { wait } from '../../../../runtime/wait.ts'
 import type { Host } from '../../../contract/host.ts'

@@ -1,9 +1,11 @@
+import type { FastifyRequest } from 'fastify'
 import type { Host } from '../../../contract/host.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import { projectAt } from '../api/project-routes.ts'
 import { answering } from '../api/requests.ts'
 import { isCurrent } from '../deploy/records.ts'
 import type { ProjectsOptions } from '../settings.ts'
@@ -26,6 +28,10 @@ export function setUpUpdates(host: Host<ProjectsOptions>, context: ProjectsConte
 
 /** Adds the routes of `projects outdated`. */
 export function addUpdateRoutes(routes: Routes, context: ProjectsContext): void {
+  const projectIn = (request: FastifyRequest, mayBeStale = false): string | undefined => {
+    const name = firstParam(request.query, 'project')
+    return name === undefined ? undefined : (projectAt(context, name, mayBeStale).partOf ?? name)
+  }
   const common = { url: '/api/v1/outdated', query: query({ project: 'Only this project' }) }
   const responses = { 200: { description: 'OK', json: OutdatedList }, 404: 'There is no such project' }
   routes.add({
@@ -36,11 +42,7 @@ export function addUpdateRoutes(routes: Routes, context: ProjectsContext): void 
     responses,
     answer: answering(async (request, reply) => {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
-      return (await import('./listing.ts')).outdatedList(
-        context,
-        firstParam(request.query, 'project'),
-        mayBeStale,
-      )
+      return (await import('./listing.ts')).outdatedList(context, projectIn(request, mayBeStale), mayBeStale)
     }),
   })
   routes.add({
@@ -50,11 +52,7 @@ export function addUpdateRoutes(routes: Routes, context: ProjectsContext): void 
     summary: 'Have the tags of projects checked now. It answers before the registries do.',
     responses: { ...responses, 422: 'A node is too old for that' },
     answer: answering(async (request, reply) =>
-      (await import('./listing.ts')).requestChecks(
-        context,
-        firstParam(request.query, 'project'),
-        operationCall(reply),
-      ),
+      (await import('./listing.ts')).requestChecks(context, projectIn(request), operationCall(reply)),
     ),
   })
 }

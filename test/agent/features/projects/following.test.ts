@@ -4,6 +4,7 @@ import type { ProjectFollowRequest } from '../../../../agent/features/projects/a
 import { projectFindings } from '../../../../agent/features/projects/findings/project-findings.ts'
 import { attempt } from '../../../../agent/features/projects/following/attempt.ts'
 import { endAbortedRollout } from '../../../../providers/projects/schedule/rollout.ts'
+import { withNewerImages } from '../../../../providers/projects/updates/decisions.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import type { Tree } from '../../../providers/projects/spec/sources.ts'
 import { safety } from '../../../safety.ts'
@@ -75,6 +76,18 @@ t.test('each revision is deployed once, the newest after a rollout, and none wit
   t.same(causes(), ['c1', 'c2', 'c4'], safety('one version for a revision'))
   t.match(await standing(), { state: 'current', text: 'commit c5 is deployed' })
   t.equal(record().placement.copies.min, 2)
+})
+
+t.test('a revision still counts as deployed after an automatic update', async (t) => {
+  const { begin, change, finish, record, context, standing, take } = await following(t)
+  await begin({ autoUpdate: '03:00-04:00' })
+  await take(release(2))
+  await finish()
+  await change(
+    withNewerImages([record()], { nginx: { reference: 'newer', platforms: [] } }, context.clusterOf())[0],
+  )
+  await finish()
+  t.match([record().current, await standing()], [3, { state: 'current' }])
 })
 
 t.test('a holder that has lost the lease deploys nothing', async (t) => {
