@@ -78,6 +78,8 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/projects/*/backups/policy',
     'POST /api/v1/projects/*/backups/runs',
     'POST /api/v1/projects/*/backups/restore',
+    'GET /api/v1/projects/*/jobs',
+    'POST /api/v1/projects/*/jobs/*/runs',
     'GET /api/v1/backups',
     'GET /api/v1/outdated',
     'POST /api/v1/outdated',

@@ -62,6 +62,8 @@ export async function restoreBackup(
   const { shape: saved } = chosen.manifest.version
   const hasDomains = saved.routing !== undefined && order.as === undefined
   if (hasDomains && !order.dryRun) await context.levels.require(LEVEL.domains, call)
+  if (saved.services.some(({ schedule }) => schedule) && !order.dryRun)
+    await context.levels.require(LEVEL.schedules, call)
   const decide = (): WriteDecision<BegunRestore> => {
     if (hasDomains && !isOneCopy)
       refuseIf(takenDomains(newName, saved, store.projects.values.values())[0] ?? null)
