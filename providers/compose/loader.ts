@@ -110,6 +110,8 @@ export class Loader {
       const items = itemsOf(list).map((item) => ({ ...item, scope }))
       entries.set(key, { kind: 'list', where: list.where, ...(list.tag && { tag: list.tag }), items })
     }
+    const build = entries.get('build')
+    if (build !== undefined) entries.set('build', longBuild(build, scope))
     const own: Tree = { ...found, scope, entries }
     const extending = found.entries.get('extends')
     if (extending === undefined) return own
@@ -172,4 +174,13 @@ function pathsBelow(folder: string, paths: Tree): Tree {
     }),
   )
   return { kind: 'list', where: paths.where, ...(paths.tag === undefined ? {} : { tag: paths.tag }), items }
+}
+
+/** Writes `build: PATH` as a mapping, so that another file can add to it. The context stays relative to the file that names it. */
+function longBuild(build: Tree, scope: ComposeScope): Tree {
+  if (build.kind !== 'map' && scalarText(build) === '') return build
+  const entries = new Map<string, Tree>(build.kind === 'map' ? build.entries : [['context', build]])
+  const context = entries.get('context')
+  if (context !== undefined) entries.set('context', { ...context, scope })
+  return { kind: 'map', where: build.where, ...(build.tag && { tag: build.tag }), scope, entries }
 }

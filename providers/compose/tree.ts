@@ -8,7 +8,7 @@ import { tightenYaml } from './loose-yaml.ts'
 export type Tree = {
   readonly where: string
   readonly tag?: '!reset' | '!override'
-  /** Only services, secrets and configs have one, and the items of `volumes` and `env_file`. */
+  /** Only services, builds and their contexts, secrets and configs have one, and the items of `volumes` and `env_file`. */
   readonly scope?: ComposeScope
 } & (
   | {

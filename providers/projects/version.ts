@@ -128,6 +128,24 @@ export interface PinnedImage {
   readonly platforms: readonly string[]
   /** For an image that no registry has: the node that had it first. */
   readonly origin?: string
+  /** For an image of `deploy --build`. */
+  readonly build?: ImageBuild
+}
+
+/** What an image was built from, and what came of it. */
+export interface ImageBuild {
+  /** A hash, in hex, of its context, Dockerfile and arguments. */
+  readonly source: string
+  /** By platform. */
+  readonly results: Readonly<Record<string, BuildResult>>
+}
+
+/** A built image of one platform. */
+export interface BuildResult {
+  /** As in `LocalImage`. Null in the plan of an image that is still to be built. */
+  readonly content: string | null
+  /** The hosts that keep it even if they do not run it. The first has built it, or got it from the caller. */
+  readonly hosts: readonly string[]
 }
 
 /** One state of a project's files, images and secrets. It never changes. */

@@ -20,6 +20,8 @@ export const LEVEL = {
   updates: 6,
   /** It knows the domains of projects. An older host would start their containers without routes, and publish their ports. */
   domains: 6,
+  /** It knows built images. An older node would look their names up in a registry at the next deploy. */
+  builds: 6,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

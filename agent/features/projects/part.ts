@@ -47,6 +47,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
     pin: images.pin,
     imageCheck: () => host.options().imageCheck,
     volumesOf: images.volumesOf,
+    platformsOf: images.platformsOf,
     survey: data.survey,
     pools: data.pools,
     ownCopyOf: (name) => runner?.copyOf(name),

@@ -1,20 +1,24 @@
-import type { Duplex } from 'node:stream'
+import { type Duplex, Readable } from 'node:stream'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { MeshSockets } from '../../../discovery/mesh/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable, pause } from '../../../runtime/wait.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
 import { ProjectError } from '../errors.ts'
 import type { Images } from '../runner/collaborators.ts'
 import type { PinnedImage, RegistryLogin, Version } from '../version.ts'
 import type { EngineImages } from './engine-images.ts'
+import { type LocalImage, textsOf } from './local-image.ts'
 import { parseName, repositoryOf } from './names.ts'
 import { downloads, meter, StallTimeout } from './progress.ts'
 import { askHoldings, type ImageHost } from './questions.ts'
 import { reasonOf } from './registry-answer.ts'
 import type { Tags, WantedImage } from './tags.ts'
-import { type PackedImage, PURPOSE, receive, send } from './transfer.ts'
+import { type PackedImage, PURPOSE, type Receiver, receive, send } from './transfer.ts'
+
+const layersModule = onFirstUse<typeof import('./layers.ts')>(import.meta, './layers.ts')
 
 interface HostImagesCollaborators {
   readonly node: string
@@ -35,6 +39,8 @@ const PULL_STALL_MS = 120_000
 const SENDS_MAX = 2
 const SEND_TURN_MS = 200
 const SOURCES_MAX = 4
+const LAYERS_QUESTION = 'project-image-layers'
+const LAYERS_MS = 15_000
 
 /** Gets the images of versions onto this host, and gives them to other hosts. */
 export class HostImages implements Images {
@@ -44,10 +50,14 @@ export class HostImages implements Images {
   constructor(collaborators: HostImagesCollaborators) {
     this.#with = collaborators
     collaborators.sockets.accept(PURPOSE, (_from, socket) => this.#serve(socket))
+    collaborators.reports.offer(
+      LAYERS_QUESTION,
+      async (tag, _from, signal) => (await this.#offered(String(tag), signal)).layers,
+    )
   }
 
   async fetch(
-    version: Version,
+    version: Pick<Version, 'images'>,
     logins: readonly RegistryLogin[],
     tell: Tell,
     signal: AbortSignal,
@@ -58,6 +68,21 @@ export class HostImages implements Images {
         tags.exclusively(image.reference, () => this.#fetch({ name, image }, logins, tell, signal)),
         signal,
       )
+  }
+
+  /** Fetches the built images that this host is to keep, so that they outlive the host that made them. False if one is still missing. */
+  async keepBuilt(signal: AbortSignal): Promise<boolean> {
+    const { tags, node } = this.#with
+    let hasAll = true
+    // The runner takes the same order, so layers that two images share are not fetched twice at once.
+    for (const { name, image } of tags.all().values()) {
+      if (!Object.values(image.build?.results ?? {}).some(({ hosts }) => hosts.includes(node))) continue
+      await this.fetch({ images: { [name]: image } }, [], () => {}, signal).catch(() => {
+        signal.throwIfAborted()
+        hasAll = false
+      })
+    }
+    return hasAll
   }
 
   async #fetch(
@@ -76,6 +101,8 @@ export class HostImages implements Images {
     }
     checkPlatform(image.platforms)
     let here = await tags.hold(wanted, signal)
+    // A backup has a built image only for the platform of the host that made the backup.
+    if (image.build !== undefined && here?.platform !== platform) here = null
     const failures: string[] = []
     const attempt = async (source: string, get: () => Promise<void>): Promise<void> => {
       try {
@@ -139,47 +166,78 @@ export class HostImages implements Images {
       .map(({ node }) => ({ node, order: Math.random() }))
       .sort((a, b) => a.order - b.order)
       .slice(0, SOURCES_MAX)
-    const names = new Set([...holders.map(({ node }) => node), image.origin])
+    const origin = image.build?.results[platform]?.hosts[0] ?? image.origin
+    const names = new Set([...holders.map(({ node }) => node), origin])
     return [...names].flatMap((node) => others.filter(({ name }) => name === node))
   }
 
   async #copy(host: ImageHost, { name, image }: WantedImage, tell: Tell, signal: AbortSignal): Promise<void> {
-    const { engine, sockets, timers } = this.#with
+    const { engine, reports, sockets, timers } = this.#with
     const show = meter(`copying "${name}" from ${host.name}`, tell, timers)
-    const { socket } = await sockets.open(host.id, PURPOSE, signal)
-    await receive(
-      socket,
-      image.reference,
-      { load: (file, until) => engine.load(file, until), show },
-      timers,
-      signal,
-    )
+    const ask = async (request: string, load: Receiver['load']): Promise<void> => {
+      const { socket } = await sockets.open(host.id, PURPOSE, signal)
+      await receive(socket, request, { load, show }, timers, signal)
+    }
+    // An image of a registry is copied as it is, since it may have several platforms.
+    if (image.digest === undefined)
+      try {
+        const { sharedLayers, loadLayers } = layersModule()
+        const layers = await reports.ask(host.id, LAYERS_QUESTION, image.reference, {
+          timeoutMs: LAYERS_MS,
+          signal,
+        })
+        const shared = await sharedLayers(engine, name, textsOf(layers), signal)
+        if (shared.count > 0)
+          return await ask(`${image.reference} ${shared.count}`, (file, until) =>
+            loadLayers(engine, file, shared, until),
+          )
+      } catch {
+        // An older host does not tell the layers, and an engine may not take a part. The whole image may still do.
+        signal.throwIfAborted()
+      }
+    await ask(image.reference, (file, until) => engine.load(file, until))
   }
 
   #serve(socket: Duplex): void {
-    void send(socket, (tag, signal) => this.#pack(tag, signal), this.#with.timers)
+    void send(socket, (request, signal) => this.#pack(request, signal), this.#with.timers)
   }
 
-  /** Holds a turn until the signal aborts, which it does when the socket closes. */
-  async #pack(tag: string, signal: AbortSignal): Promise<PackedImage> {
-    const { engine, tags } = this.#with
+  async #offered(tag: string, signal: AbortSignal): Promise<LocalImage> {
+    const { tags } = this.#with
     const wanted = await tags.named(tag, signal)
     if (wanted === null) throw new Error('no project has that image')
     const image = await tags.hold(wanted, signal)
     if (image === null) throw new Error('it no longer has the image')
+    return image
+  }
+
+  /** Holds a turn until the signal aborts, which it does when the socket closes. */
+  async #pack(request: string, signal: AbortSignal): Promise<PackedImage> {
+    const [tag = '', count] = request.split(' ')
+    const { layers, bytes } = await this.#offered(tag, signal)
     while (this.#sends >= SENDS_MAX && !signal.aborted) await pause(SEND_TURN_MS, signal)
     signal.throwIfAborted()
     this.#sends += 1
     signal.addEventListener('abort', () => void this.#sends--, { once: true })
-    return { file: await engine.save(tag, signal), bytes: image.bytes }
+    const save = (): Promise<Readable> => this.#with.engine.save(tag, signal)
+    if (count === undefined) return { file: await save(), bytes }
+    const file = Readable.from(layersModule().packLayers({ layers, save }, Number(count), tag), {
+      objectMode: false,
+    })
+    // The export fails with the signal, perhaps when nobody reads it any more.
+    return { file: file.on('error', () => {}), bytes }
   }
 }
 
-function notFetched(name: string, { digest, origin }: PinnedImage, failures: readonly string[]): string {
+function notFetched(
+  name: string,
+  { digest, origin, build }: PinnedImage,
+  failures: readonly string[],
+): string {
   const why = failures.length === 0 ? 'no host that answers has it' : failures.join('; ')
   const remedy =
     digest === undefined
-      ? `Bring ${origin} back, restore a backup, or build the image on another host and deploy there`
+      ? `Bring ${origin} back, restore a backup, or ${build ? 'deploy with --build' : 'build the image on another host and deploy there'}`
       : 'If the login has expired, run "docker login" and deploy again'
   return `cannot get the image "${name}" (${why}). ${remedy}`
 }

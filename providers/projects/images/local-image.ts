@@ -13,6 +13,10 @@ export interface LocalImage {
   readonly createdMs: number
   /** Before it is unpacked or compressed; roughly. */
   readonly bytes: number
+  /** The digests of its unpacked layers, the lowest first. */
+  readonly layers: readonly string[]
+  /** Whether the engine uses the containerd image store. */
+  readonly isInContainerd: boolean
   /** The paths that it declares as `VOLUME`. */
   readonly volumes: readonly string[]
   /** Its names of the form `NAME:TAG`. */
@@ -51,12 +55,15 @@ export function readImage(answer: unknown): LocalImage {
   const [pulls, builds] = [objectsOf(fieldsOf(Identity).Pull), objectsOf(fieldsOf(Identity).Build)]
   // The containerd store lists the name of a pull by digest among the tags.
   const byDigest = names.filter((name) => name.includes('@'))
+  const layers = textsOf(fieldsOf(RootFS).Layers)
   return {
     id: String(Id),
-    content: hash('sha256', JSON.stringify([platform, textsOf(fieldsOf(RootFS).Layers), config])),
+    content: hash('sha256', JSON.stringify([platform, layers, config])),
     platform,
     createdMs: Math.max(0, Date.parse(String(Created)) || 0),
     bytes: Number(Size) || 0,
+    layers,
+    isInContainerd: isContainerd,
     volumes: Object.keys(fieldsOf(fieldsOf(Config).Volumes)),
     tags: names.filter((name) => !byDigest.includes(name)),
     digests,

@@ -55,6 +55,17 @@ export async function loginsFor(images: readonly string[], env: Environment): Pr
   return { logins, warnings }
 }
 
+/** The text of a config.json with these logins. */
+export function dockerConfigOf(logins: readonly RegistryLogin[]): string {
+  const auths = logins.map(({ registry, username, password }) => [
+    registry === DOCKER_HUB ? HUB_KEY : registry,
+    username === IDENTITY_TOKEN
+      ? { identitytoken: password }
+      : { auth: Buffer.from(`${username}:${password}`).toString('base64') },
+  ])
+  return JSON.stringify({ auths: Object.fromEntries(auths) })
+}
+
 async function accountsOf(env: Environment): Promise<readonly Account[]> {
   const own = { folder: env.DOCKER_CONFIG || join(env.HOME || homedir(), '.docker'), helpers: { env } }
   const { SUDO_USER: user } = env

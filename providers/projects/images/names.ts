@@ -1,3 +1,5 @@
+import type { PinnedImage } from '../version.ts'
+
 /** The parts of the name of an image. */
 export interface ImageName {
   /** Such as `ghcr.io`; `docker.io` if the name has none. */
@@ -55,4 +57,14 @@ export function repositoryOf({ registry, path }: ImageName): string {
 export function ourTag({ path, tag }: ImageName, hash: string): string {
   const label = tag === null ? '' : `${tag.slice(0, TAG_CHARS_KEPT)}-`
   return `${OURS}${path.split('/').at(-1)}:${label}${hash.replace('sha256:', '').slice(0, HASH_CHARS)}`
+}
+
+/** The tag of a built image until a version names it. @param content as in `LocalImage` */
+export function builtTag(content: string): string {
+  return `${OURS}builds/new:${content.slice(0, HASH_CHARS)}`
+}
+
+/** The `builtTag` of each platform of an image; none unless it is built. */
+export function builtTagsOf({ build }: PinnedImage): readonly string[] {
+  return Object.values(build?.results ?? {}).flatMap(({ content }) => (content ? builtTag(content) : []))
 }

@@ -4,7 +4,7 @@ import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
 import type { PinnedImage, RegistryLogin } from '../version.ts'
 import type { ImageChoice, ImageEvidence } from './choice.ts'
-import { ourTag, parseName, repositoryOf } from './names.ts'
+import { builtTagsOf, ourTag, parseName, repositoryOf } from './names.ts'
 import type { ImageHost } from './questions.ts'
 
 const questionsModule = onFirstUse<typeof import('./questions.ts')>(import.meta, './questions.ts')
@@ -114,17 +114,20 @@ export class Pinner {
     images: readonly (readonly [string, PinnedImage])[],
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, readonly string[]>> {
-    const wanted = images.flatMap(([text, { reference, digest }]) => {
+    const wanted = images.flatMap(([text, image]) => {
+      const { reference, digest } = image
+      const [built] = builtTagsOf(image)
       const name = parseName(text)
       if (name === null) return []
-      return [{ name, reference, digest, other: digest ? `${repositoryOf(name)}@${digest}` : text }]
+      const exact = digest ? `${repositoryOf(name)}@${digest}` : built
+      return [{ name, reference, exact, other: exact ?? text }]
     })
     const names = [...new Set(wanted.flatMap(({ reference, other }) => [reference, other]))].filter(parseName)
     if (names.length === 0) return new Map()
     const { of } = await questionsModule().askHoldings(this.#with.reports, this.#with.hosts(), names, signal)
     return new Map(
-      wanted.flatMap(({ name, reference, digest, other }) => {
-        const untagged = of(other).filter(({ content }) => digest || ourTag(name, content) === reference)
+      wanted.flatMap(({ name, reference, exact, other }) => {
+        const untagged = of(other).filter(({ content }) => exact || ourTag(name, content) === reference)
         const volumes = [...of(reference), ...untagged].find((held) => held.volumes !== null)?.volumes
         return volumes ? [[reference, volumes]] : []
       }),
@@ -147,6 +150,17 @@ export class Pinner {
       signal,
       (said) => said.kind !== 'unreachable' || isRateLimit(said),
     )
+  }
+
+  /** For each of our tags, the platforms of the images that hosts have under it. Never rejects. */
+  async platformsOf(
+    references: readonly string[],
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<string, readonly string[]>> {
+    const names = [...new Set(references)].filter(parseName)
+    if (names.length === 0) return new Map()
+    const { of } = await questionsModule().askHoldings(this.#with.reports, this.#with.hosts(), names, signal)
+    return new Map(names.map((name) => [name, of(name).map(({ platform }) => platform)]))
   }
 
   /** The first answer that says something about the image. One host may be cut off from a registry that others reach. */

@@ -4,7 +4,7 @@ import type { Project } from '../project.ts'
 import type { PinnedImage } from '../version.ts'
 import type { EngineImages } from './engine-images.ts'
 import type { LocalImage } from './local-image.ts'
-import { DIGEST, OURS, ourTag, parseName, repositoryOf } from './names.ts'
+import { builtTag, builtTagsOf, DIGEST, OURS, ourTag, parseName, repositoryOf } from './names.ts'
 
 /** An image that a version names. */
 export interface WantedImage {
@@ -19,6 +19,8 @@ interface TagsCollaborators {
   readonly projects: () => Iterable<Pick<Project, 'versions'>>
   /** Resolves when `projects` shows every write that has ended. */
   readonly refresh: (signal: AbortSignal) => Promise<void>
+  /** Whether a build needs a tag that no version names yet. */
+  readonly isReserved?: (tag: string) => boolean
 }
 
 /** How many of its newest images a host looks through for one whose name has moved on. */
@@ -69,6 +71,7 @@ export class Tags {
       throw new ProjectError('PRJ_FAILED', 'an image of this version is not pinned properly: deploy again')
     const tagged = await engine.inspect(reference, signal)
     if (tagged !== null) return tagged
+    if (image.build !== undefined) return this.#holdBuilt(image, signal)
     const adopt = async (candidate: string): Promise<LocalImage | null> => {
       const found = await engine.inspect(candidate, signal)
       if (found === null || (digest === undefined && ourTag(parts, found.content) !== reference)) return null
@@ -82,21 +85,39 @@ export class Tags {
     return found
   }
 
+  async #holdBuilt(image: PinnedImage, signal: AbortSignal): Promise<LocalImage | null> {
+    const { engine } = this.#with
+    for (const tag of builtTagsOf(image).filter(parseName)) {
+      const found = await engine.inspect(tag, signal)
+      if (found === null || builtTag(found.content) !== tag) continue
+      await engine.tag(found.id, image.reference, signal)
+      return found
+    }
+    return null
+  }
+
   /**
    * Tags the images that come from this host, before a new build or a prune loses them. Removes the tags that no version names,
-   * and with them images that have no other name. False if a container still uses one.
+   * and with them images that have no other name. False if a container or a build still needs one.
    * @throws DockerError, ConsensusError
    */
   async tidy(signal: AbortSignal): Promise<boolean> {
     const { engine, node, refresh } = this.#with
     const ours = (await engine.list(signal)).flatMap(({ tags }) => tags.filter((tag) => tag.startsWith(OURS)))
-    for (const [tag, wanted] of this.all())
-      if (wanted.image.origin === node && !ours.includes(tag)) await this.hold(wanted, signal)
+    const holdOwn = async (): Promise<void> => {
+      for (const [tag, wanted] of this.all()) {
+        const isOwn =
+          wanted.image.origin === node || builtTagsOf(wanted.image).some((each) => ours.includes(each))
+        if (isOwn && !ours.includes(tag) && (await this.hold(wanted, signal))) ours.push(tag)
+      }
+    }
+    await holdOwn()
     const named = this.all()
     const surplus = ours.filter((tag) => !named.has(tag) && parseName(tag) !== null)
     if (surplus.length === 0) return true
     // A node that has just started, or is cut off, does not know all versions.
     await refresh(signal)
+    await holdOwn()
     const inUse = await engine.inUse(signal)
     let isTidy = true
     for (const tag of surplus)
@@ -108,7 +129,7 @@ export class Tags {
     const { engine } = this.#with
     const image = this.all().has(tag) ? null : await engine.inspect(tag, signal)
     if (image === null) return true
-    if (!(await engine.remove(tag, signal))) return false
+    if (this.#with.isReserved?.(tag) || !(await engine.remove(tag, signal))) return false
     // The digest by which it was pulled would keep it on the disk for ever.
     if (image.tags.length === 1)
       for (const digest of image.digests.filter(parseName)) await engine.remove(digest, signal)

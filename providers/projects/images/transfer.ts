@@ -9,7 +9,8 @@ import { reasonOf } from './registry-answer.ts'
 
 /*
  * One image over one socket. The receiver sends a line with the tag. The sender answers empty lines while its engine packs the
- * image, then `{"bytes": N}` and the tar file, or `{"error": "…"}`.
+ * image, then `{"bytes": N}` and the tar file, or `{"error": "…"}`. A sender that has told the layers of the image also
+ * takes a space and a number after the tag, and then leaves out so many of them (`layers.ts`).
  */
 
 export const PURPOSE = 'project-image'

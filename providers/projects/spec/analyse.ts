@@ -5,6 +5,7 @@ import { routedFiles } from '../domains/routed-files.ts'
 import type { Routing } from '../domains/routing.ts'
 import type { ProjectShape } from '../version.ts'
 import { type BundleFiles, excessOf, flawOf, SHIP_LESS } from './bounds.ts'
+import { type BuildableImages, buildableImages } from './builds.ts'
 import { dataOf } from './data.ts'
 import { type CheckTimes, checkTimesOf } from './health.ts'
 import { checkKeys } from './keys.ts'
@@ -34,17 +35,22 @@ export interface Analysis {
   readonly creatable: readonly string[]
   /** What the health checks of the files say about time. */
   readonly checks: readonly CheckTimes[]
+  readonly buildable: BuildableImages
   readonly relations: ServiceRelations
   readonly networks: ProjectNetworks
 }
 
-type Meaning = Pick<Analysis, 'shape' | 'mounted' | 'creatable' | 'checks' | 'relations' | 'networks'>
+type Meaning = Pick<
+  Analysis,
+  'shape' | 'mounted' | 'creatable' | 'checks' | 'buildable' | 'relations' | 'networks'
+>
 
 const NOTHING: Meaning = {
   shape: { services: [], data: [], secrets: [] },
   mounted: [],
   creatable: [],
   checks: [],
+  buildable: new Map(),
   networks: { external: [], ifSplit: { refusals: [], notes: [] } },
   relations: { ties: [], dependencies: [], wishes: {} },
 }
@@ -119,6 +125,7 @@ async function meaningOf(
     shape,
     mounted,
     creatable: creatablePaths(volumes),
+    buildable: buildableImages(loaded),
     checks: checkTimesOf(loaded),
     networks: networksOf(loaded),
     relations: relationsOf(loaded, others, data.items, remarks),

@@ -87,12 +87,8 @@ function checkImage({ name, image, tree, where }: LoadedService, remarks: Remark
       `"${name}" is no name of a service`,
       'use up to 100 letters, digits, ".", "_" and "-"',
     )
-  if (image === '' && build !== undefined) {
-    const remedy =
-      'give it an "image:" too, and build that first: push it, or build it on a host of the cluster'
-    remarks.refuse(build.where, `"${name}" is built, and hosts build nothing`, remedy)
-  } else if (image === '') {
-    if (fieldOf(tree, 'provider') === undefined)
+  if (image === '') {
+    if (build === undefined && fieldOf(tree, 'provider') === undefined)
       remarks.refuse(where, `"${name}" has no image`, 'add "image:"')
   } else if (parseName(image) === null) {
     remarks.refuse(
@@ -100,8 +96,6 @@ function checkImage({ name, image, tree, where }: LoadedService, remarks: Remark
       `${quoted(named)} is no name of an image`,
       'write NAME or NAME:TAG, with NAME in lower case',
     )
-  } else if (build !== undefined) {
-    remarks.note(build.where, `"${name}" is not built: its image ${quoted(named)} is used as it is`)
   }
 }
 

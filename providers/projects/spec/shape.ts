@@ -5,6 +5,7 @@ import { isBehindTraefik } from '../../docker/labels/labels.ts'
 import { DOMAIN_ROUTERS } from '../../traefik/targets/own-objects.ts'
 import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
+import { imageNameOf } from './builds.ts'
 import type { ProjectData } from './data.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { reservationOf } from './memory.ts'
@@ -44,7 +45,8 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
   return [...context.loaded.services.values()].map((service) => {
     const { name, labels } = service
     // What is no name is refused, and nobody is to look for it.
-    const image = parseName(service.image) === null ? '' : service.image
+    const named = imageNameOf(service, context.loaded)
+    const image = parseName(named) === null ? '' : named
     // A scheduled job often extends the application, and gets neither its ports nor its routes.
     const schedule = schedules.get(name)
     const ports = schedule ? [] : fixedPorts(service)

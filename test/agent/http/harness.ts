@@ -19,6 +19,7 @@ import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addOverrideRoute, CheckOverride } from '../../../agent/features/load-balancer/check-override.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addApiRoutes } from '../../../agent/features/projects/api/routes.ts'
+import { addBuildRoutes } from '../../../agent/features/projects/builds/routes.ts'
 import { addExecRoutes } from '../../../agent/features/projects/exec/routes.ts'
 import { addLogsRoute } from '../../../agent/features/projects/logs/route.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
@@ -175,6 +176,7 @@ function featuresOver(
   })
   addOrderingRoutes(routes, ordering ?? { order: async () => [], renew: async () => [] })
   addApiRoutes(routes, projects ?? projectsOver(consensus).context)
+  addBuildRoutes(routes, copyHosts?.connect ?? (() => Promise.reject(new Error('no mesh'))))
   addExecRoutes(
     routes,
     projects ?? projectsOver(consensus).context,

@@ -63,6 +63,7 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/promote',
     'POST /api/v1/projects/*/scale',
     'POST /api/v1/projects/*/move',
+    'POST /api/v1/projects/*/build',
     'POST /api/v1/projects/*/exec',
     'POST /api/v1/projects/*/run',
     'POST /api/v1/projects/*/forward',

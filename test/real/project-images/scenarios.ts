@@ -248,6 +248,28 @@ t.test('a host gives out only the images of projects', async (t) => {
   })
 })
 
+t.test('a host that has the layers gets the rest, or else the whole image', async (t) => {
+  const [name, content] = [`${REGISTRY}/layers`, randomBytes(1e6)]
+  const copy = async (is: string): Promise<void> => {
+    await n1.build(name, is, { content })
+    const version = commit(await pin(n1, name))
+    await fetch(n2, version)
+    t.equal(await n2.labelOf(version.tag), is)
+  }
+  await copy('first')
+  const load = n2.engine.load.bind(n2.engine)
+  let beforeLoad = async (): Promise<unknown> => null
+  const loads = t.capture(n2.engine, 'load', async (...args: Parameters<typeof load>) => {
+    await beforeLoad()
+    return load(...args)
+  })
+  await copy('second')
+  t.equal(loads().length, 1)
+  beforeLoad = () => n2.docker('image', 'prune', '--all', '--force')
+  await copy('third')
+  t.equal(loads().length, 2, 'the part is of no use once the layers have gone')
+})
+
 t.test('a large image passes through in little memory', async (t) => {
   const name = `${REGISTRY}/large`
   await n1.build(name, 'large', { content: randomBytes(200e6) })

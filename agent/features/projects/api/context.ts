@@ -16,7 +16,7 @@ import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
 
 /** What stands behind the routes of projects. */
-export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'volumesOf'> {
+export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'volumesOf' | 'platformsOf'> {
   /** The cluster as this node sees it now. It needs no leader. */
   clusterOf(): Cluster
   /** Asks all hosts what they have of a project. */

@@ -21,7 +21,15 @@ export function setUpApi(
   store: ProjectStore,
   parts: Pick<
     ProjectsContext,
-    'clusterOf' | 'pin' | 'imageCheck' | 'volumesOf' | 'survey' | 'pools' | 'ownCopyOf' | 'backups'
+    | 'clusterOf'
+    | 'pin'
+    | 'imageCheck'
+    | 'volumesOf'
+    | 'platformsOf'
+    | 'survey'
+    | 'pools'
+    | 'ownCopyOf'
+    | 'backups'
   >,
 ): ProjectsContext {
   const { client, secrets, keys, levels } = host

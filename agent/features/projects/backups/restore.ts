@@ -3,6 +3,7 @@ import type { CallOptions } from '../../../../consensus/client.ts'
 import { poolBytesFor } from '../../../../providers/pools/pool.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
+import { withAllImages } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { isSplit, projectOf } from '../../../../providers/projects/groups/records.ts'
@@ -64,6 +65,8 @@ export async function restoreBackup(
   if (hasDomains && !order.dryRun) await context.levels.require(LEVEL.domains, call)
   if (saved.services.some(({ schedule }) => schedule) && !order.dryRun)
     await context.levels.require(LEVEL.schedules, call)
+  const images = sources.flatMap(({ manifest }) => Object.values(withAllImages(manifest).images))
+  if (images.some(({ build }) => build) && !order.dryRun) await context.levels.require(LEVEL.builds, call)
   const decide = (): WriteDecision<BegunRestore> => {
     if (hasDomains && !isOneCopy)
       refuseIf(takenDomains(newName, saved, store.projects.values.values())[0] ?? null)

@@ -23,6 +23,7 @@ export function deployCommand(io: CliIo): Command {
     [
       'sudo constellation deploy ./shop --copies 2',
       'sudo constellation deploy ./app --domain app.example.com --unpublish',
+      'sudo constellation deploy ./shop --build',
       'sudo constellation deploy ./gitea --standby',
       'sudo constellation deploy ./miniflux --on db=n1 --copies miniflux=3',
       'sudo constellation deploy ./shop --dry-run',
@@ -44,6 +45,26 @@ export function deployCommand(io: CliIo): Command {
     )
     .option('-f, --file <file>', 'Compose file; repeat it to merge several', repeated)
     .option('--profile <profile>', 'also run the services of this profile; repeatable', repeated)
+    .addOption(
+      new Option(
+        '--build',
+        'first build the services with build:, with your Docker or else on a host',
+      ).conflicts('from'),
+    )
+    .addOption(
+      new Option('--build-on <node>', 'as --build, on this host; local for your Docker')
+        .argParser(nonEmpty)
+        .implies({ build: true })
+        .conflicts('from'),
+    )
+    .addOption(
+      new Option(
+        '--rebuild',
+        'as --build, even if nothing has changed: pull the base images, and use no cache',
+      )
+        .implies({ build: true })
+        .conflicts('from'),
+    )
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
     .option(
       '--domain <domain>',

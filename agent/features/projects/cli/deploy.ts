@@ -26,6 +26,10 @@ export interface DeployOptions extends DomainOptions, ProjectWatchOptions {
   readonly from?: string
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
+  readonly build?: boolean
+  /** The name of a host, or `local`. */
+  readonly buildOn?: string
+  readonly rebuild?: boolean
   readonly name?: string
   readonly on?: ByService<HostSelector>
   readonly copies?: ByService<Placement['copies']>
@@ -102,7 +106,7 @@ async function requestOf(
     profiles: options.profile,
     name: options.name,
   })
-  const { shape } = await analyse(bundle, name)
+  const { shape, buildable } = await analyse(bundle, name)
   const services = wishesOf(options)
   const names = shape.services.map((each) => each.name)
   const unknown = Object.keys(services ?? {}).find((each) => !names.includes(each))
@@ -115,7 +119,7 @@ async function requestOf(
     )
   }
   const { logins, warnings } = await loginsFor(
-    shape.services.map(({ image }) => image),
+    shape.services.map(({ image }) => image).filter((image) => buildable.get(image)?.isNamed !== false),
     env,
   )
   io.note(warnings.map((warning) => `warning: ${warning}`))
@@ -140,6 +144,14 @@ async function requestOf(
       healthyWithinMs: options.healthyWithin,
     }),
   }
+  if (options.build)
+    request.builds = await (await import('./builds/builds.ts')).buildImages(io, {
+      api,
+      name,
+      folder,
+      request,
+      options,
+    })
   return {
     name,
     request,

@@ -30,10 +30,11 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 }
 
 /** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
-function levelFor({ analysis, standby, groups, request }: DeployInquiry): Level {
+function levelFor({ analysis, standby, groups, request, pinned }: DeployInquiry): Level {
   if (analysis.shape.services.some(({ schedule }) => schedule)) return LEVEL.schedules
   if (request.autoUpdate) return LEVEL.updates
   if (analysis.shape.routing) return LEVEL.domains
+  if (Object.values(pinned.images).some(({ build }) => build)) return LEVEL.builds
   if (groups !== undefined || analysis.shape.split || analysis.shape.networks) return LEVEL.groups
   if (standby.isWanted || standby.on !== undefined || standby.found) return LEVEL.standby
   return analysis.shape.services.some(({ setsOwners }) => setsOwners) ? LEVEL.levels : LEVEL.features

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { isUnbuilt } from '../../../../providers/projects/builds/pins.ts'
 import { routingOf } from '../../../../providers/projects/domains/claims.ts'
 import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
@@ -13,6 +14,7 @@ import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
+import { type BuildQuestion, pinWithBuilds } from '../builds/pin.ts'
 import { analyseWithDomains } from '../domains/inquiry.ts'
 import { withClusterNetworks } from '../networks/plan.ts'
 import type { FromSource } from './from-source.ts'
@@ -39,9 +41,16 @@ export async function inquire(
   const running = current && context.store.bundle(current.bundle)
 
   const [pinned, survey] = await Promise.all([
-    pin(context, old, maySplit ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, signal),
+    pin(context, old, maySplit ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, {
+      project: name,
+      buildable: analysis.buildable,
+      followsSource: from !== null,
+      signal,
+    }),
     surveyFor(context, name, shape, request, signal),
   ])
+  if (!request.dryRun && Object.values(pinned.images).some(isUnbuilt))
+    throw badRequest('an image is still to be built; deploy again with --build')
   const images = [
     pinned.images,
     ...groupsOf(name, context.store.projects.values.values()).map(
@@ -79,10 +88,11 @@ function withIsolationOf(old: Project | undefined, analysis: Analysis): Analysis
 async function pin(
   context: ProjectsContext,
   old: Project | undefined,
-  { bundle, confirmation, placement }: DeployRequest,
+  request: DeployRequest,
   shape: ProjectShape,
-  signal: AbortSignal,
+  question: Omit<BuildQuestion, 'request' | 'nodes'>,
 ): Promise<Pinned> {
+  const { bundle, confirmation, placement } = request
   const names = [...new Set(shape.services.map(({ image }) => image).filter(Boolean))]
   if (confirmation !== undefined) {
     const { images } = confirmation
@@ -96,5 +106,8 @@ async function pin(
   const on = placement?.on ?? old?.placement.on ?? { kind: 'any' }
   const tied = old === undefined || placement?.on !== undefined ? null : modeOf(old).pinnedHosts
   const nodes = tied ?? hosts.filter((node) => isAmong(on, node)).map(({ name }) => name)
-  return context.pin(names, bundle.logins, nodes, { previous: old?.versions.at(-1)?.images, signal })
+  const options = { previous: old?.versions.at(-1)?.images, signal: question.signal }
+  return pinWithBuilds(context, names, { ...question, request, nodes }, (others) =>
+    context.pin(others, bundle.logins, nodes, options),
+  )
 }

@@ -8,13 +8,17 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import { addBuildRoutes } from '../builds/routes.ts'
+import { loopback } from '../exec/part.ts'
 
 const ownImagesModule = onFirstUse<typeof import('./own-images.ts')>(import.meta, './own-images.ts')
 
 /** `fetch` works on a node that runs projects, and the rest on every node. */
-export type ProjectImages = Images & Pick<Pinner, 'pin' | 'lookUp' | 'volumesOf'>
+export type ProjectImages = Images & Pick<Pinner, 'pin' | 'lookUp' | 'volumesOf' | 'platformsOf'>
 
-/** Pins images. A host that runs projects also fetches them, gives them to other hosts, and removes those of forgotten versions. */
+const BUILD_PURPOSE = 'project-build'
+
+/** Pins images. A host that runs projects also fetches and builds them, gives them to other hosts, and removes those of forgotten versions. */
 export function setUpImages(host: Host, store: ProjectStore): ProjectImages {
   const { node, reports, clock: timers } = host
   const hosts = (): readonly ImageHost[] =>
@@ -27,12 +31,23 @@ export function setUpImages(host: Host, store: ProjectStore): ProjectImages {
     pin: pinner.pin.bind(pinner),
     lookUp: pinner.lookUp.bind(pinner),
     volumesOf: pinner.volumesOf.bind(pinner),
+    platformsOf: pinner.platformsOf.bind(pinner),
   }
   const { containers } = host.views
-  if (containers === undefined || !optionsOf(host.config(), DOCKER_SETTINGS)?.projects)
-    return {
-      ...asking,
-      fetch: () => Promise.reject(new ProjectError('PRJ_FAILED', `${node} runs no projects`)),
-    }
-  return { ...asking, fetch: ownImagesModule().setUpOwnImages(host, store, containers.engine, hosts) }
+  const settings = optionsOf(host.config(), DOCKER_SETTINGS)
+  const own =
+    containers && settings?.projects
+      ? ownImagesModule().setUpOwnImages(host, store, containers.engine, settings.socket, hosts)
+      : null
+  if (own !== null) host.mesh.sockets.accept(BUILD_PURPOSE, (_from, socket) => own.builds.serve(socket))
+  addBuildRoutes(host.routes, async (name, signal) => {
+    if (name === node && own !== null) return loopback(own.builds.serve)
+    const peer = hosts().find((each) => each.name === name && each.isAlive)
+    if (peer === undefined) throw new Error('it is down, or runs no projects')
+    return (await host.mesh.sockets.open(peer.id, BUILD_PURPOSE, signal)).socket
+  })
+  return {
+    ...asking,
+    fetch: own?.fetch ?? (() => Promise.reject(new ProjectError('PRJ_FAILED', `${node} runs no projects`))),
+  }
 }

@@ -1,4 +1,5 @@
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
+import type { EngineAddress } from '../../../../providers/docker/engine/types.ts'
 import { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
 import { HostImages } from '../../../../providers/projects/images/host-images.ts'
 import { type ImageHost, offerAnswers } from '../../../../providers/projects/images/questions.ts'
@@ -7,38 +8,49 @@ import type { Images } from '../../../../providers/projects/runner/collaborators
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import type { Host } from '../../../contract/host.ts'
+import { type OwnBuilds, setUpOwnBuilds } from '../builds/own-builds.ts'
 
 const RETRY_MS = 60_000
 
-/** Has this host fetch images, give them to `hosts`, and remove those of forgotten versions. */
+/** Has this host fetch and build images, give them to `hosts`, and remove those of forgotten versions. */
 export function setUpOwnImages(
   host: Host,
   store: ProjectStore,
   docker: DockerEngine,
+  address: EngineAddress,
   hosts: () => readonly ImageHost[],
-): Images['fetch'] {
+): Images & { readonly builds: OwnBuilds } {
   const { node, reports, clock: timers } = host
   const engine = new EngineImages(docker)
+  const builds = setUpOwnBuilds(host, engine, address, () => tidying.wake())
   const tags = new Tags({
     node,
     engine,
     projects: () => store.projects.values.values(),
     refresh: (signal) => store.refresh({ signal }),
+    isReserved: builds.isReserved,
   })
   offerAnswers(reports, engine)
   const images = new HostImages({ node, engine, tags, hosts, reports, sockets: host.mesh.sockets, timers })
-  const tidying = tidyLoop(host, store, tags)
+  const tidying: Loop = imagesLoop(host, store, tags, (signal) => tags.tidy(signal))
+  const keeping = imagesLoop(host, store, tags, (signal) => images.keepBuilt(signal))
   host.run('the images of projects', { start: async () => tidying.start(), stop: () => tidying.stop() })
-  return images.fetch.bind(images)
+  host.run('the copies of built images', { start: async () => keeping.start(), stop: () => keeping.stop() })
+  return { fetch: images.fetch.bind(images), builds }
 }
 
-/** Looks at the engine once at the start, and when versions name other images. */
-function tidyLoop({ log, clock }: Host, store: ProjectStore, tags: Tags): Loop {
+/** Takes a step at the start, when versions name other images, and again while it answers false. */
+function imagesLoop(
+  { log, clock }: Host,
+  store: ProjectStore,
+  tags: Tags,
+  step: (signal: AbortSignal) => Promise<boolean>,
+): Loop {
   let named = ''
   return new Loop(
     { retryMs: RETRY_MS },
     {
-      step: async (signal) => ((await tags.tidy(signal)) ? Infinity : RETRY_MS),
+      step: async (signal) => ((await step(signal)) ? Infinity : RETRY_MS),
       failed: (error) => log.debug({ err: error }, 'the images of projects could not be tidied'),
       watch: (wake) => [
         store.onChange(() => {

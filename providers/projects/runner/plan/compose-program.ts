@@ -58,10 +58,15 @@ export async function findCompose(signal: AbortSignal): Promise<ComposeProgram |
   return null
 }
 
+/** The address of an engine as Docker's programs take it. */
+export function dockerHostOf(engine: EngineAddress): string {
+  const host = engine.kind === 'unix' ? '' : engine.host.includes(':') ? `[${engine.host}]` : engine.host
+  return engine.kind === 'unix' ? `unix://${engine.path}` : `tcp://${host}:${engine.port}`
+}
+
 /** Binds a Compose to an engine. */
 export function composeAt({ program, args }: ComposeProgram, engine: EngineAddress): Compose {
-  const host = engine.kind === 'unix' ? '' : engine.host.includes(':') ? `[${engine.host}]` : engine.host
-  const DOCKER_HOST = engine.kind === 'unix' ? `unix://${engine.path}` : `tcp://${host}:${engine.port}`
+  const DOCKER_HOST = dockerHostOf(engine)
   return (call, signal) =>
     run(program, { ...call, args: [...args, '--ansi', 'never', ...call.args] }, { DOCKER_HOST }, signal)
 }

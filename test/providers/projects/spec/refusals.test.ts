@@ -67,7 +67,6 @@ t.test('refusals about the whole file', async (t) => {
   const data = (top: string) =>
     web(['volumes: ["cache:/c", "./d:/d", "./d/tmp:/t"]'], `volumes: { cache: }\n${top}`)
   const cases: readonly (readonly [string, RegExp])[] = [
-    ['services:\n  web:\n    build: .', /:3: "web" is built.*"image:"/],
     ['services:\n  web:\n    image: "nginx:"', /:3: .*no name of an image/],
     ['services: { web: { image: x, profiles: [a] } }', /none is chosen/],
     ['services: { web: { image: x } }\nx-constellation: { jobs: [web] }', /every service is a job/],

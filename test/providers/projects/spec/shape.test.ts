@@ -160,7 +160,7 @@ t.test('only the services of the chosen profiles count', async (t) => {
   t.match(services, [{ name: 'web' }])
   t.match(notes, [/left out for their profiles: "debug"/])
   const chosen = await read(bundleOf(web([], rest), { '.env': 'COMPOSE_PROFILES=a,tools' }))
-  t.match(chosen.refusals, [/:6: "debug" is built/, /:8: the variable UNSET/])
+  t.match(chosen.refusals, [/:8: the variable UNSET/])
 })
 
 t.test('the secrets of the cluster are those that services use', async (t) => {
@@ -172,7 +172,6 @@ t.test('the secrets of the cluster are those that services use', async (t) => {
 t.test('notes', async (t) => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['restart: always', /:4: the agent, not Docker/],
-    ['build: .', /:4: "web" is not built/],
     ['ports: ["443:443"]', /whose Traefik has port 443/],
     ['ports: ["192.0.2.7::80"]', /only one host/],
     ['environment: [A, B=, C]', /"web" gets no value for A, C;/],

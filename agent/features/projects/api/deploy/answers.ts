@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
-import type { Bundle } from '../../../../../providers/projects/version.ts'
+import type { BuildWish } from '../../../../../providers/projects/builds/pins.ts'
+import type { Bundle, ImageBuild } from '../../../../../providers/projects/version.ts'
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'
 import { ProjectDetail } from '../answers.ts'
@@ -19,7 +20,7 @@ import { StandbyRequest, SurvivalPlan } from '../standby-answers.ts'
 /* The bodies of a deploy's request and answer. No answer holds a file, a variable or a secret. */
 
 const Variables = Type.Record(Type.String(), Type.String())
-const Logins = Type.Array(
+export const Logins = Type.Array(
   Type.Object(
     { registry: Type.String(), username: Type.String(), password: Type.String({ maxLength: 16_384 }) },
     exactly,
@@ -42,12 +43,44 @@ const BundleSchema = typed<Bundle>(
     exactly,
   ),
 )
+const Hash = (description: string) => Type.String({ pattern: '^[0-9a-f]{64}$', description })
+const BuildSource = Hash('Of the context, the Dockerfile and the arguments')
+const BuildResults = typed<ImageBuild['results']>(
+  Type.Record(
+    Type.String(),
+    Type.Object(
+      {
+        content: nullable(Hash('What the host has answered to the build; null before that')),
+        hosts: Type.Array(Type.String(), {
+          minItems: 1,
+          maxItems: 2,
+          description: 'They keep the image. The first builds or loads it',
+        }),
+      },
+      exactly,
+    ),
+    { minProperties: 1, maxProperties: 16, description: 'By platform' },
+  ),
+)
+const BuildWishSchema = typed<BuildWish>(
+  Type.Object(
+    {
+      source: BuildSource,
+      isForced: Type.Optional(flag('Build even if a version has an image of this source')),
+      on: Type.Optional(text('The host to build on')),
+      platforms: Type.Optional(Names),
+      results: Type.Optional(BuildResults),
+    },
+    exactly,
+  ),
+)
 const PinnedImage = Type.Object(
   {
     reference: text('What the hosts run'),
     digest: Type.Optional(text('Of an image that a registry has')),
     platforms: Names,
     origin: Type.Optional(text('The node that has an image that no registry has')),
+    build: Type.Optional(Type.Object({ source: BuildSource, results: BuildResults }, exactly)),
   },
   exactly,
 )
@@ -109,6 +142,12 @@ const DEPLOY_OPTIONS = {
 export const DeployRequest = Type.Object(
   {
     bundle: BundleSchema,
+    builds: Type.Optional(
+      Type.Record(Type.String(), BuildWishSchema, {
+        maxProperties: 100,
+        description: 'By image. The confirmation of a dry run lists the results that are still to be built',
+      }),
+    ),
     filledFolders: Type.Optional(
       Type.Array(
         Type.Object(

@@ -48,6 +48,8 @@ export function projectsOver(client: ConsensusClient) {
     tags: {} as Record<string, string | null>,
     /** The `VOLUME`s of an image by its name; null if no host has it. By default it has none. */
     volumes: {} as Record<string, readonly string[] | null>,
+    /** The platforms for which hosts have the built images. */
+    held: ['linux/amd64'],
     pins: 0,
     imageCheck: 'notify' as ReturnType<ProjectsContext['imageCheck']>,
     hasKey: true,
@@ -125,6 +127,7 @@ export function projectsOver(client: ConsensusClient) {
       const known = images.filter(([name]) => world.volumes[name] !== null)
       return new Map(known.map(([name, { reference }]) => [reference, world.volumes[name] ?? []]))
     },
+    platformsOf: async (references) => new Map(references.map((each) => [each, world.held])),
     async pin(names) {
       world.pins++
       const found = names.filter((name) => world.tags[name] !== null)

@@ -57,14 +57,14 @@ secrets: { password: { external: true } }
   const answer = await put(requestOf(compose))
   t.equal(answer.statusCode, 422)
   t.match(refused(answer.json().plan), [
-    /^compose.yaml:7: "app" is built/,
     /^compose.yaml:[23]: no Traefik could reach "web".*ports: \["80"\].*providers.reach.tunnels true/,
     /^compose.yaml:[23]: the secret "password" is not set; run `constellation secrets set password`/,
     /^compose.yaml:[23]: the image "gone": "gone" does not exist/,
+    /^compose.yaml:[67]: the image "shop-app": it has not been built yet; Deploy with --build/,
     /sealed with the cluster key.*keygen/,
     /upgrade n9/,
   ])
-  t.match(answer.json().error.message, /is built.*and 5 more/)
+  t.match(answer.json().error.message, /no Traefik.*and 5 more/)
   t.equal(context.store.projects.values.size, 0)
 })
 

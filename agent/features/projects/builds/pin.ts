@@ -1,0 +1,100 @@
+import { chooseBuilt } from '../../../../providers/projects/builds/pins.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { type ImageName, parseName } from '../../../../providers/projects/images/names.ts'
+import type { Pinned } from '../../../../providers/projects/images/pin.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { versionOf } from '../../../../providers/projects/record.ts'
+import type { BuildableImages } from '../../../../providers/projects/spec/builds.ts'
+import type { PinnedImage, Version } from '../../../../providers/projects/version.ts'
+import { badRequest } from '../../../http/base/errors.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployRequest } from '../api/deploy/answers.ts'
+
+/** The deploy whose images are pinned. */
+export interface BuildQuestion {
+  readonly project: string
+  readonly request: DeployRequest
+  readonly buildable: BuildableImages
+  readonly followsSource: boolean
+  /** The hosts that may run the project. */
+  readonly nodes: readonly string[]
+  readonly signal: AbortSignal
+}
+
+const FOLLOWS = {
+  message: 'a project that follows a source builds nothing',
+  remedy: 'Push the image and name it with "image:", or deploy a checkout with --build.',
+}
+
+/**
+ * Pins the images that this deploy or an earlier one has built, without asking a registry.
+ * @param pinOthers pins the rest of `names`
+ * @throws HttpError 400 for a build that the files do not have; the reason of the signal
+ */
+export async function pinWithBuilds(
+  context: ProjectsContext,
+  names: readonly string[],
+  { project, request, buildable, followsSource, nodes, signal }: BuildQuestion,
+  pinOthers: (names: readonly string[]) => Promise<Pinned>,
+): Promise<Pinned> {
+  const wishes = new Map(Object.entries(request.builds ?? {}))
+  if (names.length > 0 && wishes.keys().some((name) => !buildable.has(name)))
+    throw badRequest('builds names an image that no service builds')
+  if (buildable.size === 0) return pinOthers(names)
+  const records = groupsOf(project, context.store.projects.values.values())
+  const versions = versionsOf(records)
+  const earlierOf = (name: string): PinnedImage[] =>
+    versions.flatMap(({ images }) => (Object.hasOwn(images, name) && images[name]) || [])
+  const built = names.filter((name) => {
+    const wasBuilt = !followsSource && earlierOf(name)[0]?.build !== undefined
+    return buildable.has(name) && (wishes.has(name) || wasBuilt || !buildable.get(name)?.isNamed)
+  })
+  const reusable = built.flatMap((name) =>
+    earlierOf(name).filter(
+      ({ build }, at) => build && (at === 0 || build.source === wishes.get(name)?.source),
+    ),
+  )
+  const [others, held] = await Promise.all([
+    pinOthers(names.filter((name) => !built.includes(name))),
+    context.platformsOf(
+      reusable.map(({ reference }) => reference),
+      signal,
+    ),
+  ])
+  const assigned = records.flatMap(({ assignments }) => assignments.map(({ node }) => node))
+  const cluster = {
+    hosts: context.clusterOf().nodes.filter(({ status }) => status === 'up'),
+    eligible: [
+      ...assigned.filter((node) => request.placement?.on === undefined || nodes.includes(node)),
+      ...nodes,
+    ],
+    heldFor: ({ reference }: PinnedImage) => held.get(reference) ?? [],
+  }
+  const [images, texts, refusals] = [{ ...others.images }, { ...others.texts }, [...others.refusals]]
+  for (const name of Object.keys(texts))
+    if (buildable.has(name)) texts[name] += '; it is not built without --build'
+  for (const [at, refusal] of refusals.entries())
+    if (buildable.has(refusal.image) && !followsSource)
+      refusals[at] = { ...refusal, remedy: `${refusal.remedy} Or deploy with --build.` }
+  for (const image of built) {
+    const evidence = {
+      ...cluster,
+      name: parseName(image) as ImageName,
+      wish: wishes.get(image),
+      earlier: earlierOf(image),
+    }
+    const choice = followsSource ? FOLLOWS : chooseBuilt(evidence)
+    if ('message' in choice) refusals.push({ image, ...choice })
+    else [images[image], texts[image]] = [choice.image, choice.text]
+  }
+  return { images, texts, refusals }
+}
+
+/** The versions that are to run come first: the newest may have been rolled back for its image. */
+function versionsOf(records: readonly Project[]): readonly Version[] {
+  const wanted = records.flatMap((each) => {
+    const { rollout, current } = each
+    return versionOf(each, rollout === null || rollout.step === 'rolling-back' ? current : rollout.to) ?? []
+  })
+  return [...wanted, ...records.flatMap(({ versions }) => versions).sort((a, b) => b.number - a.number)]
+}

@@ -1,0 +1,97 @@
+import { PassThrough } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
+import type { BuildAcceptance, BuildOrder } from '../../../../../providers/projects/builds/host-builder.ts'
+import { type ApiClient, readAll } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import {
+  FRAME_BYTES_MAX,
+  fieldsIn,
+  framesOf,
+  HEARTBEAT_MS,
+  KINDS,
+  SILENT_MS_MAX,
+  send,
+} from '../../exec/frames.ts'
+import { unlessSilent } from '../../logs/lines.ts'
+import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from '../calls.ts'
+
+/** The way to the host that is to have an image. */
+export interface BuildTarget {
+  readonly api: ApiClient
+  readonly project: string
+  readonly node: string
+  readonly signal: AbortSignal
+  /** Takes Docker's output, and lines about the progress. */
+  show(output: Buffer): void
+}
+
+/** What is sent with an order, and its name for people. */
+export interface BuildUpload {
+  readonly what: string
+  readonly archive: AsyncIterable<Uint8Array>
+}
+
+const TELL_EVERY_MS = 5000
+
+/** Gives a host an order, and resolves with the `content` of the image. @throws CliError; what the archive throws */
+export async function orderImage(
+  target: BuildTarget,
+  order: BuildOrder,
+  uploadFor: (acceptance: BuildAcceptance) => BuildUpload,
+): Promise<string> {
+  const { api, project, node, show } = target
+  const ended = new AbortController()
+  const signal = AbortSignal.any([target.signal, ended.signal])
+  const outgoing = new PassThrough()
+  void send(outgoing, KINDS.request, order)
+  const beating = setInterval(
+    () => outgoing.writableLength === 0 && send(outgoing, KINDS.heartbeat),
+    HEARTBEAT_MS,
+  )
+  try {
+    const request = { query: { node }, body: { chunks: outgoing }, timeoutMs: CHANGE_TIMEOUT_MS, signal }
+    const { status, body } = await api.stream(pathOf(project, 'build'), { method: 'POST', ...request })
+    if (status !== 200) throw hostRefusalOf(api, { status, body: await readAll(body, FRAME_BYTES_MAX) })
+    for await (const frame of framesOf(unlessSilent(body, SILENT_MS_MAX))) {
+      if (frame.kind === KINDS.result) return String(fieldsIn(frame).content)
+      if (frame.kind === KINDS.error) throw new CliError('CLI_FAILED', String(fieldsIn(frame).message))
+      if (frame.kind === KINDS.data) show(frame.body)
+      if (frame.kind === KINDS.accepted) {
+        const { tag, sharedLayers } = fieldsIn(frame)
+        const wanted = uploadFor({ tag: String(tag), sharedLayers: Number(sharedLayers) })
+        upload(wanted, outgoing, { ...target, signal }).catch((error) => ended.abort(error))
+      }
+    }
+  } catch (error) {
+    signal.throwIfAborted()
+    if (error instanceof CliError) throw error
+  } finally {
+    clearInterval(beating)
+    ended.abort()
+    outgoing.destroy()
+  }
+  throw new CliError('CLI_FAILED', 'the connection broke off')
+}
+
+async function upload(
+  { what, archive }: BuildUpload,
+  outgoing: PassThrough,
+  { node, show, signal }: BuildTarget,
+): Promise<void> {
+  let bytes = 0
+  const tell = (verb: string): void =>
+    show(Buffer.from(`${verb} ${what} to ${node}: ${Math.ceil(bytes / 1000).toLocaleString('en')} kB\n`))
+  const telling = setInterval(tell, TELL_EVERY_MS, 'Sending')
+  const sendAll = async (chunks: AsyncIterable<Buffer>): Promise<void> => {
+    for await (const chunk of chunks) {
+      await send(outgoing, KINDS.data, chunk)
+      bytes += chunk.length
+    }
+  }
+  await pipeline(archive, createGzip({ level: 3, chunkSize: 65_536 }), sendAll, { signal }).finally(() =>
+    clearInterval(telling),
+  )
+  tell('Sent')
+  await send(outgoing, KINDS.end)
+}

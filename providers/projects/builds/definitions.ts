@@ -1,0 +1,123 @@
+import { resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { Tree } from '../../compose/tree.ts'
+import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
+import type { BundleFiles } from '../spec/bounds.ts'
+import { imageNameOf } from '../spec/builds.ts'
+import { refusal } from '../spec/disk.ts'
+import { type Environment, offered } from '../spec/environment.ts'
+import { type LoadedProject, load } from '../spec/load.ts'
+import { quoted } from '../spec/remark.ts'
+import { Shipped } from '../spec/shipped.ts'
+import { isTrue } from '../spec/volumes.ts'
+import { type BuildFlags, isArgumentName } from './docker-build.ts'
+
+/** What the `build:` of a service asks for. Its paths are absolute. */
+export interface BuildDefinition {
+  /** `file:line`. */
+  readonly where: string
+  readonly context: string
+  readonly dockerfile: { readonly path: string } | { readonly text: string }
+  readonly flags: BuildFlags
+  /** The only platforms to build for; empty for those of all hosts. */
+  readonly platforms: readonly string[]
+  /** The values of the arguments that come from variables, and so may be secret. */
+  readonly secrets: readonly string[]
+}
+
+const SUPPORTED = [
+  'context',
+  'dockerfile',
+  'dockerfile_inline',
+  'args',
+  'target',
+  'labels',
+  'network',
+  'platforms',
+  'pull',
+  'no_cache',
+]
+/** The image is the same without these. */
+const IGNORED = ['cache_from', 'cache_to', 'tags']
+const BY_HAND = 'build the image yourself, name it with "image:", and deploy without --build'
+
+/**
+ * Reads the builds of a project that `collect` has found, by the names of their images.
+ * @throws ProjectError `PRJ_REFUSED` for what cannot be built; ComposeError
+ */
+export async function definitionsOf(
+  { name, folder, bundle }: { readonly name: string; readonly folder: string; readonly bundle: BundleFiles },
+  env: Environment,
+): Promise<ReadonlyMap<string, BuildDefinition>> {
+  const shipped = new Shipped(bundle)
+  const loaded = await load(
+    bundle.composeFiles.map((file) => shipped.pathTo(file)),
+    (path) => shipped.bytes(path)?.toString() ?? null,
+    // An argument without a value takes that of a variable, which the bundle need not store.
+    { ...offered(env), ...bundle.variables, COMPOSE_PROJECT_NAME: name },
+  )
+  const definitions = new Map<string, BuildDefinition>()
+  for (const service of loaded.services.values()) {
+    const build = fieldOf(service.tree, 'build')
+    if (build === undefined) continue
+    const image = imageNameOf(service, loaded)
+    const definition = definitionOf(build, folder, loaded)
+    const other = definitions.get(image)
+    if (other !== undefined && !isDeepStrictEqual(other, { ...definition, where: other.where }))
+      throw refusal(
+        build.where,
+        `${other.where} builds another image of the same name`,
+        'give each its own "image:"',
+      )
+    definitions.set(image, definition)
+  }
+  return definitions
+}
+
+function definitionOf(build: Tree, folder: string, { project }: LoadedProject): BuildDefinition {
+  const { where } = build
+  if (build.kind !== 'map') throw refusal(where, 'build names no folder', 'write "build: ."')
+  for (const [key, value] of build.entries)
+    if (![...SUPPORTED, ...IGNORED].includes(key) && !key.startsWith('x-'))
+      throw refusal(value.where, `--build does not support build.${key}`, `remove it, or ${BY_HAND}`)
+  const text = (key: string): string => textOf(fieldOf(build, key))
+  const named = fieldOf(build, 'context')
+  if (/^(~|[\w+-]{2,}:\/\/|git@|github\.com\/)/.test(text('context')))
+    throw refusal(where, `the context ${quoted(named)} is no plain path`, 'name a folder of this machine')
+  if (text('dockerfile') && text('dockerfile_inline'))
+    throw refusal(where, 'dockerfile and dockerfile_inline exclude each other', 'remove one of them')
+  const context = resolve(folder, (named ?? build).scope?.folder ?? '.', text('context'))
+  const args = [...entriesOf(build, 'args')].flatMap(([name, tree]) => {
+    if (!isArgumentName(name))
+      throw refusal(
+        tree.where,
+        `a build argument cannot be called "${name}"`,
+        'rename it: arguments are passed in the environment of Docker',
+      )
+    const isBare = plain(tree) === null
+    const value = isBare ? (build.scope ?? project).variables(name) : textOf(tree)
+    return value === undefined ? [] : { name, value, isSecret: isBare || 'written' in tree }
+  })
+  return {
+    where,
+    context,
+    dockerfile: text('dockerfile_inline')
+      ? { text: text('dockerfile_inline') }
+      : { path: resolve(context, text('dockerfile') || 'Dockerfile') },
+    flags: {
+      args: Object.fromEntries(args.map(({ name, value }) => [name, value])),
+      labels: [...entriesOf(build, 'labels')].map(([name, value]) => `${name}=${textOf(value)}`),
+      target: text('target'),
+      network: text('network'),
+      pull: isTrue(fieldOf(build, 'pull')),
+      noCache: isTrue(fieldOf(build, 'no_cache')),
+    },
+    platforms: itemsOf(fieldOf(build, 'platforms')).map((each) => scalarText(each).split('/', 2).join('/')),
+    secrets: args.flatMap(({ value, isSecret }) => (isSecret ? value : [])),
+  }
+}
+
+/** A version such as 3.10 keeps its zero. */
+function textOf(tree: Tree | undefined): string {
+  return (tree?.kind === 'scalar' && tree.typed) || scalarText(tree)
+}

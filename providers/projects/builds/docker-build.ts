@@ -1,0 +1,72 @@
+import { isReserved } from '../spec/environment.ts'
+import type { BuildDefinition } from './definitions.ts'
+import { type ProgramCall, programOutput, programText } from './program.ts'
+
+/** The options of `docker build`. An empty text leaves its option out. */
+export interface BuildFlags {
+  readonly args: Readonly<Record<string, string>>
+  /** Each as `NAME=VALUE`. */
+  readonly labels: readonly string[]
+  readonly target: string
+  readonly network: string
+  readonly pull: boolean
+  readonly noCache: boolean
+}
+
+interface DockerBuild extends Pick<BuildDefinition, 'context' | 'dockerfile' | 'flags'> {
+  readonly tag: string
+  readonly platform: string
+}
+
+const WITHOUT_BUILDKIT =
+  'warning: this Docker has no BuildKit, so its legacy builder is used; install the package docker-buildx or docker-buildx-plugin\n'
+
+/** Whether a build argument can be put into the environment of Docker's client without steering that. */
+export function isArgumentName(name: string): boolean {
+  return /^\w[\w.-]*$/.test(name) && (!isReserved(name) || /^(COMPOSE_|BUILDKIT_(?!HOST$))/.test(name))
+}
+
+/** Builds an image with the program `docker`, and yields what that prints. @throws as `programOutput` */
+export async function* dockerBuild(
+  { context, dockerfile, flags, tag, platform }: DockerBuild,
+  call: ProgramCall,
+): AsyncGenerator<Buffer> {
+  // Up to 20.10 the client has BuildKit in it. Later ones need the plugin buildx, and fail here without it.
+  const help = await programText('docker', ['build', '--help'], {
+    ...call,
+    env: { ...call.env, DOCKER_BUILDKIT: '1' },
+  }).catch(() => '')
+  const hasBuildKit = help.includes('--progress')
+  call.signal.throwIfAborted()
+  if (!hasBuildKit) yield Buffer.from(WITHOUT_BUILDKIT)
+  const args = [
+    ...[
+      'build',
+      `--tag=${tag}`,
+      `--platform=${platform}`,
+      `--file=${'path' in dockerfile ? dockerfile.path : '-'}`,
+    ],
+    hasBuildKit ? '--progress=plain' : '--force-rm',
+    help.includes('--load') && '--load',
+    flags.target && `--target=${flags.target}`,
+    flags.network && `--network=${flags.network}`,
+    flags.pull && '--pull',
+    flags.noCache && '--no-cache',
+    ...flags.labels.map((label) => `--label=${label}`),
+    // Every user can read the arguments of a process, so the values go into its environment.
+    ...Object.keys(flags.args).map((name) => `--build-arg=${name}`),
+    context,
+  ].flatMap((each) => each || [])
+  const env = {
+    ...call.env,
+    ...flags.args,
+    DOCKER_BUILDKIT: hasBuildKit ? '1' : '0',
+    BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
+  }
+  yield* programOutput('docker', args, {
+    ...call,
+    env,
+    input: 'text' in dockerfile ? [dockerfile.text] : [],
+    mergesErrors: true,
+  })
+}

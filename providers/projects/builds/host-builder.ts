@@ -1,0 +1,159 @@
+import { randomUUID } from 'node:crypto'
+import { chmod, mkdir, rm, statfs, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Timers } from '../../../runtime/clock.ts'
+import { pathOfAgent } from '../../../runtime/program.ts'
+import { Semaphore } from '../../../runtime/semaphore.ts'
+import { ProjectError } from '../errors.ts'
+import type { EngineImages } from '../images/engine-images.ts'
+import { loadLayers, sharedLayers } from '../images/layers.ts'
+import { dockerConfigOf } from '../images/logins.ts'
+import { builtTag } from '../images/names.ts'
+import type { RegistryLogin } from '../version.ts'
+import type { BuildFiles } from './context.ts'
+import { type BuildFlags, dockerBuild, isArgumentName } from './docker-build.ts'
+import { programText } from './program.ts'
+
+/** An image that a host is to build from a context, or to take from the caller's Docker. */
+export type BuildOrder = { readonly image: string } & (
+  | (BuildFiles & { readonly flags: BuildFlags; readonly logins: readonly RegistryLogin[] })
+  /** As in `LocalImage`. With none, the host asks for the whole image. */
+  | { readonly layers: readonly string[] }
+)
+
+/** What a host tells its caller when it is ready for the bytes. Both fields are for `packLayers`. */
+export interface BuildAcceptance {
+  readonly tag: string
+  readonly sharedLayers: number
+}
+
+/** Whoever has given an order. */
+export interface BuildCaller {
+  readonly signal: AbortSignal
+  /** Asks for the context or the image. */
+  accept(acceptance: BuildAcceptance): AsyncIterable<Buffer>
+  show(output: Buffer): Promise<void>
+}
+
+interface HostBuilderOptions {
+  /** For the context. It is the same for all builds, because BuildKit keeps a copy for each path. */
+  readonly folder: string
+  /** For the logins, so it should be in memory. */
+  readonly configFolder: string
+  /** As `DOCKER_HOST`. */
+  readonly dockerHost: string
+}
+
+const CONTEXT_BYTES_MAX = 2 * 2 ** 30
+/** A deploy makes its version only when all its images are built. */
+const RESERVED_MS = 6 * 3_600_000
+const RESERVED_MAX = 256
+
+/** Makes images on this host, one at a time, and keeps them from being tidied away before a version names them. */
+export class HostBuilder {
+  readonly #options: HostBuilderOptions
+  readonly #engine: EngineImages
+  readonly #timers: Timers
+  readonly #turns = new Semaphore(1)
+  /** The last build of each image of each project, the oldest first. */
+  readonly #reserved = new Map<string, { readonly tag: string; readonly untilMs: number }>()
+  #workingTag: string | null = null
+
+  constructor(options: HostBuilderOptions, { engine, timers }: { engine: EngineImages; timers: Timers }) {
+    this.#options = options
+    this.#engine = engine
+    this.#timers = timers
+  }
+
+  /** Whether a deploy may still need a tag that no version names. */
+  isReserved(tag: string): boolean {
+    const now = this.#timers.now()
+    return (
+      tag === this.#workingTag ||
+      this.#reserved.values().some((each) => each.tag === tag && each.untilMs > now)
+    )
+  }
+
+  /** Resolves with the `content` of the image, which then has its `builtTag`. @throws ProjectError, DockerError */
+  async make(project: string, order: BuildOrder, caller: BuildCaller): Promise<string> {
+    const { signal } = caller
+    if (this.#workingTag !== null) await caller.show(Buffer.from('waiting for another build on this host\n'))
+    return this.#turns.run(async () => {
+      const tag = builtTag(randomUUID())
+      this.#workingTag = tag
+      try {
+        const platform = await this.#engine.platform(signal)
+        if ('layers' in order) {
+          const shared = await sharedLayers(this.#engine, order.image, order.layers, signal)
+          await loadLayers(this.#engine, caller.accept({ tag, sharedLayers: shared.count }), shared, signal)
+        } else await this.#build(order, { tag, platform }, caller).finally(() => this.#clear())
+        const image = await this.#engine.inspect(tag, signal)
+        if (image?.platform !== platform)
+          throw new ProjectError('PRJ_FAILED', `the result is no image for ${platform}`)
+        this.#reserve(`${project} ${order.image}`, builtTag(image.content))
+        // Moving the tag to an equal image would leave the earlier one on the disk without a name.
+        if ((await this.#engine.inspect(builtTag(image.content), signal)) === null)
+          await this.#engine.tag(image.id, builtTag(image.content), signal)
+        return image.content
+      } finally {
+        this.#workingTag = null
+      }
+    }, signal)
+  }
+
+  #reserve(key: string, tag: string): void {
+    this.#reserved.delete(key)
+    this.#reserved.set(key, { tag, untilMs: this.#timers.now() + RESERVED_MS })
+    for (const oldest of [...this.#reserved.keys()].slice(0, -RESERVED_MAX)) this.#reserved.delete(oldest)
+  }
+
+  async #build(
+    { dockerfile, dockerignore, flags, logins }: Extract<BuildOrder, BuildFiles>,
+    { tag, platform }: { readonly tag: string; readonly platform: string },
+    { accept, show, signal }: BuildCaller,
+  ): Promise<void> {
+    if (!Object.entries(flags.args).every(([name, value]) => isArgumentName(name) && !value.includes('\0')))
+      throw new ProjectError('PRJ_REFUSED', 'a build argument cannot be passed to Docker')
+    const { folder, configFolder, dockerHost } = this.#options
+    const [context, path] = [join(folder, 'context'), join(folder, 'Dockerfile')]
+    await this.#clear()
+    for (const each of [context, configFolder]) await mkdir(each, { recursive: true, mode: 0o700 })
+    // A build may copy or mount the folder with its mode.
+    await chmod(context, 0o755)
+    await writeFile(path, dockerfile)
+    await writeFile(`${path}.dockerignore`, `${dockerignore}\n`)
+    await writeFile(join(configFolder, 'config.json'), dockerConfigOf(logins), { mode: 0o600 })
+    const env = {
+      PATH: pathOfAgent(),
+      HOME: configFolder,
+      DOCKER_CONFIG: configFolder,
+      DOCKER_HOST: dockerHost,
+    }
+    const call = { env, signal, isDetached: true }
+    // The log of the cluster lies on the same disk.
+    const { bavail, bsize } = await statfs(folder)
+    const input = upTo(accept({ tag, sharedLayers: 0 }), Math.min(CONTEXT_BYTES_MAX, (bavail * bsize) / 4))
+    // The files get the present time, since BuildKit takes one with the same size and time for unchanged.
+    await programText('tar', ['-x', '-p', '-m', '-o', '-f', '-', '-C', context], { ...call, input })
+    for await (const output of dockerBuild({ context, dockerfile: { path }, flags, tag, platform }, call))
+      await show(output)
+  }
+
+  async #clear(): Promise<void> {
+    await rm(join(this.#options.configFolder, 'config.json'), { force: true })
+    await rm(this.#options.folder, { recursive: true, force: true })
+  }
+}
+
+async function* upTo(context: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Buffer> {
+  let bytes = 0
+  for await (const chunk of context) {
+    bytes += chunk.length
+    if (bytes > bytesMax)
+      throw new ProjectError(
+        'PRJ_REFUSED',
+        `the context has more than the ${Math.floor(bytesMax / 2 ** 20)} MiB that this host takes; list in .dockerignore what the build does not need`,
+      )
+    yield chunk
+  }
+}

@@ -1,0 +1,47 @@
+import { randomBytes } from 'node:crypto'
+import { parseJson } from '../../../runtime/json.ts'
+import type { SavedImage } from '../images/layers.ts'
+import { readImage } from '../images/local-image.ts'
+import { parseName } from '../images/names.ts'
+import type { BuildDefinition } from './definitions.ts'
+import { dockerBuild } from './docker-build.ts'
+import { type ProgramCall, programOutput, programText } from './program.ts'
+
+/** It differs from the prefix on hosts, because an agent on this machine would remove such tags. */
+const PREFIX = 'constellation-build.invalid/'
+const ANSWER_MS = 10_000
+
+/** The platforms that the caller's Docker builds for, also by emulation; none if there is no Docker, or it does not answer. */
+export async function localPlatforms(call: ProgramCall): Promise<readonly string[]> {
+  const ask = (...args: string[]): Promise<string> =>
+    programText('docker', args, {
+      ...call,
+      signal: AbortSignal.any([call.signal, AbortSignal.timeout(ANSWER_MS)]),
+    }).catch(() => '')
+  const own = await ask('version', '--format', '{{.Server.Os}}/{{.Server.Arch}}')
+  if (!own.startsWith('linux/')) return []
+  // `docker build` uses the builder that is named after the context, and not the one that buildx has selected.
+  const builder = await ask('buildx', 'inspect', call.env.BUILDX_BUILDER || (await ask('context', 'show')))
+  return [own, ...(/^Platforms:.*/m.exec(builder)?.[0].match(/linux\/\w+/g) ?? [])]
+}
+
+/**
+ * Builds with the caller's Docker, and removes the earlier builds of that image. The newest stays as the legacy builder's cache.
+ * @throws as `programOutput`
+ */
+export async function buildLocally(
+  name: string,
+  build: BuildDefinition & { readonly platform: string },
+  show: (output: Buffer) => void,
+  call: ProgramCall,
+): Promise<SavedImage> {
+  const docker = (...args: string[]): Promise<string> => programText('docker', args, call)
+  const repository = `${PREFIX}${build.platform}/${parseName(name)?.path.split('/').at(-1)}`
+  const earlier = await docker('images', '--format', '{{.Repository}}:{{.Tag}}', repository)
+  const tag = `${repository}:${randomBytes(8).toString('hex')}`
+  for await (const output of dockerBuild({ ...build, tag }, call)) show(output)
+  // One that a container uses is tried again after the next build.
+  if (earlier !== '') await docker('rmi', ...earlier.split(/\s+/)).catch(() => {})
+  const { layers } = readImage(parseJson(await docker('image', 'inspect', '--format', '{{json .}}', tag)))
+  return { layers, save: async () => programOutput('docker', ['save', tag], call) }
+}

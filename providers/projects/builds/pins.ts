@@ -1,0 +1,120 @@
+import { hash } from 'node:crypto'
+import { abridged, byKey } from '../../../runtime/text.ts'
+import type { ImageChoice } from '../images/choice.ts'
+import { type ImageName, ourTag } from '../images/names.ts'
+import type { Node } from '../schedule/cluster.ts'
+import type { ImageBuild, PinnedImage } from '../version.ts'
+
+/** What `deploy --build` says about an image. */
+export interface BuildWish {
+  /** As in `ImageBuild`. */
+  readonly source: string
+  /** Build it even if a version has an image of that source. */
+  readonly isForced?: boolean
+  /** The host to build on. */
+  readonly on?: string
+  /** The only platforms to build for. */
+  readonly platforms?: readonly string[]
+  /** Those of the first plan, with the contents that the hosts have answered since. */
+  readonly results?: ImageBuild['results']
+}
+
+/** What is known about an image with `build:`. */
+export interface BuildEvidence {
+  readonly name: ImageName
+  /** Undefined without `--build`. */
+  readonly wish: BuildWish | undefined
+  /** What the name means in the project's versions: first in the one that is to run, then from the newest to the oldest. */
+  readonly earlier: readonly PinnedImage[]
+  /** The platforms for which a host that answers has an image. */
+  readonly heldFor: (image: PinnedImage) => readonly string[]
+  /** Those that are up. */
+  readonly hosts: readonly Node[]
+  /** The names of the hosts that may run the project, beginning with those that do. */
+  readonly eligible: readonly string[]
+}
+
+/** So many hosts of each platform keep a built image, even if they do not run it. */
+const HOLDERS = 2
+
+/** Decides whether an earlier image stays, or for which platforms and on which hosts a new one is made. */
+export function chooseBuilt(evidence: BuildEvidence): ImageChoice {
+  const { name, wish, earlier, heldFor, hosts, eligible } = evidence
+  if (wish === undefined) return withoutBuild(evidence)
+  const { source, on, results } = wish
+  if (results !== undefined)
+    return { image: pinOf(name, { source, results }), text: `built ${placesOf(results)}` }
+  if (on !== undefined && !hosts.some((host) => host.name === on))
+    return {
+      message: `"${on}" is no host that runs projects now`,
+      remedy: `Give --build-on "local", or one of ${abridged(
+        hosts.map((host) => host.name),
+        10,
+      )}.`,
+    }
+  const running = hosts.filter((host) => eligible.includes(host.name))
+  const offered = [
+    ...new Set((running.length > 0 ? running : hosts).flatMap(({ platform }) => platform ?? [])),
+  ].sort()
+  const platforms = offered.filter((each) => wish.platforms?.includes(each) ?? true)
+  if (platforms.length === 0)
+    return { message: `its hosts are ${offered.join(', ')}`, remedy: 'Add that to build.platforms.' }
+  if (hosts.some((host) => host.name === on && !platforms.includes(host.platform ?? '')))
+    return {
+      message: `it is needed for ${platforms.join(', ')}, and ${on} has another platform`,
+      remedy: 'Give --build-on another host.',
+    }
+  const same = earlier.find(
+    (each) =>
+      each.build?.source === source && platforms.every((platform) => heldFor(each).includes(platform)),
+  )
+  if (same !== undefined && !wish.isForced)
+    return { image: same, text: 'as built before, since its source is the same (--rebuild builds it anew)' }
+  const planned = Object.fromEntries(
+    platforms.map((each) => [each, { content: null, hosts: holdersFor(each, evidence) }]),
+  )
+  return { image: pinOf(name, { source, results: planned }), text: `to be built ${placesOf(planned)}` }
+}
+
+/** Whether an image only stands in a plan for one that is still to be built. */
+export function isUnbuilt({ build }: PinnedImage): boolean {
+  return Object.values(build?.results ?? {}).some(({ content }) => content === null)
+}
+
+function withoutBuild({ earlier: [last], heldFor }: BuildEvidence): ImageChoice {
+  const remedy = 'Deploy with --build.'
+  if (last?.build === undefined) return { message: 'it has not been built yet', remedy }
+  if (heldFor(last).length === 0) return { message: 'no host that answers still has it', remedy }
+  return { image: last, text: 'as built before; changes to its source need --build' }
+}
+
+/** The host that had the last image goes first, because it has the cache and the layers. */
+function holdersFor(platform: string, { wish, earlier, hosts, eligible }: BuildEvidence): readonly string[] {
+  const before = earlier.flatMap(({ build }) => build?.results[platform]?.hosts ?? [])
+  const fitting = hosts.filter((host) => host.platform === platform)
+  const preferred = [...before, ...eligible, ...fitting.map(({ name }) => name)]
+  const rank = ({ name, isCordoned }: Node): number =>
+    name === wish?.on ? -1 : preferred.indexOf(name) + (isCordoned ? preferred.length : 0)
+  return fitting
+    .sort((a, b) => rank(a) - rank(b))
+    .slice(0, HOLDERS)
+    .map(({ name }) => name)
+}
+
+/** One tag stands for the images of all platforms, as that of a registry's index does. */
+function pinOf(name: ImageName, build: ImageBuild): PinnedImage {
+  const results = Object.entries(build.results).sort(byKey)
+  const contents = results.map(([, { content }]) => content ?? build.source)
+  return {
+    reference: ourTag(name, hash('sha256', contents.join())),
+    platforms: results.map(([platform]) => platform),
+    origin: results[0]?.[1].hosts[0] ?? '',
+    build,
+  }
+}
+
+function placesOf(results: ImageBuild['results']): string {
+  return Object.entries(results)
+    .map(([platform, { hosts }]) => `for ${platform}, and kept on ${hosts.join(' and ')}`)
+    .join('; ')
+}

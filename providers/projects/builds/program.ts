@@ -1,0 +1,78 @@
+import { spawn } from 'node:child_process'
+import { PassThrough } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { readUpTo } from '../../../runtime/read.ts'
+import { ProjectError } from '../errors.ts'
+import type { Environment } from '../spec/environment.ts'
+
+/** How a program of a build is run. */
+export interface ProgramCall {
+  readonly env: Environment
+  readonly signal: AbortSignal
+  readonly input?: AsyncIterable<Uint8Array> | readonly string[]
+  /** Standard error becomes part of the output, and no longer of the error's message. */
+  readonly mergesErrors?: boolean
+  /** It gets a process group, so that its plugins are killed with it. It then cannot ask anything on a terminal. */
+  readonly isDetached?: boolean
+}
+
+const ERROR_CHARS_MAX = 500
+
+/**
+ * Runs a program, and yields what it prints at the reader's pace. The program ends with the signal, or with the reader's loop.
+ * @throws ProjectError `PRJ_FAILED` unless it succeeds; what the input throws; the reason of the signal
+ */
+export async function* programOutput(
+  program: string,
+  args: readonly string[],
+  { env, signal, input = [], mergesErrors = false, isDetached = false }: ProgramCall,
+): AsyncGenerator<Buffer> {
+  signal.throwIfAborted()
+  const child = spawn(program, args, { env, detached: isDetached })
+  const output = new PassThrough()
+  let said = ''
+  child.stdout.pipe(output, { end: false })
+  if (mergesErrors) child.stderr.pipe(output, { end: false })
+  else
+    child.stderr.on('data', (chunk: Buffer) => {
+      said = (said + chunk).slice(-ERROR_CHARS_MAX)
+    })
+  child.on('error', (error: NodeJS.ErrnoException) => {
+    said = error.code === 'ENOENT' ? 'it is not installed' : error.message
+  })
+  const closed = new Promise((resolve) => child.once('close', resolve)).then(() => output.end())
+  const checkedInput = async function* (): AsyncGenerator<Uint8Array | string> {
+    try {
+      yield* input
+    } catch (error) {
+      output.destroy(error as Error)
+    }
+  }
+  // A program that fails does not read the rest of its input. Its exit code says so.
+  pipeline(checkedInput, child.stdin).catch(() => {})
+  const abort = (): void => void output.destroy(signal.reason)
+  signal.addEventListener('abort', abort)
+  try {
+    yield* output
+  } finally {
+    signal.removeEventListener('abort', abort)
+    if (child.pid !== undefined && child.exitCode === null && child.signalCode === null) {
+      if (isDetached) process.kill(-child.pid, 'SIGKILL')
+      else child.kill()
+    }
+    for (const stream of child.stdio) stream?.destroy()
+    await closed
+  }
+  if (child.exitCode !== 0)
+    throw new ProjectError('PRJ_FAILED', `${program} has failed${said && `: ${said.trim()}`}`)
+}
+
+/** All that a program prints. @throws as `programOutput` */
+export async function programText(
+  program: string,
+  args: readonly string[],
+  call: ProgramCall,
+): Promise<string> {
+  const tooLarge = (): Error => new ProjectError('PRJ_FAILED', `${program} has printed more than 1 MiB`)
+  return (await readUpTo(programOutput(program, args, call), 2 ** 20, tooLarge)).toString().trim()
+}

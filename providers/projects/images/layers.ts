@@ -1,0 +1,138 @@
+import { posix } from 'node:path'
+import { Readable } from 'node:stream'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import { readUpTo } from '../../../runtime/read.ts'
+import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
+import { entriesOf, type TarEntry } from '../data/tar.ts'
+import type { EngineImages } from './engine-images.ts'
+import { type LocalImage, textsOf } from './local-image.ts'
+import { OURS, parseName } from './names.ts'
+
+/*
+ * Sends an image without the lower layers that the receiver has. Engines name and compress the layers of their archives in different
+ * ways, so the archive is written anew, in the format that all of them load, with each layer named by the hash of its unpacked bytes.
+ */
+
+/** An image that an engine can export. */
+export interface SavedImage extends Pick<LocalImage, 'layers'> {
+  /** As `docker save`. */
+  save(): Promise<AsyncIterable<Buffer>>
+}
+
+/** How many of the lowest layers of a wanted image an engine has, and in which image. */
+export interface SharedLayers {
+  readonly count: number
+  readonly image: LocalImage | null
+}
+
+export const NO_LAYERS: SharedLayers = { count: 0, image: null }
+const SEARCHED_MAX = 20
+const MANIFEST_BYTES_MAX = 1024 * 1024
+const [MANIFEST, CONFIG] = ['manifest.json', 'config.json']
+const SYMBOLIC_LINK = '2'
+
+/** Searches the newest images of projects, and first those with the same last part of the name. @throws DockerError */
+export async function sharedLayers(
+  engine: EngineImages,
+  name: string,
+  layers: readonly string[],
+  signal: AbortSignal,
+): Promise<SharedLayers> {
+  const all = await engine.list(signal)
+  const tagged = (prefix: string): string[] =>
+    all.filter(({ tags }) => tags.some((tag) => tag.startsWith(prefix))).map(({ id }) => id)
+  const ids = new Set([...tagged(`${OURS}${parseName(name)?.path.split('/').at(-1)}:`), ...tagged(OURS)])
+  let best = NO_LAYERS
+  for (const id of ids.values().take(SEARCHED_MAX)) {
+    const image = await engine.inspect(id, signal)
+    const differs = layers.findIndex((layer, at) => layer !== image?.layers[at])
+    const count = differs < 0 ? layers.length : differs
+    if (count > best.count) best = { count, image }
+  }
+  return best
+}
+
+/** An image for `loadLayers`, without its lowest `count` layers. It gets the name `tag`. @throws Error if the export fails */
+export async function* packLayers(image: SavedImage, count: number, tag: string): AsyncGenerator<Uint8Array> {
+  const names = image.layers.map(fileNameOf)
+  yield* filesOf(image, [CONFIG, ...names.slice(count)])
+  // It comes last, so no engine takes a stream that has broken off for an image.
+  const manifest = Buffer.from(JSON.stringify([{ Config: CONFIG, RepoTags: [tag], Layers: names }]))
+  yield Buffer.concat([tarHeader(MANIFEST, manifest.length, 0), manifest, tarPadding(manifest.length)])
+}
+
+/** Loads what `packLayers` has made. @throws DockerError, also if the shared layers have gone since */
+export async function loadLayers(
+  engine: EngineImages,
+  packed: AsyncIterable<Uint8Array>,
+  { count, image }: SharedLayers,
+  signal: AbortSignal,
+): Promise<void> {
+  const done = new AbortController()
+  const until = AbortSignal.any([signal, done.signal])
+  const archive = async function* (): AsyncGenerator<Uint8Array> {
+    yield* packed
+    // The classic store does not open the file of a layer that it has. containerd wants them all, and gets its own back.
+    if (image?.isInContainerd)
+      yield* filesOf(
+        { layers: image.layers, save: () => engine.save(image.id, until) },
+        image.layers.slice(0, count).map(fileNameOf),
+      )
+    yield TAR_END
+  }
+  const file = Readable.from(archive(), { objectMode: false }).on('error', (error) => done.abort(error))
+  await engine.load(file, until).finally(() => done.abort())
+}
+
+/** The entries of a tar file with these of our names. An archive says only at its end which file is which, so it is read twice. */
+async function* filesOf(image: SavedImage, names: readonly string[]): AsyncGenerator<Uint8Array> {
+  const ours = await namesOf(image)
+  const missing = new Set(names)
+  for await (const { name, size, content } of exported(image)) {
+    const wanted = ours.get(name)
+    if (wanted === undefined || !missing.delete(wanted)) continue
+    yield tarHeader(wanted, size, 0)
+    for await (const piece of content) yield piece
+    yield tarPadding(size)
+  }
+  if (missing.size > 0) throw new Error('Docker has exported the image without all of its layers')
+}
+
+/** Our names for the files in the engine's archive. */
+async function namesOf(image: SavedImage): Promise<ReadonlyMap<string, string>> {
+  const garbled = (): Error => new Error('Docker has exported the image in an unknown format')
+  const links = new Map<string, string>()
+  let manifest: unknown
+  for await (const {
+    name,
+    type,
+    attributes: [, , , target],
+    content,
+  } of exported(image)) {
+    if (name === MANIFEST)
+      manifest = parseJson((await readUpTo(content, MANIFEST_BYTES_MAX, garbled)).toString())
+    // Before Docker 25, a layer that occurs twice is a link the second time.
+    if (type === SYMBOLIC_LINK) links.set(name, posix.join(name, '..', String(target)))
+  }
+  const { Config, Layers } = fieldsOf(Array.isArray(manifest) && manifest[0])
+  const paths = textsOf(Layers).map((path) => links.get(path) ?? path)
+  if (typeof Config !== 'string' || paths.length !== image.layers.length) throw garbled()
+  return new Map(image.layers.map((layer, at) => [paths[at] as string, fileNameOf(layer)])).set(
+    Config,
+    CONFIG,
+  )
+}
+
+/** Ends the export, which `entriesOf` leaves open. */
+async function* exported(image: SavedImage): AsyncGenerator<TarEntry> {
+  const chunks = (await image.save())[Symbol.asyncIterator]()
+  try {
+    yield* entriesOf({ [Symbol.asyncIterator]: () => chunks })
+  } finally {
+    await chunks.return?.()
+  }
+}
+
+function fileNameOf(layer: string): string {
+  return `${layer.replace('sha256:', '')}.tar`
+}
