@@ -27,6 +27,7 @@ import type { Share } from './catalog/shares.ts'
 import { Starts } from './catalog/starts.ts'
 import { type Translation, translate } from './catalog/translate.ts'
 import { stateIn } from './check-output.ts'
+import type { EngineEvent } from './engine/events.ts'
 import type { ContainerEngine } from './engine/types.ts'
 import { COMPOSE_LABELS } from './labels/compose-labels.ts'
 import type { DockerProblem } from './labels/problem.ts'
@@ -96,6 +97,7 @@ export class DockerSource {
   readonly #starts: Starts
   readonly metrics: DockerMetrics
   readonly #listeners = new Listeners()
+  readonly #eventListeners = new Listeners<[EngineEvent]>()
   #fates: readonly ContainerFate[] = []
   /** Problems that have been logged, by container and text. */
   #said = new Set<string>()
@@ -115,7 +117,8 @@ export class DockerSource {
       problems: () => this.#fates.reduce((sum, { problems }) => sum + problems.length, 0),
     })
     const onChange = () => this.#changed()
-    const watched = { engine, timers, random, log, metrics: this.metrics, onChange }
+    const onEvent = (event: EngineEvent) => this.#eventListeners.notify(event)
+    const watched = { engine, timers, random, log, metrics: this.metrics, onChange, onEvent }
     this.#watcher = new DockerWatcher(options.watcher ?? {}, watched)
     this.#starts = new Starts({ timers, onChange })
   }
@@ -183,6 +186,11 @@ export class DockerSource {
   /** Fires when `fates` or `standing` may have changed. Returns the way to stop. */
   onChange(listener: () => void): () => void {
     return this.#listeners.add(listener)
+  }
+
+  /** Fires for each event of the engine, before `fates` reflects it. Returns the way to stop. */
+  onEvent(listener: (event: EngineEvent) => void): () => void {
+    return this.#eventListeners.add(listener)
   }
 
   #changed(): void {

@@ -31,6 +31,7 @@ interface WatcherCollaborators {
   readonly metrics: DockerMetrics
   /** Called when containers, or the standing of the engine, may have changed. */
   readonly onChange: () => void
+  readonly onEvent?: (event: EngineEvent) => void
 }
 
 /** The state of the connection to the engine. */
@@ -217,6 +218,7 @@ export class DockerWatcher {
     const { container: id, action } = event
     const now = timers.now()
     metrics.heard(action)
+    this.#with.onEvent?.(event)
     if (action === 'kill') {
       this.#stops.signalled(id, event.signal, now)
       if (this.isStopping(id)) this.#with.onChange()

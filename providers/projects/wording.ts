@@ -64,3 +64,8 @@ export function isUntriedText(text: string): boolean {
 export function backupIdIn(text: string): string | null {
   return /^backup (\w+) has /.exec(text)?.[1] ?? null
 }
+
+/** Returns the text of the report about a service whose container ends soon after each start. */
+export function crashLoopText(service: string): string {
+  return `"${service}" keeps ending; see its log`
+}

@@ -6,6 +6,7 @@ import type { ProjectsContext } from './api/context.ts'
 import { setUpApi } from './api/part.ts'
 import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
+import { setUpFigures } from './figures/part.ts'
 import { setUpFindings } from './findings/findings.ts'
 import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
@@ -66,6 +67,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
     data.own && runner && setUpOwnBackups(host, backups, { data: data.own, runner, images })
   setUpJobs(host, context, runner)
   setUpExec(host, context, runner)
+  setUpFigures(host, context, data.ownPools)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpUpdates(host, context)
   setUpMetrics(host, store, scheduling.clusterOf)

@@ -1,7 +1,7 @@
 import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
-import { settingsOf } from '../../config/setting.ts'
-import { duration, oneOf, path, text } from '../../config/values.ts'
+import { settingsOf, unset } from '../../config/setting.ts'
+import { baseUrl, duration, flag, oneOf, path, text } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
 export interface ProjectsOptions {
@@ -11,6 +11,9 @@ export interface ProjectsOptions {
   readonly networkRange: string
   /** Whether tags are checked daily, and whether a newer image causes a notification. */
   readonly imageCheck: 'notify' | 'quiet' | 'off'
+  readonly hasFigures: boolean
+  /** Null for the address of the managed Traefik. */
+  readonly traefikMetricsUrl: string | null
   /** How long the logs of removed containers are kept; 0 keeps none. */
   readonly logRetentionMs: number
 }
@@ -37,6 +40,20 @@ const TABLE = {
     'Whether registries are asked daily for newer images of projects. With quiet they are, but no notification is sent.',
     'imageCheck',
     { class: 'cluster', reloadable: true },
+  ),
+  'projects.figures': setting(
+    flag(),
+    'true',
+    'Whether hosts sample the CPU, memory, data, restarts and requests of projects, for `projects top`, the web UI and findings.',
+    'hasFigures',
+    { class: 'cluster', reloadable: true },
+  ),
+  'projects.traefik_metrics': setting(
+    baseUrl(),
+    unset('that of the managed Traefik'),
+    'The URL of the Prometheus metrics of your own Traefik on this host. Name each Traefik on one host only.',
+    'traefikMetricsUrl',
+    { reloadable: true },
   ),
   'projects.network_range': setting(
     text('a private range of IPv4 addresses such as 10.208.0.0/12', parseNetworkRange),

@@ -3,7 +3,7 @@ import { lasting, listed, sized } from '../../../runtime/words.ts'
 import { explained, type Finding, finding, ok, type Summary } from '../finding.ts'
 
 const FREE_BYTES_MIN = 256 * 2 ** 20
-const FREE_BYTES_LOW = 2 ** 30
+export const FREE_BYTES_LOW = 2 ** 30
 export const SYNC_MS_MAX = 500
 const LATE_MS_MAX = 250
 const CLOCK_MS_MAX = 60_000
@@ -21,12 +21,18 @@ export interface DiskFacts {
 export function diskFindings(
   node: string,
   { path, freeBytes, medium, isTrial }: DiskFacts,
+  largestProject: string | null = null,
 ): readonly Finding[] {
   const found: Finding[] = []
   if (freeBytes < (isTrial ? FREE_BYTES_MIN : FREE_BYTES_LOW)) {
     const severity = freeBytes < FREE_BYTES_MIN ? 'fail' : 'warn'
+    const seen = `the disk of ${path} has ${sized(freeBytes)} left`
     found.push(
-      finding('disk-full', { node, severity, seen: `the disk of ${path} has ${sized(freeBytes)} left` }),
+      finding('disk-full', {
+        node,
+        severity,
+        ...(largestProject === null ? { seen } : explained(seen, largestProject)),
+      }),
     )
   }
   if (medium !== 'disk' && !isTrial) {

@@ -34,7 +34,7 @@ export function hostSources(
       summaries: () => [ok('health', `the agent of ${node}, version ${VERSION}, answers in time`)],
     },
     {
-      find: async () => diskFindings(node, await disk()),
+      find: async () => diskFindings(node, await disk(), parts.views.largestProjectData?.()),
       probe: async () => slowDiskFindings(node, await syncTimer.measure()),
       summaries: async () => [diskSummary(await disk())],
     },

@@ -51,13 +51,13 @@ export function mountPointOf(path: string, points: readonly string[]): string | 
   return above.toSorted((a, b) => b.length - a.length)[0] ?? null
 }
 
-/** The file system that has a path or would get it, and its free bytes. Null if the agent may not see that. */
+/** The file system that has a path or would get it, its free bytes and its size. Null if the agent may not see that. */
 export async function roomAt(
   path: string,
-): Promise<{ readonly device: number; readonly bytes: number } | null> {
+): Promise<{ readonly device: number; readonly bytes: number; readonly sizeBytes: number } | null> {
   try {
-    const [{ dev }, { bavail, bsize }] = await Promise.all([stat(path), statfs(path)])
-    return { device: dev, bytes: bavail * bsize }
+    const [{ dev }, { bavail, blocks, bsize }] = await Promise.all([stat(path), statfs(path)])
+    return { device: dev, bytes: bavail * bsize, sizeBytes: blocks * bsize }
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
     return isMissing && path !== '/' ? roomAt(posix.dirname(path)) : null

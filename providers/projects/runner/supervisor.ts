@@ -6,6 +6,7 @@ import { stopMs } from '../../docker/stops.ts'
 import { waitingText } from '../groups/dependencies.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
+import { crashLoopText } from '../wording.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { CopyContext } from './copy-context.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
@@ -227,7 +228,7 @@ export class Supervisor {
     history.troubledSinceMs ??= timers.now()
     if (history.refusal !== null) return history.refusal
     const troubledMs = timers.now() - history.troubledSinceMs
-    if (isLooping) return { state: 'sick', text: `"${container.service}" keeps ending; see its log` }
+    if (isLooping) return { state: 'sick', text: crashLoopText(container.service) }
     if (troubledMs < PATIENCE_MS) return WELL
     if (context.tracked(container)?.isStopped) {
       const ways = `\`docker start ${container.name}\` or \`constellation projects start ${context.name}\``

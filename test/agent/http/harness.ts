@@ -187,6 +187,8 @@ function featuresOver(
     isMember: () => true,
     read: () => [],
   })
+  const measured = projects ?? projectsOver(consensus).context
+  addFigureRoutes(routes, measured, () => gathererOver(measured.store, {}))
   addSourceRoutes(routes, sources ?? sourcesOver(consensus).context)
   addSyncRoutes(routes, sync ?? syncOver(consensus).context)
   addPushRoutes(routes, pushOver(consensus))

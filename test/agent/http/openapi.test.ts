@@ -59,6 +59,8 @@ t.test('every route is described, with its permission', async (t) => {
     'DELETE /api/v1/projects/*',
     'GET /api/v1/projects/*/logs',
     'GET /api/v1/projects/*/routes',
+    'GET /api/v1/projects/*/figures',
+    'GET /api/v1/figures',
     'POST /api/v1/projects/*/rollback',
     'POST /api/v1/projects/*/promote',
     'POST /api/v1/projects/*/scale',

@@ -35,15 +35,17 @@ export async function urlsOf({ views }: Pick<Host, 'views'>, project: string): P
     routers.flatMap((key) => {
       const [, name] = /^http\.routers\.(.+)$/.exec(key) ?? []
       if (name === undefined) return []
-      const { rule, tls } = objectAt(document.objects.get('http.routers')?.get(name)?.value)
-      const { hosts, path } = scopeOf(String(rule))
-      return [...(hosts ?? [])].map(
-        (host) => `${tls === undefined ? 'http' : 'https'}://${host}${path || '/'}`,
-      )
+      return routerUrls(objectAt(document.objects.get('http.routers')?.get(name)?.value))
     }),
   )
   return [...urls]
     .filter((url) => !(url.startsWith('http:') && urls.has(url.replace('http:', 'https:'))))
     .sort()
     .slice(0, URLS_MAX)
+}
+
+/** Returns a URL for each host name in the rule of an HTTP router. */
+export function routerUrls({ rule, tls }: Readonly<Record<string, unknown>>): string[] {
+  const { hosts, path } = scopeOf(String(rule))
+  return [...(hosts ?? [])].map((host) => `${tls === undefined ? 'http' : 'https'}://${host}${path || '/'}`)
 }

@@ -11,6 +11,7 @@ import { CPU_OPTION, JSON_OPTION } from './deploy-command.ts'
 import { execCommand, restartCommand, runCommand } from './exec-commands.ts'
 import { forwardCommand } from './forward/command.ts'
 import { jobsCommand } from './jobs/command.ts'
+import { topCommand } from './figures/command.ts'
 import type { LogsOptions } from './logs.ts'
 import { snapshotsCommand, takeoverCommand } from './standby-commands.ts'
 import { copies, projectName, whole } from './values.ts'
@@ -29,7 +30,7 @@ export function projectsCommand(io: CliIo): Command {
     'sudo constellation projects rollback shop',
   ])
   const verbs = [historyCommand, logsCommand, rollbackCommand, promoteCommand, scaleCommand, moveCommand]
-  group.addCommand(list)
+  group.addCommand(list).addCommand(topCommand(io))
   for (const build of [
     ...verbs,
     jobsCommand,

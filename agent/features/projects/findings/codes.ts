@@ -166,6 +166,40 @@ export const PROJECT_CODES = {
     remedy:
       '`constellation projects NAME` says what is wrong, and `sudo constellation projects logs NAME` what the containers print.',
   },
+  'project-out-of-memory': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'The kernel has killed a process in a container for lack of memory. This is reported for an hour, or until the container is replaced.',
+    remedy:
+      '`constellation projects top NAME` shows the memory and its limit. Raise `mem_limit` and deploy again, or make the application use less. Without a limit, the host itself lacks memory.',
+  },
+  'project-restart-loop': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 10_000,
+    meaning:
+      'A container has restarted three times within ten minutes, after crashes or failed health checks. One that keeps ending within seconds of its start is reported as `project-copy-sick` instead.',
+    remedy:
+      'Read why it ends in `sudo constellation projects logs NAME`. If a new version is the cause, run `sudo constellation projects rollback NAME`.',
+  },
+  'project-route-failing': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: ['no-server', 'server-unreachable', 'server-failing'],
+    meaning:
+      'The copies of a project count as healthy, but a route has answered with 5xx for a minute or more: at least 20 times, and to a tenth of the requests through one Traefik in five minutes. This ends after a minute without such an answer.',
+    remedy:
+      '`constellation projects top NAME` shows when it began, and `sudo constellation projects logs NAME` what the containers print.',
+  },
+  'project-disk-filling': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      "The disk of Docker's data or of `projects.data_dir` has less than 10% and less than 5 GB free, or has filled for an hour at a rate that leaves less than 12 hours. Below 2% and 256 MB this is a failure.",
+    remedy:
+      '`constellation projects top` shows the data of each project, and `docker system df` the images. Delete what you do not need, enlarge the disk, or move a project with `constellation projects move`.',
+  },
   'project-dependency-failing': {
     check: 'projects',
     severity: 'fail',

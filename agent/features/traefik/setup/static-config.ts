@@ -11,6 +11,7 @@ export const FOLDER = '/etc/constellation/traefik'
 export const PING_PORT = 8580
 /** For `lb.check`. It fails as soon as Traefik is asked to stop. */
 export const PING_URL = `http://127.0.0.1:${PING_PORT}/ping`
+export const METRICS_URL = `http://127.0.0.1:${PING_PORT}/metrics`
 
 /** A Traefik that is asked to stop accepts visitors this much longer. The floating address moves meanwhile. */
 export const ACCEPT_SECONDS = 5
@@ -60,6 +61,8 @@ export function staticConfig(access: AgentAccess): Record<string, unknown> {
       traefik: { address: `${isInBridge ? '' : '127.0.0.1'}:${PING_PORT}` },
     },
     ping: { entryPoint: 'traefik' },
+    // Only the metrics of routers count the 503 that Traefik answers for lack of a server.
+    metrics: { prometheus: { entryPoint: 'traefik', addRoutersLabels: true } },
     providers: {
       providersThrottleDuration: '50ms',
       http: {

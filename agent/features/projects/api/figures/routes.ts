@@ -1,0 +1,44 @@
+import { nameIn } from '../../../../http/base/api-requests.ts'
+import { badRequest } from '../../../../http/base/errors.ts'
+import { firstParam } from '../../../../http/base/query.ts'
+import { query } from '../../../../http/base/schemas.ts'
+import type { Routes } from '../../../../http/route-table.ts'
+import type { FigureGatherer } from '../../figures/gather.ts'
+import type { ProjectsContext } from '../context.ts'
+import { projectAt } from '../project-routes.ts'
+import { answering } from '../requests.ts'
+import { FiguresList, ProjectFigures } from './answers.ts'
+
+/** The routes of `projects top`. They need no leader. */
+export function addFigureRoutes(
+  routes: Routes,
+  context: ProjectsContext,
+  gatherer: () => Pick<FigureGatherer, 'all' | 'of'>,
+): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/figures',
+    permission: 'project:read',
+    summary: 'CPU, memory, data, restarts and requests of all projects, with the last 24 hours.',
+    responses: { 200: { description: 'OK', json: FiguresList } },
+    answer: () => gatherer().all(),
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/projects/:name/figures',
+    permission: 'project:read',
+    summary: 'The figures of each service, volume, folder and route of a project.',
+    query: query({ step: 'The time between two points of a series: 10m (default) or 1h' }),
+    responses: {
+      200: { description: 'OK', json: ProjectFigures },
+      400: 'The step is wrong',
+      404: 'There is no such project',
+    },
+    answer: answering(async (request) => {
+      const step = firstParam(request.query, 'step') ?? '10m'
+      if (step !== '10m' && step !== '1h') throw badRequest('step must be 10m or 1h')
+      const { name, partOf } = projectAt(context, nameIn(request))
+      return gatherer().of(partOf ?? name, step)
+    }),
+  })
+}

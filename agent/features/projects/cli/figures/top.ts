@@ -1,0 +1,117 @@
+import { sizeText } from '../../../../../runtime/text.ts'
+import { listed } from '../../../../../runtime/words.ts'
+import { type ClientOptions, connect, printBody } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { paragraphs, renderTable } from '../../../../cli/table.ts'
+import type { Figures, FiguresList, ProjectFigures } from '../../api/figures/answers.ts'
+import { hostRefusalOf, pathOf } from '../calls.ts'
+
+type Metric = keyof Figures['series']
+
+const BARS = '▁▂▃▄▅▆▇█'
+/** A chart of CPU reaches at least so many percent, so that the noise of an idle container does not look like load. */
+const CPU_SCALE_MIN = 5
+const LEGEND = 'Charts and counts cover 24 hours. 100% CPU is one core.'
+
+/** `projects top`. @throws CliError */
+export async function runTop(io: CliIo, name: string | undefined, options: ClientOptions): Promise<void> {
+  const api = await connect(options, io)
+  const response = await api.send(
+    name === undefined ? '/api/v1/figures' : pathOf(name, options.json ? 'figures' : 'figures?step=1h'),
+  )
+  if (response.status !== 200) throw hostRefusalOf(api, response)
+  const answer = api.parse(response.body) as FiguresList | ProjectFigures
+  if (options.json) return printBody(io, response.body)
+  if (!answer.isOn)
+    throw new CliError(
+      'CLI_FAILED',
+      'figures are off; turn them on with `constellation settings set projects.figures true`',
+    )
+  io.print(topLines(answer))
+  if (answer.silentHosts.length > 0)
+    io.note(`warning: no answer from ${listed(answer.silentHosts)}, whose figures are missing`)
+  for (const { nodes, text } of answer.notes) io.note(`warning: on ${listed(nodes)}: ${text}`)
+}
+
+/** Returns the tables for all projects, or for one. */
+export function topLines(answer: FiguresList | ProjectFigures): readonly string[] {
+  const tables = paragraphs('projects' in answer ? [listTable(answer)] : projectTables(answer))
+  if (tables.length > 0) return [...tables, '', LEGEND]
+  return ['projects' in answer ? 'no projects' : `no figures of "${answer.name}" yet`]
+}
+
+function listTable({ projects }: FiguresList): readonly string[] {
+  return table(
+    ['NAME', 'CPU', '', 'MEMORY', '', 'DATA', 'RESTARTS', 'REQUESTS', '5XX'],
+    projects.map((each) => [
+      each.name,
+      ...charted(each, 'cpuPercent'),
+      ...charted(each, 'memoryBytes'),
+      valueText(each, 'dataBytes'),
+      restartsText(each),
+      valueText(each, 'requests'),
+      valueText(each, 'errors'),
+    ]),
+  )
+}
+
+function projectTables({ services, data, routes }: ProjectFigures): readonly (readonly string[])[] {
+  return [
+    table(
+      ['SERVICE', 'HOST', 'CPU', '', 'MEMORY', '', 'LIMIT', 'RESTARTS'],
+      services.map((each) => [
+        each.name,
+        each.node,
+        ...charted(each, 'cpuPercent'),
+        ...charted(each, 'memoryBytes'),
+        each.memoryLimitBytes === null ? '-' : memoryText(each.memoryLimitBytes),
+        restartsText(each),
+      ]),
+    ),
+    table(
+      ['DATA', 'HOST', 'SIZE', ''],
+      data.map((each) => [each.name, each.node, ...charted(each, 'dataBytes')]),
+    ),
+    table(
+      ['ROUTE', 'REQUESTS', '', '5XX', '', 'URL'],
+      routes.map((each) => [
+        each.name,
+        ...charted(each, 'requests'),
+        ...charted(each, 'errors'),
+        listed(each.urls),
+      ]),
+    ),
+  ]
+}
+
+function table(headers: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
+  return rows.length === 0 ? [] : renderTable(headers, rows, '')
+}
+
+/** Returns a value and its sparkline. Only zero has the lowest bar, so that a single error shows. */
+function charted(figures: Figures, metric: Metric): readonly string[] {
+  const points = figures.series[metric] ?? []
+  const top = Math.max(metric === 'cpuPercent' ? CPU_SCALE_MIN : 1, ...points.map((point) => point ?? 0))
+  const bars = points.map((point) =>
+    point === null ? '·' : BARS[Math.ceil((point / top) * (BARS.length - 1))],
+  )
+  return [valueText(figures, metric), bars.join('')]
+}
+
+function valueText(figures: Figures, metric: Metric): string {
+  const value = figures[metric]
+  if (value === null) return '-'
+  if (metric === 'cpuPercent') return `${value.toFixed(1)}%`
+  if (metric === 'memoryBytes') return memoryText(value)
+  return metric === 'dataBytes' ? sizeText(value) : String(value)
+}
+
+/** `docker stats` and `mem_limit` count in powers of two. */
+function memoryText(bytes: number): string {
+  return bytes < 2 ** 30 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : `${(bytes / 2 ** 30).toFixed(2)} GiB`
+}
+
+function restartsText(figures: Figures): string {
+  return valueText(figures, 'restarts') + (figures.memoryKills ? ` (${figures.memoryKills} OOM)` : '')
+}

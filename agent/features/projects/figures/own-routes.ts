@@ -1,0 +1,92 @@
+import { MANAGED_CONTAINER } from '../../../../providers/docker/engine/traefik-container.ts'
+import type { FigureHistory } from '../../../../providers/projects/figures/history.ts'
+import { type ProjectRouter, RequestMeter } from '../../../../providers/projects/figures/requests.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
+import { readTraefikMetrics } from '../../../../providers/traefik/metrics.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import { METRICS_URL } from '../../traefik/setup/static-config.ts'
+import type { ProjectsOptions } from '../settings.ts'
+import { projectRouters } from './routers.ts'
+import { failingRoute } from './rules.ts'
+import type { SamplerCollaborators } from './sampler.ts'
+
+const MANAGED_REMEDY = 'run `sudo constellation traefik update` there, one host at a time'
+const OWN_REMEDY =
+  'give Traefik `metrics.prometheus.addRoutersLabels: true`, and set projects.traefik_metrics to the URL of its metrics'
+/** In these states a project should answer. In the others it was stopped, or another finding says why it does not. */
+const SERVING = ['running', 'deploying', 'waiting']
+
+/** Samples the requests that the Traefik of this host has passed to projects. */
+export class RouteFigures {
+  readonly meter = new RequestMeter()
+  /** Whether the last reading has succeeded. */
+  isCounting = false
+  readonly #host: Host<ProjectsOptions>
+  readonly #clusterOf: SamplerCollaborators['clusterOf']
+  readonly #history: FigureHistory
+  #routers: ReadonlyMap<string, ProjectRouter> = new Map()
+  #problem: string | null = null
+
+  constructor(
+    host: Host<ProjectsOptions>,
+    clusterOf: SamplerCollaborators['clusterOf'],
+    history: FigureHistory,
+  ) {
+    this.#host = host
+    this.#clusterOf = clusterOf
+    this.#history = history
+  }
+
+  async sample(signal: AbortSignal): Promise<void> {
+    const { views, clock, readiness } = this.#host
+    // Until the agent knows all routers, a reading would use up requests that it cannot assign to a project.
+    if (!readiness.complete) return
+    const url = this.#host.options().traefikMetricsUrl ?? (views.traefik?.own.routes() ? METRICS_URL : null)
+    try {
+      if (url !== null) {
+        const metrics = await readTraefikMetrics(url, signal)
+        if (metrics.routers.length === 0 && metrics.services.size > 0)
+          throw new Error('it has no metrics of routers')
+        this.#routers = await projectRouters(this.#host, this.#routers)
+        this.meter.take(metrics, this.#routers, this.#history, clock.wall())
+        this.#forgetExplained()
+      }
+      this.#problem = null
+    } catch (error) {
+      this.#problem = `${url}: ${messageOf(error)}`
+    }
+    this.isCounting = url !== null && this.#problem === null
+  }
+
+  notes(): readonly string[] {
+    const { views } = this.#host
+    if (this.#problem === null) return []
+    const isManaged = views.containers?.source
+      .fates()
+      .some(({ translation }) => translation.container.name === MANAGED_CONTAINER)
+    const remedy = isManaged && this.#host.options().traefikMetricsUrl === null ? MANAGED_REMEDY : OWN_REMEDY
+    return [`requests are not counted (${this.#problem}); ${remedy}`]
+  }
+
+  findings(): readonly Finding[] {
+    const { node, clock } = this.#host
+    return [...this.#routers].flatMap(([name, router]) =>
+      failingRoute(node, router, this.meter.recent.get(name) ?? [], clock.wall()),
+    )
+  }
+
+  /** The errors of a known outage must not become a finding, also not once it has ended. */
+  #forgetExplained(): void {
+    const failing = [...this.meter.recent].filter(([, samples]) => samples.some(({ errors }) => errors > 0))
+    if (failing.length === 0) return
+    const cluster = this.#clusterOf()
+    for (const [name] of failing) {
+      const groups = groupsOf(this.#routers.get(name)?.project ?? '', cluster.projects)
+      if (groups.length === 0 || groups.some((each) => !SERVING.includes(summaryOf(each, cluster).state)))
+        this.meter.recent.delete(name)
+    }
+  }
+}

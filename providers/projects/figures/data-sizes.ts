@@ -1,0 +1,95 @@
+import { messageOf } from '../../../runtime/errors.ts'
+import { holds } from '../data/places.ts'
+import { projectOf } from '../groups/records.ts'
+import { isPooled } from '../pooled.ts'
+import type { DataPlace, Project } from '../project.ts'
+import { isRemoved } from '../record.ts'
+import { dataName } from '../version.ts'
+import type { Subject } from './history.ts'
+
+/** A volume or a folder with local data of a project. */
+export interface LocalPlace {
+  readonly subject: Subject
+  readonly place: DataPlace
+}
+
+/** The last measurement of a place. Times are milliseconds, and `atMs` counts from 1970. */
+export interface DataSize {
+  /** The place as JSON. */
+  readonly key: string
+  readonly path: string
+  readonly bytes: number
+  /** Why the measurement has failed; "" if it has not. */
+  readonly problem: string
+  readonly atMs: number
+  readonly tookMs: number
+}
+
+const EVERY_MS = 3_600_000
+const RETRY_MS = 300_000
+const PAUSE_MS_MIN = 60_000
+/** A walk through the files is followed by a pause that is at least so many times as long. */
+const PAUSE_FACTOR = 50
+
+/** Lists the places that a host has outside of pools, without those that lie within another of the same project. */
+export function localPlaces(records: readonly Project[], node: string): LocalPlace[] {
+  return records.flatMap((record) => {
+    if (isPooled(record) || isRemoved(record)) return []
+    const all = Object.entries(record.homes.find((home) => home.node === node)?.places ?? {})
+    return all
+      .filter(
+        ([, place], at) =>
+          !all.some(([, outer], other) => holds(outer, place) && (other < at || !holds(place, outer))),
+      )
+      .map(([key, place]) => ({
+        subject: { project: projectOf(record), kind: 'data', name: dataName(key, '') },
+        place,
+      }))
+  })
+}
+
+/** Measures the data of a host, one place at a time and seldom. */
+export class DataSizes {
+  /** The next run of the agent begins with these, so that a restart costs no walk. */
+  sizes: readonly DataSize[] = []
+  readonly #measure: (place: DataPlace, signal: AbortSignal) => Promise<Pick<DataSize, 'path' | 'bytes'>>
+  readonly #wall: () => number
+
+  constructor(
+    measure: (place: DataPlace, signal: AbortSignal) => Promise<Pick<DataSize, 'path' | 'bytes'>>,
+    wall: () => number,
+  ) {
+    this.#measure = measure
+    this.#wall = wall
+  }
+
+  of(place: DataPlace): DataSize | undefined {
+    const key = JSON.stringify(place)
+    return this.sizes.find((each) => each.key === key)
+  }
+
+  /**
+   * Measures the places that are due, and forgets all that are not given.
+   * @param changedMs when the free space of a disk has last changed much, which makes earlier measurements stale
+   */
+  async update(places: readonly DataPlace[], changedMs: number, signal: AbortSignal): Promise<void> {
+    this.sizes = places.flatMap((place) => this.of(place) ?? [])
+    for (const place of places) {
+      const [before, atMs] = [this.of(place), this.#wall()]
+      if (before !== undefined && Math.abs(atMs - before.atMs) < pauseAfter(before, changedMs)) continue
+      const found = await this.#measure(place, signal).catch((error) => ({
+        path: '',
+        bytes: 0,
+        problem: messageOf(error),
+      }))
+      signal.throwIfAborted()
+      const size = { key: JSON.stringify(place), problem: '', ...found, atMs, tookMs: this.#wall() - atMs }
+      this.sizes = [...this.sizes.filter((each) => each !== before), size]
+    }
+  }
+}
+
+function pauseAfter({ atMs, tookMs, problem }: DataSize, changedMs: number): number {
+  const usualMs = problem === '' ? EVERY_MS : RETRY_MS
+  return Math.max(atMs < changedMs ? PAUSE_MS_MIN : usualMs, PAUSE_FACTOR * tookMs)
+}

@@ -1,0 +1,61 @@
+import { roomAt } from '../data/file-systems.ts'
+import { Series, STEP_MS, stepAt } from './series.ts'
+
+/** A file system that projects write to. */
+export interface WatchedDisk {
+  readonly device: number
+  /** The watched folders on it. */
+  readonly paths: readonly string[]
+  readonly freeBytes: number
+  readonly sizeBytes: number
+  /** When it is full if it goes on filling as in the last hour, in milliseconds from now; null unless it fills steadily. */
+  readonly fullInMs: number | null
+}
+
+/** The last hour is judged in three parts of so many steps. */
+const PART_STEPS = 2
+
+/** Follows the free space of some folders. */
+export class DiskWatch {
+  disks: readonly WatchedDisk[] = []
+  /** When the free space of a disk has last changed by a tenth, in milliseconds since 1970. */
+  changedMs = 0
+  readonly #byPath = new Map<string, { readonly free: Series; markBytes: number }>()
+  readonly #roomAt: typeof roomAt
+
+  constructor(room = roomAt) {
+    this.#roomAt = room
+  }
+
+  /** Reads the free space. Folders that the agent may not see are left out. */
+  async look(paths: readonly string[], nowMs: number): Promise<void> {
+    const disks = new Map<number, WatchedDisk>()
+    for (const path of paths) {
+      const room = await this.#roomAt(path)
+      if (room === null) continue
+      const { device, bytes: freeBytes, sizeBytes } = room
+      const known = this.#byPath.getOrInsertComputed(path, () => ({
+        free: new Series('peak'),
+        markBytes: freeBytes,
+      }))
+      known.free.add(stepAt(nowMs), freeBytes)
+      if (Math.abs(freeBytes - known.markBytes) > known.markBytes / 10) {
+        known.markBytes = freeBytes
+        this.changedMs = nowMs
+      }
+      const points = known.free.points(stepAt(nowMs))
+      const ago = (parts: number): number => points.at(-1 - parts * PART_STEPS) ?? Number.NaN
+      // The slowest part counts, so that one large image or upload is no trend.
+      const lossBytes = Math.min(ago(3) - ago(2), ago(2) - ago(1), ago(1) - ago(0))
+      const fullInMs = lossBytes > 0 ? (freeBytes / lossBytes) * PART_STEPS * STEP_MS : null
+      disks.set(device, {
+        device,
+        paths: [...(disks.get(device)?.paths ?? []), path],
+        freeBytes,
+        sizeBytes,
+        fullInMs,
+      })
+    }
+    this.disks = [...disks.values()]
+  }
+}

@@ -1,0 +1,166 @@
+import { isLike } from '../../../consensus/records/json.ts'
+import type { Steps } from '../../../runtime/steps.ts'
+import { aggregated, type Points, Series, STEP_MS, STEPS, stepAt } from './series.ts'
+
+/** What is measured, and how the samples of a step are aggregated. */
+export const METRICS = {
+  cpuPercent: 'mean',
+  memoryBytes: 'peak',
+  dataBytes: 'peak',
+  restarts: 'sum',
+  memoryKills: 'sum',
+  requests: 'sum',
+  errors: 'sum',
+} as const
+export type Metric = keyof typeof METRICS
+const METRIC_NAMES = Object.keys(METRICS) as Metric[]
+
+/** A subject has at most four series of 1,152 bytes, so all buffers together stay below 5 MB. */
+export const SUBJECTS_MAX = 1000
+/** An older sample does not count as the present value. */
+const CURRENT_MS = 120_000
+
+/** The part of a project that figures are about. */
+export interface Subject {
+  readonly project: string
+  readonly kind: 'service' | 'data' | 'route'
+  readonly name: string
+}
+
+export type Sample = Partial<Record<Metric | 'memoryLimitBytes', number>>
+
+/** The figures of a subject. `values` has the present value of each gauge, and the sum of each counter over 24 hours. */
+export interface FigureRow extends Subject {
+  readonly values: Sample
+  readonly series: Partial<Record<Metric, Points>>
+}
+
+interface Entry {
+  readonly subject: Subject
+  readonly series: Map<Metric, Series>
+  present: Sample
+  atMs: number
+}
+
+/** The last 24 hours of one host. Times are milliseconds since 1970. */
+export class FigureHistory {
+  readonly #entries = new Map<string, Entry>()
+
+  /** Whether samples of further subjects are dropped. */
+  get isFull(): boolean {
+    return this.#entries.size >= SUBJECTS_MAX
+  }
+
+  has(subject: Subject): boolean {
+    return this.#entries.has(keyOf(subject))
+  }
+
+  /** Adds to the series of a subject, and leaves its present values. */
+  add(subject: Subject, sample: Sample, atMs: number): void {
+    if (this.isFull && !this.has(subject)) return
+    const entry = this.#entries.getOrInsertComputed(keyOf(subject), () => ({
+      subject,
+      series: new Map(),
+      present: {},
+      atMs,
+    }))
+    entry.atMs = atMs
+    for (const metric of METRIC_NAMES) {
+      const value = sample[metric]
+      if (value !== undefined)
+        entry.series.getOrInsertComputed(metric, () => new Series(METRICS[metric])).add(stepAt(atMs), value)
+    }
+  }
+
+  /** Adds the samples of all subjects of one kind. The others of that kind have no present values afterwards. */
+  addAll(kind: Subject['kind'], samples: readonly (readonly [Subject, Sample])[], atMs: number): void {
+    for (const entry of this.#entries.values()) if (entry.subject.kind === kind) entry.present = {}
+    for (const [subject, sample] of samples) {
+      this.add(subject, sample, atMs)
+      const entry = this.#entries.get(keyOf(subject))
+      if (entry !== undefined) entry.present = sample
+    }
+  }
+
+  /** Forgets the subjects of other projects than these, and those without a sample in 24 hours. */
+  prune(projects: ReadonlySet<string>, nowMs: number): void {
+    for (const [key, { subject, atMs }] of this.#entries)
+      if (!projects.has(subject.project) || stepAt(nowMs) - stepAt(atMs) >= STEPS) this.#entries.delete(key)
+  }
+
+  /** Returns the rows of one project, or with null of all, with `count` points up to `lastStep`. */
+  *rows({ project, lastStep, count }: RowQuery, nowMs: number): Steps<FigureRow[]> {
+    const rows: FigureRow[] = []
+    for (const { subject, series, present, atMs } of this.#entries.values()) {
+      if (project !== null && subject.project !== project) continue
+      const row: FigureRow = {
+        ...subject,
+        values: nowMs - atMs < CURRENT_MS ? { ...present } : {},
+        series: {},
+      }
+      for (const [metric, each] of series) {
+        const points = each.points(lastStep, count)
+        row.series[metric] = points
+        if (METRICS[metric] === 'sum') row.values[metric] = aggregated(points, 'sum') ?? 0
+      }
+      rows.push(row)
+      yield
+    }
+    return rows
+  }
+
+  /** Takes up the series that `rows` has returned with all their points in an earlier run. */
+  *restore(rows: readonly FigureRow[], lastStep: number): Steps<void> {
+    for (const { project, kind, name, series } of rows) {
+      for (let at = 0; at < STEPS; at++)
+        for (const metric of METRIC_NAMES) {
+          const point = series[metric]?.[at] ?? null
+          if (point !== null)
+            this.add({ project, kind, name }, { [metric]: point }, (lastStep - STEPS + 1 + at) * STEP_MS)
+        }
+      yield
+    }
+  }
+}
+
+export interface RowQuery {
+  readonly project: string | null
+  readonly lastStep: number
+  readonly count: number
+}
+
+/** Adds the values and points of a row to `sum`. */
+export function addRow(sum: Pick<FigureRow, 'values' | 'series'>, { values, series }: FigureRow): void {
+  for (const metric of METRIC_NAMES) {
+    const [value, points, before] = [values[metric], series[metric], sum.series[metric]]
+    if (value !== undefined) sum.values[metric] = plus(value, sum.values[metric])
+    if (points !== undefined)
+      sum.series[metric] = points.map((point, at) =>
+        point === null ? (before?.[at] ?? null) : plus(point, before?.[at]),
+      )
+  }
+}
+
+/** Checks rows that come from a file or from another host. */
+export function areRows(rows: unknown, count: number): rows is FigureRow[] {
+  const arePoints = (points: unknown): boolean =>
+    Array.isArray(points) &&
+    points.length === count &&
+    points.every((point) => point === null || Number.isFinite(point))
+  return (
+    isLike([{ project: '', kind: '', name: '', values: {}, series: {} }], rows) &&
+    (rows as FigureRow[]).every(
+      ({ values, series }) =>
+        Object.values(values).every(Number.isFinite) && Object.values(series).every(arePoints),
+    )
+  )
+}
+
+/** Returns a text that identifies a subject. */
+export function keyOf({ project, kind, name }: Subject): string {
+  return `${project} ${kind} ${name}`
+}
+
+function plus(a: number, b: number | null | undefined): number {
+  return Math.round(100 * (a + (b ?? 0))) / 100
+}

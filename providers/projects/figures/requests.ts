@@ -1,0 +1,87 @@
+import {
+  countsSince,
+  type RequestCounts,
+  type RouterCounts,
+  type TraefikMetrics,
+} from '../../traefik/metrics.ts'
+import type { FigureHistory } from './history.ts'
+
+/** An HTTP router that the labels of a project declare. */
+export interface ProjectRouter {
+  readonly name: string
+  readonly project: string
+  /** The Traefik service that it leads to. */
+  readonly target: string
+  /** The service of the catalog that has the labels. */
+  readonly service: string
+  readonly urls: readonly string[]
+}
+
+/** What a router has answered between two readings. Times are milliseconds since 1970. */
+export interface RequestSample extends RequestCounts {
+  readonly atMs: number
+}
+
+/** How long `recent` keeps a sample. */
+export const RECENT_MS = 300_000
+/** After a longer gap, the requests since the last reading would be a false peak in one step. */
+const GAP_MS_MAX = 1_200_000
+/** The kernel tells the start of a process only to the second. */
+const START_ERROR_MS = 2000
+
+/** Turns the counters of one Traefik into the requests of each route. */
+export class RequestMeter {
+  /** The last reading. With it, the next run of the agent counts the requests that came in between. */
+  last = { atMs: 0, startedMs: 0, routers: [] as readonly RouterCounts[] }
+  /** The samples with requests, by the name of the router. */
+  readonly recent = new Map<string, RequestSample[]>()
+
+  /** Adds the requests since the last reading to the history. */
+  take(
+    { startedMs, routers }: TraefikMetrics,
+    known: ReadonlyMap<string, ProjectRouter>,
+    history: FigureHistory,
+    atMs: number,
+  ): void {
+    const { last } = this
+    this.last = { atMs, startedMs, routers }
+    if (atMs - last.atMs > GAP_MS_MAX) return
+    // The start time also shifts when the clock is set.
+    const hasRestarted = startedMs !== last.startedMs && startedMs > last.atMs - START_ERROR_MS
+    const before = new Map(
+      hasRestarted ? [] : last.routers.map((each) => [`${each.router} ${each.service}`, each]),
+    )
+    const counters = Map.groupBy(routers, (each) => routerOf(each, known))
+    for (const name of this.recent.keys()) if (!known.has(name)) this.recent.delete(name)
+    for (const [name, router] of known) {
+      const sum = { requests: 0, errors: 0 }
+      for (const each of counters.get(router) ?? []) {
+        const { requests, errors } = countsSince(before.get(`${each.router} ${each.service}`), each)
+        sum.requests += requests
+        sum.errors += errors
+      }
+      // Most Traefiks of a large cluster never see a route, and then keep nothing for it.
+      const subject = { project: router.project, kind: 'route', name } as const
+      if (sum.requests > 0 || history.has(subject)) history.add(subject, sum, atMs)
+      if (sum.requests === 0) continue
+      const kept = (this.recent.get(name) ?? []).filter((each) => Math.abs(atMs - each.atMs) < RECENT_MS)
+      this.recent.set(name, [...kept, { ...sum, atMs }])
+    }
+  }
+}
+
+/**
+ * Traefik puts the entry point before the name of a router that has several, as in `websecure-shop@http`. Another router may have
+ * just that name, so the service must match too. The routes of single nodes, such as `shop.on.n1`, count for their origin.
+ */
+function routerOf(
+  { router, service }: RouterCounts,
+  known: ReadonlyMap<string, ProjectRouter>,
+): ProjectRouter | undefined {
+  if (!router.endsWith('@http')) return undefined
+  const plain = (name: string): string => name.replace(/(\.on\.|@).*/, '')
+  const words = plain(router).split('-')
+  return words
+    .map((_, at) => known.get(words.slice(at).join('-')))
+    .find((each) => each !== undefined && plain(each.target) === plain(service))
+}

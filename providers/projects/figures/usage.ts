@@ -1,0 +1,100 @@
+import { Semaphore } from '../../../runtime/semaphore.ts'
+import type { Container } from '../../docker/engine/container.ts'
+import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
+import { keyOf, type Sample, type Subject } from './history.ts'
+import { aggregated } from './series.ts'
+
+/** A container of a project, with the service that its figures count for. */
+export interface SampledContainer extends Pick<Container, 'id' | 'name' | 'state' | 'startedAt' | 'health'> {
+  readonly subject: Subject
+  /** The name of the record, which differs from that of the project in a group. */
+  readonly record: string
+}
+
+interface CpuReading {
+  readonly startedAt: string
+  readonly usedMs: number
+  readonly atMs: number
+}
+
+const CALLS_MAX = 4
+
+/** Reads the processor time and the memory of containers from their engine. */
+export class UsageMeter {
+  readonly #engine: Pick<DockerEngine, 'use'>
+  readonly #now: () => number
+  #before: ReadonlyMap<string, CpuReading> = new Map()
+  #hostBytes: number | null = null
+
+  /** @param now monotonic milliseconds */
+  constructor(engine: Pick<DockerEngine, 'use'>, now: () => number) {
+    this.#engine = engine
+    this.#now = now
+  }
+
+  /** Returns a sample for each service. A container has a CPU figure from its second reading on. @throws DockerError */
+  async sample(containers: readonly SampledContainer[], signal: AbortSignal): Promise<[Subject, Sample][]> {
+    this.#hostBytes ??= (await engineFacts(this.#engine, signal)).MemTotal
+    const [calls, readings] = [new Semaphore(CALLS_MAX), new Map<string, CpuReading>()]
+    const services = [...Map.groupBy(containers, ({ subject }) => keyOf(subject)).values()]
+    const samples = await Promise.all(
+      services.map(async (own): Promise<[Subject, Sample]> => {
+        const running = own.filter(({ state }) => state === 'running' || state === 'paused')
+        // Each waiting call listens to its signal, and Node warns of many listeners on one.
+        const parts = running.map((each) =>
+          calls.run(() => this.#read(each, readings, signal), AbortSignal.any([signal])),
+        )
+        return [(own[0] as SampledContainer).subject, sumOf(await Promise.all(parts))]
+      }),
+    )
+    this.#before = readings
+    return samples
+  }
+
+  async #read(
+    { id, startedAt }: SampledContainer,
+    readings: Map<string, CpuReading>,
+    signal: AbortSignal,
+  ): Promise<Sample> {
+    const stats = await this.#engine
+      .use(signal, (docker, abortSignal) => {
+        const options = { stream: false, 'one-shot': true, abortSignal } as const
+        return docker.getContainer(id).stats(options)
+      })
+      // A container that hangs or has just gone must not cost the figures of the others.
+      .catch(() => null)
+    const sample: Sample = {}
+    const { usage, limit = 0, stats: details } = stats?.memory_stats ?? {}
+    if (usage) {
+      // As in `docker stats`, the page cache that the kernel can drop does not count. The first name is that of cgroup v1.
+      const cache = details?.total_inactive_file ?? details?.inactive_file ?? 0
+      sample.memoryBytes = cache < usage ? usage - cache : usage
+      if (limit > 0 && limit < (this.#hostBytes ?? 0)) sample.memoryLimitBytes = limit
+    }
+    const [usedMs, atMs] = [(stats?.cpu_stats?.cpu_usage?.total_usage ?? 0) / 1e6, this.#now()]
+    const before = this.#before.get(id)
+    if (usedMs > 0) readings.set(id, { startedAt, usedMs, atMs })
+    if (before?.startedAt === startedAt && usedMs >= before.usedMs && atMs > before.atMs)
+      sample.cpuPercent = (100 * (usedMs - before.usedMs)) / (atMs - before.atMs)
+    return sample
+  }
+}
+
+/** Returns the memory of the engine's host in bytes, and the folder of its images and volumes. @throws DockerError */
+export function engineFacts(
+  engine: Pick<DockerEngine, 'use'>,
+  signal: AbortSignal,
+): Promise<{ readonly MemTotal: number; readonly DockerRootDir: string }> {
+  // The types of dockerode lack the options of this call.
+  return engine.use(signal, (docker, abortSignal) => Reflect.apply(docker.info, docker, [{ abortSignal }]))
+}
+
+function sumOf(parts: readonly Sample[]): Sample {
+  const sum: Sample = { restarts: 0, memoryKills: 0 }
+  for (const field of ['cpuPercent', 'memoryBytes', 'memoryLimitBytes'] as const) {
+    const values = parts.map((part) => part[field])
+    const total = aggregated(values, 'sum')
+    if (total !== null && !(field === 'memoryLimitBytes' && values.includes(undefined))) sum[field] = total
+  }
+  return sum
+}

@@ -1,0 +1,86 @@
+/* Reads the Prometheus metrics of a Traefik. All numbers count from its start, or from the creation of the router or service. */
+
+import { FETCH_HEADER, httpRequest } from '../../runtime/http-request.ts'
+import { inTurns, type Steps } from '../../runtime/steps.ts'
+
+export interface RequestCounts {
+  requests: number
+  /** The answers with a status from 500 to 599. */
+  errors: number
+}
+
+/** What visitors have received through a router, including the 502 and 503 of Traefik itself. */
+export interface RouterCounts extends RequestCounts {
+  readonly router: string
+  readonly service: string
+}
+
+/** What a service has sent to its servers. Each retry counts, and the 503 for lack of a server does not. */
+export interface ServiceCounts extends RequestCounts {
+  /** How many requests took at most so many seconds. The last bound is Infinity. */
+  readonly buckets: Map<number, number>
+}
+
+/** Names are those of Traefik, such as `web@http`. What has had no request is absent. */
+export interface TraefikMetrics {
+  /** When Traefik started, in milliseconds since 1970; 0 if it does not tell. */
+  readonly startedMs: number
+  /** Empty without `addRoutersLabels`. */
+  readonly routers: readonly RouterCounts[]
+  readonly services: ReadonlyMap<string, ServiceCounts>
+}
+
+const SAMPLE =
+  /^traefik_(router_requests_total|service_requests_total|service_request_duration_seconds_bucket)\{(.*)\} (\S+)/gm
+const LABEL = /(?:^|,)(\w+)="((?:[^"\\]|\\.)*)"/g
+const LIMITS = { bytesMax: 32 * 2 ** 20, timeoutMs: 5000 }
+const STEP_LINES = 200
+
+/** Fetches the metrics at a URL. @throws HttpRequestError; Error if something else answers there */
+export async function readTraefikMetrics(url: string, signal: AbortSignal): Promise<TraefikMetrics> {
+  // A proxy of the environment must not be asked for loopback.
+  const request = { ...LIMITS, signal, connection: { agent: false }, headers: { [FETCH_HEADER]: '1' } }
+  const { status, text } = await httpRequest(url, request)
+  if (status !== 200) throw new Error(`it answers ${status}`)
+  if (!/^traefik_/m.test(text)) throw new Error('the answer has no metrics of Traefik')
+  return inTurns(parse(text))
+}
+
+function* parse(text: string): Steps<TraefikMetrics> {
+  const routers = new Map<string, RouterCounts>()
+  const services = new Map<string, ServiceCounts>()
+  let lines = 0
+  for (const [, metric, labels = '', digits] of text.matchAll(SAMPLE)) {
+    if (++lines % STEP_LINES === 0) yield
+    const value = Number(digits)
+    if (!Number.isFinite(value) || value < 0) continue
+    const pairs = labels.matchAll(LABEL).map(([, name = '', quoted = '']) => [name, quoted] as const)
+    const { router = '', service = '', code = '', le } = Object.fromEntries(pairs)
+    const counts =
+      metric === 'router_requests_total'
+        ? // Without the copy, each name would keep the whole text in memory.
+          routers.getOrInsertComputed(`${router} ${service}`, () =>
+            structuredClone({ router, service, requests: 0, errors: 0 }),
+          )
+        : services.getOrInsertComputed(service, () => ({ requests: 0, errors: 0, buckets: new Map() }))
+    if (le !== undefined && 'buckets' in counts) {
+      const seconds = le === '+Inf' ? Number.POSITIVE_INFINITY : Number(le)
+      counts.buckets.set(seconds, (counts.buckets.get(seconds) ?? 0) + value)
+    } else {
+      counts.requests += value
+      if (code.startsWith('5')) counts.errors += value
+    }
+  }
+  const startedMs = 1000 * Number(/^process_start_time_seconds (\S+)/m.exec(text)?.[1]) || 0
+  return { startedMs, routers: [...routers.values()], services }
+}
+
+/** Returns what was added between two readings of one run of Traefik. Counts that have fallen have begun again at zero. */
+export function countsSince(
+  before: RequestCounts | undefined,
+  { requests, errors }: RequestCounts,
+): RequestCounts {
+  if (before === undefined || requests < before.requests || errors < before.errors)
+    return { requests, errors }
+  return { requests: requests - before.requests, errors: errors - before.errors }
+}
