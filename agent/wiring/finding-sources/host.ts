@@ -17,7 +17,7 @@ import type { DiscoveryParts } from '../facts.ts'
 
 /** Processor, disk and resolvers of this host. */
 export function hostSources(
-  { config, membership }: DiscoveryParts,
+  { config, membership, views }: DiscoveryParts,
   dns: DnsServer,
 ): readonly FindingSource[] {
   const node = config.node.name
@@ -34,7 +34,7 @@ export function hostSources(
       summaries: () => [ok('health', `the agent of ${node}, version ${VERSION}, answers in time`)],
     },
     {
-      find: async () => diskFindings(node, await disk(), parts.views.largestProjectData?.()),
+      find: async () => diskFindings(node, await disk(), views.largestProjectData?.()),
       probe: async () => slowDiskFindings(node, await syncTimer.measure()),
       summaries: async () => [diskSummary(await disk())],
     },

@@ -17,6 +17,12 @@ interface CpuReading {
   readonly atMs: number
 }
 
+interface EngineFacts {
+  readonly MemTotal: number
+  readonly MemoryLimit: boolean
+  readonly DockerRootDir: string
+}
+
 const CALLS_MAX = 4
 
 /** Reads the processor time and the memory of containers from their engine. */
@@ -24,7 +30,7 @@ export class UsageMeter {
   readonly #engine: Pick<DockerEngine, 'use'>
   readonly #now: () => number
   #before: ReadonlyMap<string, CpuReading> = new Map()
-  #hostBytes: number | null = null
+  #facts: EngineFacts | null = null
 
   /** @param now monotonic milliseconds */
   constructor(engine: Pick<DockerEngine, 'use'>, now: () => number) {
@@ -32,9 +38,14 @@ export class UsageMeter {
     this.#now = now
   }
 
+  /** False once the engine has said that its kernel cannot. */
+  get countsMemory(): boolean {
+    return this.#facts?.MemoryLimit !== false
+  }
+
   /** Returns a sample for each service. A container has a CPU figure from its second reading on. @throws DockerError */
   async sample(containers: readonly SampledContainer[], signal: AbortSignal): Promise<[Subject, Sample][]> {
-    this.#hostBytes ??= (await engineFacts(this.#engine, signal)).MemTotal
+    this.#facts ??= await engineFacts(this.#engine, signal)
     const [calls, readings] = [new Semaphore(CALLS_MAX), new Map<string, CpuReading>()]
     const services = [...Map.groupBy(containers, ({ subject }) => keyOf(subject)).values()]
     const samples = await Promise.all(
@@ -69,7 +80,7 @@ export class UsageMeter {
       // As in `docker stats`, the page cache that the kernel can drop does not count. The first name is that of cgroup v1.
       const cache = details?.total_inactive_file ?? details?.inactive_file ?? 0
       sample.memoryBytes = cache < usage ? usage - cache : usage
-      if (limit > 0 && limit < (this.#hostBytes ?? 0)) sample.memoryLimitBytes = limit
+      if (limit > 0 && limit < (this.#facts?.MemTotal ?? 0)) sample.memoryLimitBytes = limit
     }
     const [usedMs, atMs] = [(stats?.cpu_stats?.cpu_usage?.total_usage ?? 0) / 1e6, this.#now()]
     const before = this.#before.get(id)
@@ -80,11 +91,8 @@ export class UsageMeter {
   }
 }
 
-/** Returns the memory of the engine's host in bytes, and the folder of its images and volumes. @throws DockerError */
-export function engineFacts(
-  engine: Pick<DockerEngine, 'use'>,
-  signal: AbortSignal,
-): Promise<{ readonly MemTotal: number; readonly DockerRootDir: string }> {
+/** Returns what `docker info` says about memory and storage. @throws DockerError */
+export function engineFacts(engine: Pick<DockerEngine, 'use'>, signal: AbortSignal): Promise<EngineFacts> {
   // The types of dockerode lack the options of this call.
   return engine.use(signal, (docker, abortSignal) => Reflect.apply(docker.info, docker, [{ abortSignal }]))
 }

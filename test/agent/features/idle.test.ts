@@ -39,6 +39,7 @@ const WORKERS = [
   'providers/floating-address/floating-address.ts',
   'providers/projects/backups/save/uploads.ts',
   'providers/projects/data/move/mover.ts',
+  'providers/projects/figures/history.ts',
   'providers/projects/runner/exec/processes.ts',
   'providers/projects/runner/networks/networks.ts',
   'providers/projects/runner/update/update.ts',

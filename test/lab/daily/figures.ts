@@ -1,5 +1,9 @@
-/* `projects top` and its findings, against known requests, load, data and crashes. */
+/*
+ * `projects top` and its findings, against known requests, data and crashes. The hosts may lack the cgroup controllers for CPU and
+ * memory, so test/real/project-figures.test.ts covers those.
+ */
 import assert from 'node:assert/strict'
+import type { ProjectFigures } from '../../../agent/features/projects/api/figures/answers.ts'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { api } from '../contenders/constellation.ts'
@@ -12,27 +16,42 @@ const MIB = 2 ** 20
 const DATA_DIR = '/var/lib/constellation-projects'
 const CUSTOM = '/etc/constellation/traefik/custom.yml'
 /** At /drop nginx closes the connection, for which Traefik answers 502. */
-const NGINX = 'events {} http { access_log off; server { listen 80; location / { return 200; } location /fail { return 500; } location /drop { return 444; } } }'
-const script = (text: string) => ({ image: 'nginx', stop_grace_period: '1s', entrypoint: ['busybox', 'sh', '-c', text] })
+const NGINX =
+  'events {} http { access_log off; server { listen 80; location / { return 200; } location /fail { return 500; } location /drop { return 444; } } }'
+const script = (text: string) => ({
+  image: 'nginx',
+  stop_grace_period: '1s',
+  entrypoint: ['busybox', 'sh', '-c', text],
+})
 /** It does what the file /tmp/do says, also after each restart. */
 const OBEDIENT = script('until [ -s /tmp/do ]; do sleep 1; done; . /tmp/do')
 const SERVICES = {
   shop: { web: { image: 'nginx', labels: ROUTE } },
+  pooled: { db: { ...OBEDIENT, volumes: ['kept:/volume'] } },
   api: {
+    side: OBEDIENT,
     api: {
-      ...script(`echo '${NGINX}' >/tmp/api.conf; exec nginx -c /tmp/api.conf -e stderr -g 'daemon off; user root; pid /tmp/pid;'`),
+      ...script(
+        `echo '${NGINX}' >/tmp/api.conf; exec nginx -c /tmp/api.conf -e stderr -g 'daemon off; user root; pid /tmp/pid;'`,
+      ),
       labels: { 'traefik.enable': 'true', 'traefik.http.routers.api.rule': `Host(\`api.${SITE}\`)` },
     },
   },
   work: {
-    busy: {
-      ...script('for to in /dev/shm /volume /folder; do dd if=/dev/zero of=$$to/file bs=1M count=20; done; chmod 0 /volume; while :; do :; done'),
-      cpus: 0.1,
+    writer: {
+      ...script(
+        'for to in /volume /folder; do dd if=/dev/zero of=$$to/file bs=1M count=20; done; chmod 0 /volume; sleep 9999',
+      ),
       volumes: ['kept:/volume', './files:/folder'],
     },
-    greedy: { ...OBEDIENT, mem_limit: '32m', memswap_limit: '32m' },
     shaky: OBEDIENT,
   },
+}
+const FLAGS: Readonly<Record<string, string>> = {
+  shop: '--on n2',
+  pooled: '--on n1 --standby-on n2',
+  api: '--on api=n2 --on side=n3',
+  work: '--on n3',
 }
 
 export const FIGURES: readonly Scene<ProjectSite>[] = [
@@ -42,18 +61,28 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
       const [, , n3] = site.lab.hosts
       await n3.must(`mkdir -p ${DATA_DIR}; mount -t tmpfs -o size=100m small ${DATA_DIR}`)
       const deploys = Object.entries(SERVICES).map(async ([name, services]) => {
-        await site.write(name, { 'compose.yaml': JSON.stringify({ services, volumes: name === 'work' ? { kept: {} } : {} }) })
-        await site.command(`deploy ./${name} --on ${name === 'work' ? 'n3' : 'n2'}`)
+        await site.write(name, {
+          'compose.yaml': JSON.stringify({ services, volumes: { kept: {} } }),
+        })
+        await site.command(`deploy ./${name} ${FLAGS[name]}`)
       })
       const old = await site.lab.holder()
-      await Promise.all([...deploys, old.must(`echo 'metrics: null' >${CUSTOM}; constellation traefik update; rm ${CUSTOM}`)])
+      await Promise.all([
+        ...deploys,
+        old.must(`echo 'metrics: null' >${CUSTOM}; constellation traefik update; rm ${CUSTOM}`),
+      ])
       await eventually('the host is named', async () =>
-        assert.match((await n3.run('constellation projects top')).err, new RegExp(`on ${old.name}: .*404.*traefik update`)),
+        assert.match(
+          (await n3.run('constellation projects top')).err,
+          new RegExp(`on ${old.name}: .*404.*traefik update`),
+        ),
       )
       await unnoticed(site, async () => site.options.tell(await site.command('traefik update', old)))
-      await shows(site, 'shop', ({ notes }) => assert.deepEqual(notes, []))
-      const ask = (port: number) => site.lab.others(old)[0].run(`curl -sf -m 2 ${old.address}:${port}/metrics`)
-      for (const port of [80, 8580]) assert.notEqual((await ask(port)).code, 0, `port ${port} has the metrics`)
+      await shows(site, 'shop', ({ notes }) => assert.doesNotMatch(JSON.stringify(notes), /requests/))
+      const ask = (port: number) =>
+        site.lab.others(old)[0].run(`curl -sf -m 2 ${old.address}:${port}/metrics`)
+      for (const port of [80, 8580])
+        assert.notEqual((await ask(port)).code, 0, `port ${port} has the metrics`)
     },
   },
   {
@@ -76,36 +105,45 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
     },
   },
   {
-    what: 'CPU, memory and data are those of the containers',
+    what: 'volumes, folders and pools are measured, and the groups of a split project are shown together',
     async play(site) {
-      const [, , n3] = site.lab.hosts
-      const stats = await n3.must(`docker stats --no-stream --format '{{.MemUsage}}' ${container('busy')}`)
-      site.options.tell(`docker stats: ${stats}`)
-      await shows(site, 'work', ({ services: [busy, greedy], data }) => {
-        near(busy?.cpuPercent, 10, 3)
-        near(greedy?.cpuPercent, 0, 2)
-        near(busy?.memoryBytes, Number.parseFloat(stats) * MIB, MIB)
-        assert.deepEqual([busy?.memoryLimitBytes, greedy?.memoryLimitBytes, data.length], [null, 32 * MIB, 2])
+      await shows(site, 'work', ({ data }) => {
+        assert.equal(data.length, 2)
         for (const { dataBytes } of data) near(dataBytes, 20 * MIB, MIB / 10)
       })
+      await shows(site, 'pooled', ({ data }) =>
+        assert.deepEqual(
+          data.map(({ node, dataBytes }) => [node, Number(dataBytes) > 0]),
+          [
+            ['n1', true],
+            ['n2', true],
+          ],
+        ),
+      )
+      await shows(site, 'api', ({ services }) =>
+        assert.deepEqual(
+          services.map(({ name, node }) => `${name} ${node}`),
+          ['api n2', 'side n3'],
+        ),
+      )
     },
   },
   {
-    what: 'a restart loop, a kill for memory, a filling disk and a failing route are findings',
+    what: 'a restart loop, a filling disk and a failing route are findings',
     async play(site) {
       const [n1, , n3] = site.lab.hosts
-      await n1.must(`systemd-run --collect -u failing curl -s --rate 1/s -H 'Host: api.${SITE}' '127.0.0.1/fail?[1-75]'`)
-      await order(n3, 'greedy', 'rm /tmp/do; sleep 1; exec dd if=/dev/zero of=/dev/null bs=100M count=1')
-      await n3.must(`docker exec ${container('busy')} dd if=/dev/zero of=/folder/more bs=1M count=75`)
+      await n1.must(
+        `systemd-run --collect -u failing curl -s --rate 1/s -H 'Host: api.${SITE}' '127.0.0.1/fail?[1-75]'`,
+      )
+      await n3.must(`docker exec ${container('writer')} dd if=/dev/zero of=/folder/more bs=1M count=75`)
       await told(site, 'project-restart-loop', /"shaky"/)
-      await told(site, 'project-out-of-memory', /"greedy"/)
       await order(n3, 'shaky', 'exit 1')
       const others = await told(site, 'project-copy-sick', /"shaky" keeps ending/)
       assert.ok(!others.includes('project-restart-loop'), 'a fast loop is reported twice')
       await told(site, 'project-disk-filling', /of 100 MB left.*"work" with 95 MB/)
       await told(site, 'project-route-failing', /"api"/)
-      await shows(site, 'work', ({ services: [busy, greedy] }) =>
-        assert.deepEqual([busy?.restarts, greedy?.restarts, greedy?.memoryKills], [0, 1, 1]),
+      await shows(site, 'work', ({ services: [shaky, writer] }) =>
+        assert.deepEqual([Number(shaky?.restarts) >= 3, writer?.restarts], [true, 0]),
       )
     },
   },
@@ -116,7 +154,8 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
       await site.command('projects stop work')
       await visit(site.lab.hosts[1], 'http', '', 9, 503)
       await counts(site, 309, 99)
-      for (const name of ['', 'work', 'api']) site.options.tell(`\n${await site.command(`projects top ${name}`)}`)
+      for (const name of ['', 'work', 'api'])
+        site.options.tell(`\n${await site.command(`projects top ${name}`)}`)
     },
   },
   {
@@ -132,7 +171,9 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
       await counts(site, 309, 99)
       await n3.must(`umount -l ${DATA_DIR}`)
       await Promise.all([n2.cutPower(), n3.cutPower()])
-      await shows(site, 'api', ({ silentHosts, total }) => assert.deepEqual([silentHosts, total.requests], [['n2', 'n3'], 187]))
+      await shows(site, 'api', ({ silentHosts, total }) =>
+        assert.deepEqual([silentHosts, total.requests], [['n2', 'n3'], 187]),
+      )
     },
   },
 ]
@@ -142,11 +183,15 @@ function container(service: string): string {
 }
 
 function order(host: Host, service: string, line: string): Promise<string> {
-  return eventually(`${service} runs`, () => host.must(`docker exec ${container(service)} sh -c 'echo "${line}" >/tmp/do'`))
+  return eventually(`${service} runs`, () =>
+    host.must(`docker exec ${container(service)} sh -c 'echo "${line}" >/tmp/do'`),
+  )
 }
 
 async function visit(host: Host, scheme: string, path: string, times: number, status: number): Promise<void> {
-  const out = await host.must(`curl -sk -w 'status %{http_code};' -H 'Host: api.${SITE}' '${scheme}://127.0.0.1/${path}?[1-${times}]'`)
+  const out = await host.must(
+    `curl -sk -w 'status %{http_code};' -H 'Host: api.${SITE}' '${scheme}://127.0.0.1/${path}?[1-${times}]'`,
+  )
   assert.equal(out.split(`status ${status};`).length - 1, times, out)
 }
 
@@ -155,7 +200,9 @@ function near(value: number | null | undefined, expected: number, margin: number
 }
 
 function shows(site: ProjectSite, name: string, check: (figures: ProjectFigures) => void): Promise<void> {
-  return eventually(`the figures of ${name} are right`, async () => check(await api(site.lab.hosts[0], `projects/${name}/figures`))).catch(async (error) => {
+  return eventually(`the figures of ${name} are right`, async () =>
+    check(await api(site.lab.hosts[0], `projects/${name}/figures`)),
+  ).catch(async (error) => {
     site.options.tell(await site.command(`projects top ${name} 2>&1`))
     throw error
   })
@@ -163,7 +210,10 @@ function shows(site: ProjectSite, name: string, check: (figures: ProjectFigures)
 
 function counts(site: ProjectSite, requests: number, errors: number): Promise<void> {
   return shows(site, 'api', ({ routes }) =>
-    assert.deepEqual(routes.map((each) => [each.name, each.requests, each.errors]), [['api', requests, errors]]),
+    assert.deepEqual(
+      routes.map((each) => [each.name, each.requests, each.errors]),
+      [['api', requests, errors]],
+    ),
   )
 }
 

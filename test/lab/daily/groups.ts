@@ -1,4 +1,5 @@
 import type { Group } from '../projects/groups.ts'
+import { FIGURES } from './figures.ts'
 import { JOBS } from './jobs.ts'
 import { AUTO_UPDATES } from './updates.ts'
 
@@ -6,6 +7,7 @@ import { AUTO_UPDATES } from './updates.ts'
 export const DAILY = { name: 'daily', what: 'all groups that begin with daily-' }
 
 export const DAILY_GROUPS: readonly Group[] = [
+  { name: 'daily-figures', what: '`projects top` and its findings, against known numbers', scenes: FIGURES },
   { name: 'daily-jobs', what: 'jobs each minute under faults, for four minutes a round', scenes: JOBS },
   { name: 'daily-updates', what: 'good, bad and migrating images from a registry', scenes: AUTO_UPDATES },
 ]

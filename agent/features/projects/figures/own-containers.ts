@@ -58,9 +58,11 @@ export class ContainerFigures {
   }
 
   notes(): readonly string[] {
-    return this.#source.standing.connected
+    if (!this.#source.standing.connected)
+      return ['CPU and memory are missing, because Docker does not answer']
+    return this.#usage.countsMemory
       ? []
-      : ['CPU and memory are missing, because Docker does not answer']
+      : ['Docker counts no memory; turn on the cgroup controller "memory" of the kernel']
   }
 
   findings(): readonly Finding[] {
