@@ -1,5 +1,6 @@
 import type { Group } from '../projects/groups.ts'
 import { FIGURES } from './figures.ts'
+import { FORWARD } from './forward.ts'
 import { JOBS } from './jobs.ts'
 import { AUTO_UPDATES } from './updates.ts'
 
@@ -8,6 +9,7 @@ export const DAILY = { name: 'daily', what: 'all groups that begin with daily-' 
 
 export const DAILY_GROUPS: readonly Group[] = [
   { name: 'daily-figures', what: '`projects top` and its findings, against known numbers', scenes: FIGURES },
+  { name: 'daily-forward', what: 'a forwarded port and kept logs through a move', scenes: FORWARD },
   { name: 'daily-jobs', what: 'jobs each minute under faults, for four minutes a round', scenes: JOBS },
   { name: 'daily-updates', what: 'good, bad and migrating images from a registry', scenes: AUTO_UPDATES },
 ]

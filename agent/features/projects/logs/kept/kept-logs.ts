@@ -20,6 +20,13 @@ interface Collaborators {
   readonly pace: LogPace
 }
 
+interface Pending {
+  readonly project: string
+  /** Resolves with the first line. */
+  readonly begun: Promise<void>
+  readonly done: Promise<void>
+}
+
 type Engine = Pick<DockerEngine, 'use'>
 
 /** How long a removal waits for the first line of a log, and a stopping agent for the last. */
@@ -35,7 +42,7 @@ export class KeptLogs {
   /** By the id of the container. */
   readonly #logs = new Map<string, KeptLog>()
   /** The logs that are being stored, by the id of the container. */
-  readonly #pending = new Map<string, { readonly project: string; readonly done: Promise<void> }>()
+  readonly #pending = new Map<string, Pending>()
   readonly #stopping = new AbortController()
   readonly #sweeping: Loop
   #loaded = Promise.resolve()
@@ -73,7 +80,11 @@ export class KeptLogs {
    * engine has opened its files by then, and reads on after they are deleted. Never rejects.
    */
   async keep(engine: Engine, project: string, container: Container): Promise<void> {
-    if (this.#pending.has(container.id)) return
+    const { begun, done } = this.#pending.get(container.id) ?? this.#begin(engine, project, container)
+    await within(systemClock, WAIT_MS, Promise.race([begun, done]), () => {})
+  }
+
+  #begin(engine: Engine, project: string, container: Container): Pending {
     const begun = Promise.withResolvers<void>()
     const done = this.#store(engine, project, container, begun.resolve)
       .catch((err) =>
@@ -83,9 +94,10 @@ export class KeptLogs {
         this.#pending.delete(container.id)
         this.#sweeping.wake()
       })
-    this.#pending.set(container.id, { project, done })
+    const pending = { project, begun: begun.promise, done }
+    this.#pending.set(container.id, pending)
     this.#sweeping.wake()
-    await within(systemClock, WAIT_MS, Promise.race([begun.promise, done]), () => {})
+    return pending
   }
 
   /** Resolves when `of` has the logs of all containers of a project that were removed before this call. */

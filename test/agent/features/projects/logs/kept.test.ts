@@ -81,6 +81,14 @@ t.test('a removal goes on if the engine refuses or is silent, or the disk fails'
   await t.resolves(Promise.all([refused, silent, unwritten].map((each) => n1.remove(each))))
 })
 
+t.test('two removals of one container both wait for its log', async (t) => {
+  const [n1] = (await loggingCluster(t)).hosts
+  const web = n1.run('web').say('a')
+  const answers = t.capture(web, 'answer', web.answer)
+  await Promise.race([n1.remove(web), n1.remove(web)])
+  t.equal(answers().length, 1)
+})
+
 for (const reason of ['age', 'removal', 'a new project of that name'])
   t.test(`logs are deleted for ${reason}`, async (t) => {
     const cluster = await loggingCluster(t)
