@@ -148,12 +148,23 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
     },
   },
   {
-    what: 'the 503 of a stopped project count',
+    what: 'the 503 of a stopped project count, and a wrong URL for the metrics is named',
     async play(site) {
+      const [, , n3] = site.lab.hosts
+      await n3.must(
+        'constellation config merge -; systemctl reload constellation',
+        'projects: { traefik_metrics: "http://127.0.0.1:8580/ping" }',
+      )
       await site.command('projects stop api')
       await site.command('projects stop work')
       await visit(site.lab.hosts[1], 'http', '', 9, 503)
       await counts(site, 309, 99)
+      await shows(site, 'api', ({ notes }) =>
+        assert.match(JSON.stringify(notes), /ping: the answer has no metrics.*projects.traefik_metrics/),
+      )
+      await n3.must(
+        "sed -i '/traefik_metrics/s,/ping,/metrics,' /etc/constellation/constellation.yaml; systemctl reload constellation",
+      )
       for (const name of ['', 'work', 'api'])
         site.options.tell(`\n${await site.command(`projects top ${name}`)}`)
     },

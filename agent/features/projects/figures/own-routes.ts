@@ -9,9 +9,9 @@ import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { METRICS_URL } from '../../traefik/setup/static-config.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import type { SamplerCollaborators } from './collaborators.ts'
 import { projectRouters } from './routers.ts'
 import { failingRoute } from './rules.ts'
-import type { SamplerCollaborators } from './sampler.ts'
 
 const MANAGED_REMEDY = 'run `sudo constellation traefik update` there, one host at a time'
 const OWN_REMEDY =

@@ -23,8 +23,8 @@ import { sized } from '../../../../runtime/words.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import type { SamplerCollaborators } from './collaborators.ts'
 import { fillingDisk } from './rules.ts'
-import type { SamplerCollaborators } from './sampler.ts'
 
 /** Samples the size of the data of projects on this host, and the free space of their disks. */
 export class StorageFigures {

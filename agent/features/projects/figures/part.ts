@@ -4,8 +4,9 @@ import type { Host } from '../../../contract/host.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { addFigureRoutes } from '../api/figures/routes.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import type { SamplerCollaborators } from './collaborators.ts'
 import type { FigureGatherer } from './gather.ts'
-import type { Sampler, SamplerCollaborators } from './sampler.ts'
+import type { Sampler } from './sampler.ts'
 
 const samplerModule = onFirstUse<typeof import('./sampler.ts')>(import.meta, './sampler.ts')
 const gatherModule = onFirstUse<typeof import('./gather.ts')>(import.meta, './gather.ts')

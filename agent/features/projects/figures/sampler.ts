@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { parseLike } from '../../../../consensus/records/json.ts'
-import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import {
   addRow,
   areRows,
@@ -23,16 +22,12 @@ import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
-import type { ProjectsContext } from '../api/context.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import type { SamplerCollaborators } from './collaborators.ts'
 import type { HostFigures } from './gather.ts'
 import { ContainerFigures } from './own-containers.ts'
 import { RouteFigures } from './own-routes.ts'
 import { StorageFigures } from './own-storage.ts'
-
-export interface SamplerCollaborators extends Pick<ProjectsContext, 'store' | 'clusterOf'> {
-  readonly ownPools: () => ReadonlyMap<string, PoolStatus>
-}
 
 const SAMPLE_MS = 15_000
 const SAVE_MS = 300_000

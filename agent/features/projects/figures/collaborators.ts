@@ -1,0 +1,7 @@
+import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+/** What the sampling needs from the rest of the feature. */
+export interface SamplerCollaborators extends Pick<ProjectsContext, 'store' | 'clusterOf'> {
+  readonly ownPools: () => ReadonlyMap<string, PoolStatus>
+}
