@@ -160,7 +160,7 @@ export class CopyContext {
   }
 
   hasFenceLabels({ labels }: ProjectContainer): boolean {
-    return Object.keys(this.with.fence.labels(this.name)).some((label) => label in labels)
+    return Object.entries(this.with.fence.labels(this.name)).some(([label, lease]) => labels[label] === lease)
   }
 
   /**

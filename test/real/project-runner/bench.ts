@@ -61,6 +61,7 @@ export class Bench {
   readonly #containers: Containers
   readonly #fenceListeners = new Listeners()
   #standing: ReturnType<Fence['standing']> = 'must-stop'
+  #leased = /./
   #compose: Compose | null = null
   #runner: Runner | null = null
   #events = new AbortController()
@@ -215,7 +216,8 @@ export class Bench {
     })
   }
 
-  lease(standing: ReturnType<Fence['standing']>): void {
+  lease(standing: ReturnType<Fence['standing']>, names = /./): void {
+    this.#leased = names
     this.#standing = standing
     this.#fenceListeners.notify()
   }
@@ -316,7 +318,7 @@ export class Bench {
         claim: (names) => {
           this.claims = names
         },
-        standing: () => this.#standing,
+        standing: (name) => (this.#leased.test(name) ? this.#standing : 'must-stop'),
         note: () => 'n2 holds the lease',
         graceSeconds: 1,
         expectClaim: () => {},

@@ -29,7 +29,7 @@ export async function jobs(t: Test, bench: Bench, engine: RealEngine): Promise<v
 
   const failing = run('failing')
   await until(() => bench.claims.has('jobs.failing'), { within: 60_000 })
-  bench.lease('may-run')
+  bench.lease('may-run', /^jobs\./)
   t.match(await failing, { exitCode: 7 })
   t.same([bench.claims.size, bench.steps.at(-1)], [0, 'release'])
 
