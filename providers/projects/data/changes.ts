@@ -106,7 +106,9 @@ export function dataChanges(
       refuse(`the service "${heir.name}" would begin without ${itemText(old.key)}`, keepText(old.key))
     else if (isOfImage && !gainsData(service))
       refuse(
-        `the image of "${service}" no longer declares a VOLUME at ${target}, so the service would begin without the data there`,
+        has(after, service)?.schedule
+          ? `with a schedule, the VOLUME of "${service}" at ${target} lasts for one run, so the job would begin without the data there`
+          : `the image of "${service}" no longer declares a VOLUME at ${target}, so the service would begin without the data there`,
         `to keep them, add ${target} to the "volumes" of that service`,
       )
     else note(`${itemText(old.key)} is no longer used`, 'its data stay on their host')

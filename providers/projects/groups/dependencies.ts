@@ -87,14 +87,17 @@ function meets(
   })
 }
 
+/** What a scheduled job needs holds up only its runs. */
 function uses(record: Project, group: string): boolean {
   const { split, services = [] } = liveVersions(record).at(-1)?.shape ?? {}
   return (
     split !== undefined &&
-    services.some(({ name, reliesOn = [] }) =>
-      [...reliesOn, ...split.dependencies.flatMap(({ service, on }) => (service === name ? on : []))].some(
-        (other) => groupWith(split, other) === group,
-      ),
+    services.some(
+      ({ name, schedule, reliesOn = [] }) =>
+        !schedule &&
+        [...reliesOn, ...split.dependencies.flatMap(({ service, on }) => (service === name ? on : []))].some(
+          (other) => groupWith(split, other) === group,
+        ),
     )
   )
 }

@@ -10,7 +10,7 @@ interface Known {
 
 /** Returns the secrets of a container that belongs to no copy on this host: null (unknown) if a project created it, otherwise none. */
 export function withoutCopy({ labels }: Recipient): readonly string[] | null {
-  return LABELS.inputs in labels ? null : []
+  return LABELS.inputs in labels || LABELS.run in labels ? null : []
 }
 
 /**
@@ -20,6 +20,8 @@ export function withoutCopy({ labels }: Recipient): readonly string[] | null {
 export class KnownSecrets {
   readonly #folder: string
   readonly #versions = new Map<string, Known>()
+  /** By the id of the run of a scheduled job. */
+  readonly #runs = new Map<string, readonly string[]>()
   #all: readonly string[] | null = null
 
   /** @param folder holds the files of the project's secrets on this host */
@@ -39,6 +41,12 @@ export class KnownSecrets {
     this.#all = null
   }
 
+  /** Keeps the present values for the run of a job, which may outlast its version. Returns the function that forgets them. */
+  keepForRun(id: string): () => void {
+    this.#runs.set(id, this.all)
+    return () => this.#runs.delete(id)
+  }
+
   /** Forgets the versions with other ids. */
   keepOnly(ids: ReadonlySet<string>): void {
     for (const id of this.#versions.keys()) if (!ids.has(id)) this.#versions.delete(id)
@@ -50,6 +58,8 @@ export class KnownSecrets {
    * @param servesFor a later version that has reused the container unchanged
    */
   of({ labels, mounts }: Recipient, servesFor: number | null): readonly string[] | null {
+    const run = labels[LABELS.run]
+    if (run !== undefined) return this.#runs.get(run) ?? null
     if (!(LABELS.inputs in labels)) return this.all
     const plans = [...this.#versions.values()].flatMap(({ plan }) => plan ?? [])
     const numbers = [Number(labels[LABELS.version]), servesFor]

@@ -63,7 +63,8 @@ export async function restoreBackup(
   const { shape: saved } = chosen.manifest.version
   const hasDomains = saved.routing !== undefined && order.as === undefined
   if (hasDomains && !order.dryRun) await context.levels.require(LEVEL.domains, call)
-  if (saved.services.some(({ schedule }) => schedule) && !order.dryRun)
+  const services = sources.flatMap(({ manifest }) => manifest.version.shape.services)
+  if (services.some(({ schedule }) => schedule) && !order.dryRun)
     await context.levels.require(LEVEL.schedules, call)
   const images = sources.flatMap(({ manifest }) => Object.values(withAllImages(manifest).images))
   if (images.some(({ build }) => build) && !order.dryRun) await context.levels.require(LEVEL.builds, call)

@@ -25,6 +25,8 @@ export class Interruptions {
   readonly #copy: InterruptedCopy
   readonly #jobs = new Set<Promise<unknown>>()
   #ending: AbortController | null = null
+  /** What the present interruption does while it reports no condition. */
+  #doing = ''
 
   constructor(copy: InterruptedCopy) {
     this.#copy = copy
@@ -44,7 +46,7 @@ export class Interruptions {
   /** See `Copy.restart`. */
   restart(service: string | undefined): Promise<string[]> {
     const { context, supervisor } = this.#copy
-    return this.#run(async (signal) => {
+    return this.#run('restarting', async (signal) => {
       const { restart } = await import('./restart.ts')
       return restart(context, supervisor, service, signal).catch((error) =>
         explain(context, signal.reason ?? error),
@@ -72,7 +74,8 @@ export class Interruptions {
       this.condition = text === null ? null : { state: 'working', text }
       onChange()
     }
-    return this.#run(async (ending) => {
+    const doing = this.#jobs.size > 0 ? 'a backup waits for a scheduled job' : 'a backup is under way'
+    return this.#run(doing, async (ending) => {
       const { whileStopped } = await import('./backup-stop.ts')
       const either = AbortSignal.any([signal, ending])
       await abortable(Promise.allSettled(this.#jobs), either)
@@ -80,14 +83,15 @@ export class Interruptions {
     })
   }
 
-  async #run<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #run<T>(what: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const { context, busyWith } = this.#copy
-    const doing = this.#ending === null ? busyWith() : (this.condition?.text ?? 'restarting')
+    const doing = this.#ending === null ? busyWith() : (this.condition?.text ?? this.#doing)
     if (doing !== null)
       throw new ProjectError(
         'PRJ_BUSY',
         `its copy is busy (${doing}); see \`constellation projects ${context.name}\`, and try again`,
       )
+    this.#doing = what
     this.#ending = new AbortController()
     const result = work(this.#ending.signal).finally(() => {
       this.#ending = null

@@ -47,8 +47,12 @@ export async function runJob(
   // A crashed agent may have left the run before.
   await context.oneOffs.sweep()
   const withdraw = lease && claim(lease)
+  let forgetSecrets = (): void => {}
   try {
     return await context.oneOffs.during(name, async (ending, files) => {
+      // A stopped project allows one-off containers, and its stop may already have ended the others.
+      if (context.assignment?.version === null)
+        throw new ProjectError('PRJ_FAILED', 'the project was stopped')
       const signal = AbortSignal.any([ending, stopping])
       const labels = {
         [LABELS.run]: order.id,
@@ -62,8 +66,15 @@ export async function runJob(
           name,
           service: order.service,
           files,
-          define: (template, bindings) =>
-            unattendedOf(name, template, { ...bindings, labels: { ...bindings.labels, ...labels } }, env),
+          define: (template, bindings) => {
+            forgetSecrets = context.versions.keepSecretsForRun(order.id)
+            return unattendedOf(
+              name,
+              template,
+              { ...bindings, labels: { ...bindings.labels, ...labels } },
+              env,
+            )
+          },
         },
         signal,
       )
@@ -81,6 +92,7 @@ export async function runJob(
       )
     let hasEnded = await isGone()
     for (; !hasEnded && !stopping.aborted; hasEnded = await isGone()) await pauseBy(timers, LOOK_MS, stopping)
+    forgetSecrets()
     if (withdraw) withdraw()
     if (lease !== null && hasEnded) fence.release(lease)
   }
@@ -124,17 +136,34 @@ async function runToEnd(
     containers,
     with: { timers },
   } = context
+  const engineRun = await containers.engineRun(signal)
   await context.start(container, signal)
   // Unlike a request that waits for the exit, looking outlasts a slow or restarting engine.
   for (const endMs = timers.now() + timeoutMs; ; await pauseBy(timers, LOOK_MS, signal)) {
-    const now = await containers.inspect(container.id, signal).catch(() => undefined)
-    // Many programs exit with 0 when they are told to stop, although their work is not done.
+    const end = await endOfRun(context, container.id, engineRun, signal).catch(() => null)
     signal.throwIfAborted()
-    if (now === null) return { exitCode: null, text: 'its container was removed' }
-    if (now?.isUp === false)
-      return { exitCode: now.exitCode, text: now.exitCode === 0 ? '' : `it ${endOf(now)}` }
+    if (end !== null) return end
     if (timers.now() >= endMs) break
   }
   await containers.stop(container, null, signal)
   return { exitCode: null, text: `it was stopped at its time limit of ${lasting(timeoutMs)}` }
+}
+
+/** Returns null while the container runs. @param engineRun as `Containers.engineRun` before its start @throws DockerError */
+async function endOfRun(
+  { containers }: CopyContext,
+  id: string,
+  engineRun: string | null,
+  signal: AbortSignal,
+): Promise<RunEnd | null> {
+  const now = await containers.inspect(id, signal)
+  if (now === null) return { exitCode: null, text: 'its container was removed' }
+  if (now.isUp) return null
+  if (now.exitCode !== 0) return { exitCode: now.exitCode, text: `it ${endOf(now)}` }
+  // Many programs exit with 0 when they are told to stop, although their work is not done.
+  if (await containers.wasStoppedByOthers(now, signal))
+    return { exitCode: null, text: 'it was stopped through Docker' }
+  if ((await containers.engineRun(signal)) !== engineRun)
+    return { exitCode: null, text: 'its result is unknown, because Docker has restarted' }
+  return { exitCode: 0, text: '' }
 }

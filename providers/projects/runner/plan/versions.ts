@@ -100,6 +100,11 @@ export class Versions {
     return this.#secrets.of(container, this.#with.saved.now.containers[container.id]?.version ?? null)
   }
 
+  /** See `KnownSecrets.keepForRun`. The version of the run must be open. */
+  keepSecretsForRun(id: string): () => void {
+    return this.#secrets.keepForRun(id)
+  }
+
   /** Forgets all other versions, and removes their files unless a container mounts them. */
   keepOnly(versions: readonly Version[], mounted: readonly string[]): Promise<void> {
     return this.#queue.run(async () => {

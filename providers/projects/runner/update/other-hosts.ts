@@ -22,7 +22,9 @@ export async function awaitOtherGroups(
   signal: AbortSignal,
 ): Promise<void> {
   const { timers } = context.with
-  const { number } = main.plan.version
+  const { number, shape } = main.plan.version
+  // An update does not start a scheduled job.
+  if (shape.services.some(({ name, schedule }) => name === service && schedule)) return
   const endMs = timers.now() + (isRunning ? 0 : context.project.healthyWithinMs)
   while (context.project.rollout?.to === number || timers.now() < endMs) {
     const unmet = context.unmetDependencyOf(service, number)

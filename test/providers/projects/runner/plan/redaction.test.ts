@@ -97,3 +97,16 @@ t.test('the secrets of a container are known only while its version is', async (
   known.keepOnly(new Set())
   t.equal(known.of(made(2), 2), null)
 })
+
+t.test('the run of a job keeps its secrets through an update, and is withheld after a crash', async (t) => {
+  const run = { id: 'c1', labels: { [LABELS.run]: 'a1' }, mounts: [] }
+  const known = new KnownSecrets('/run/shop')
+  t.same([known.of(run, null), withoutCopy(run)], [null, null], 'a run that a crashed agent has left')
+  known.add('one', ['old'])
+  const forget = known.keepForRun('a1')
+  known.add('two', ['new'])
+  known.keepOnly(new Set(['two']))
+  t.same(known.of(run, null), ['old'])
+  forget()
+  t.equal(known.of(run, null), null)
+})
