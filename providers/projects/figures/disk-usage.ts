@@ -26,7 +26,8 @@ export async function measurePath(
   const definition: Docker.ContainerCreateOptions = {
     name,
     Image: `${EMPTY_IMAGE.repo}:${EMPTY_IMAGE.tag}`,
-    Entrypoint: ['timeout', String(LIMIT_SECONDS), 'nice', '-n', '19', 'du', '-skx', '/data'],
+    // The `timeout` of coreutils 9.10 runs nothing if it is process 1, so the shell must stay its parent.
+    Entrypoint: ['sh', '-c', `timeout ${LIMIT_SECONDS} nice -n 19 du -skx /data; exit`],
     User: '0:0',
     Env: [...env],
     // With a terminal, the log is plain text.

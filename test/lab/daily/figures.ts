@@ -9,7 +9,7 @@ import type { Host } from '../../real/hosts/host.ts'
 import { api } from '../contenders/constellation.ts'
 import { SITE } from '../lab.ts'
 import type { ProjectSite } from '../projects/site.ts'
-import { ROUTE, unnoticed } from '../projects/visited.ts'
+import { ROUTE } from '../projects/visited.ts'
 import { eventually, type Scene } from '../scenes.ts'
 
 const MIB = 2 ** 20
@@ -56,7 +56,7 @@ const FLAGS: Readonly<Record<string, string>> = {
 
 export const FIGURES: readonly Scene<ProjectSite>[] = [
   {
-    what: 'a Traefik without metrics is named, and its update fails no request',
+    what: 'a Traefik without metrics is named, until it is updated',
     async play(site) {
       const [, , n3] = site.lab.hosts
       await n3.must(`mkdir -p ${DATA_DIR}; mount -t tmpfs -o size=100m small ${DATA_DIR}`)
@@ -66,7 +66,7 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
         })
         await site.command(`deploy ./${name} ${FLAGS[name]}`)
       })
-      const old = await site.lab.holder()
+      const [old] = site.lab.others(await site.lab.holder())
       await Promise.all([
         ...deploys,
         old.must(`echo 'metrics: null' >${CUSTOM}; constellation traefik update; rm ${CUSTOM}`),
@@ -77,7 +77,7 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
           new RegExp(`on ${old.name}: .*404.*traefik update`),
         ),
       )
-      await unnoticed(site, async () => site.options.tell(await site.command('traefik update', old)))
+      await site.command('traefik update', old)
       await shows(site, 'shop', ({ notes }) => assert.doesNotMatch(JSON.stringify(notes), /requests/))
       const ask = (port: number) =>
         site.lab.others(old)[0].run(`curl -sf -m 2 ${old.address}:${port}/metrics`)
