@@ -257,7 +257,7 @@ export class RealEngine {
 }
 
 /** What an engine leaves mounted when it ends while its containers may run on. */
-function unmountBelow(folder: string): void {
+export function unmountBelow(folder: string): void {
   const mounts = readFileSync('/proc/self/mounts', 'utf8')
     .split('\n')
     .map((line) => line.split(' ')[1] ?? '')

@@ -76,11 +76,13 @@ export function planLines(plan: DeployPlan): string[] {
   const { services, images, data, groups, notes } = plan
   return [
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
+    ...(plan.domains ?? []).map(({ url, service, port }) => `${url}: leads to port ${port} of ${service}`),
     ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),
     ...(groups?.flatMap((group) => [
       `${listed(group.services)} on ${listed(group.hosts)}:`,
       ...[...group.reasons, ...protectionLines(group)].map((line) => `  ${line}`),
     ]) ?? protectionLines(plan)),
+    ...(plan.autoUpdate ? [`Automatic updates: ${plan.autoUpdate}`] : []),
     ...notes.map(remarkText),
   ]
 }

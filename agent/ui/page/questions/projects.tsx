@@ -114,6 +114,27 @@ export function runBackupTask(api: Api, name: string, { kind, address }: BackupT
   }
 }
 
+export function runJob(api: Api, name: string, service: string): Question {
+  return {
+    title: `Run ${service} now?`,
+    says: 'It runs once in addition to its schedule. If it is running, the new run begins when that one has ended.',
+    verb: 'Run',
+    run: () => post(api, name, url`jobs/${service}/runs`).then(() => `A run of ${service} is requested.`),
+  }
+}
+
+export function checkImages(api: Api, name: string): Question {
+  return {
+    title: `Check the images of ${name} now?`,
+    says: 'The registries are asked whether its tags have moved. If it has automatic updates, a newer image is rolled out in their window.',
+    verb: 'Check',
+    run: () =>
+      api
+        .send(url`api/v1/outdated?project=${name}`, { method: 'POST' })
+        .then(() => `The images of ${name} are being checked.`),
+  }
+}
+
 export function remove(api: Api, { summary: { name }, data }: ProjectDetail): Question {
   return {
     title: `Remove ${name}?`,

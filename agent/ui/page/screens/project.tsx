@@ -11,6 +11,10 @@ import { Backups } from '../parts/backups.tsx'
 import { Copies, Standby } from '../parts/copies.tsx'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Facts, Head, Section, Table } from '../parts/layout.tsx'
+import { Domains } from '../parts/projects/domains.tsx'
+import { FiguresSection } from '../parts/projects/figures.tsx'
+import { Images } from '../parts/projects/images.tsx'
+import { Jobs } from '../parts/projects/jobs.tsx'
 import { ServiceDiagram } from '../parts/service-map.tsx'
 import { Prose, State, Time } from '../parts/text.tsx'
 import { deploy } from '../questions/deploy.tsx'
@@ -33,6 +37,7 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
       <Await loaded={loaded}>
         {(project) => (
           <>
+            <Domains project={project} />
             <ServiceDiagram project={project} />
             {(project.groups ?? [{ ...project, label: undefined }]).map((each) => (
               <Fragment key={each.summary.name}>
@@ -40,9 +45,12 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
                 <Standby project={each} group={each.label && `${name}/${each.label}`} />
               </Fragment>
             ))}
+            <FiguresSection name={name} />
+            {project.services.some(({ isJob }) => isJob) && <Jobs name={name} />}
             <Sources project={project} />
             {project.data.length > 0 && <Data project={project} />}
             <Backups project={project} />
+            <Images name={name} />
             <History project={project} />
             <Logs name={name} />
           </>

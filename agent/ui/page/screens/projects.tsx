@@ -1,12 +1,16 @@
 import type { VNode } from 'preact'
 import type { ProjectList } from '../../../features/projects/api/answers.ts'
+import type { FiguresList } from '../../../features/projects/api/figures/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
+import { useFigures } from '../data/figures.ts'
 import { useLoad } from '../data/load.ts'
 import { type ListedSecret, placementText, standingOf } from '../data/projects.ts'
 import { counted, joined, listed, worstFirst } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
 import { Await, Head, Section, Table } from '../parts/layout.tsx'
+import { Charts } from '../parts/projects/charts.tsx'
+import { CHARTS_NOTE, MissingFigures } from '../parts/projects/figures.tsx'
 import { Prose, State, Time } from '../parts/text.tsx'
 import { deploy } from '../questions/deploy.tsx'
 import { removeSecret, setSecret } from '../questions/projects.tsx'
@@ -32,20 +36,37 @@ export function ProjectsScreen(): VNode {
       >
         <Action label="Deploy" ask={deploy} />
       </Head>
-      <Await loaded={loaded}>{(list) => <Projects {...list} />}</Await>
+      <Await loaded={loaded}>
+        {({ projects }) =>
+          projects.length > 0 ? (
+            <Projects projects={projects} />
+          ) : (
+            <Section title="Failures first">
+              <p class="empty">
+                <Prose text={hosts.length === 0 ? TURN_ON : FIRST} />
+              </p>
+            </Section>
+          )
+        }
+      </Await>
       {secrets && <Secrets secrets={secrets} />}
     </>
   )
 }
 
-function Projects({ projects, hosts }: ProjectList): VNode {
+function Projects({ projects }: Pick<ProjectList, 'projects'>): VNode {
+  const loaded = useFigures<FiguresList>('api/v1/figures')
+  const period = loaded.data
+  const figures = new Map(period?.projects.map((each) => [each.name, each]))
   return (
-    <Section title="Failures first">
+    <Section title="Failures first" note={period?.isOn && CHARTS_NOTE}>
+      <Await loaded={loaded}>{(answer) => <MissingFigures of={answer} />}</Await>
       <Table
         kind="states"
         columns={['Project', 'State', 'Details']}
-        rows={projects.map((each) => ({ ...each, ...standingOf(each.state) })).sort(worstFirst)}
-        empty={<Prose text={hosts.length === 0 ? TURN_ON : FIRST} />}
+        rows={projects
+          .map((each) => ({ ...each, ...standingOf(each.state), figures: figures.get(each.name) }))
+          .sort(worstFirst)}
       >
         {(row) => (
           <tr key={row.name}>
@@ -62,6 +83,7 @@ function Projects({ projects, hosts }: ProjectList): VNode {
                   ? placementText(row.placement)
                   : `Its groups have ${counted(row.copies, 'copy', 'copies')}`}
               </small>
+              {period?.isOn && row.figures && <Charts of={row.figures} period={period} look="strip" />}
             </td>
           </tr>
         )}
