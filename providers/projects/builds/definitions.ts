@@ -10,15 +10,12 @@ import { type LoadedProject, load } from '../spec/load.ts'
 import { quoted } from '../spec/remark.ts'
 import { Shipped } from '../spec/shipped.ts'
 import { isTrue } from '../spec/volumes.ts'
-import { type BuildFlags, isArgumentName } from './docker-build.ts'
+import { type BuildInput, isArgumentName } from './docker-build.ts'
 
-/** What the `build:` of a service asks for. Its paths are absolute. */
-export interface BuildDefinition {
+/** What the `build:` of a service asks for. */
+export interface BuildDefinition extends BuildInput {
   /** `file:line`. */
   readonly where: string
-  readonly context: string
-  readonly dockerfile: { readonly path: string } | { readonly text: string }
-  readonly flags: BuildFlags
   /** The only platforms to build for; empty for those of all hosts. */
   readonly platforms: readonly string[]
   /** The values of the arguments that come from variables, and so may be secret. */

@@ -1,5 +1,4 @@
 import { isReserved } from '../spec/environment.ts'
-import type { BuildDefinition } from './definitions.ts'
 import { type ProgramCall, programOutput, programText } from './program.ts'
 
 /** The options of `docker build`. An empty text leaves its option out. */
@@ -13,7 +12,14 @@ export interface BuildFlags {
   readonly noCache: boolean
 }
 
-interface DockerBuild extends Pick<BuildDefinition, 'context' | 'dockerfile' | 'flags'> {
+/** What Docker builds. The paths are absolute. */
+export interface BuildInput {
+  readonly context: string
+  readonly dockerfile: { readonly path: string } | { readonly text: string }
+  readonly flags: BuildFlags
+}
+
+interface DockerBuild extends BuildInput {
   readonly tag: string
   readonly platform: string
 }

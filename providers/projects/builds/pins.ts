@@ -4,20 +4,7 @@ import type { ImageChoice } from '../images/choice.ts'
 import { type ImageName, ourTag } from '../images/names.ts'
 import type { Node } from '../schedule/cluster.ts'
 import type { ImageBuild, PinnedImage } from '../version.ts'
-
-/** What `deploy --build` says about an image. */
-export interface BuildWish {
-  /** As in `ImageBuild`. */
-  readonly source: string
-  /** Build it even if a version has an image of that source. */
-  readonly isForced?: boolean
-  /** The host to build on. */
-  readonly on?: string
-  /** The only platforms to build for. */
-  readonly platforms?: readonly string[]
-  /** Those of the first plan, with the contents that the hosts have answered since. */
-  readonly results?: ImageBuild['results']
-}
+import type { BuildWish } from './wish.ts'
 
 /** What is known about an image with `build:`. */
 export interface BuildEvidence {

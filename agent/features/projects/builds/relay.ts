@@ -1,4 +1,4 @@
-import { addAbortSignal, PassThrough } from 'node:stream'
+import { addAbortSignal, type Duplex, PassThrough } from 'node:stream'
 import type { FastifyReply } from 'fastify'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/project.ts'
@@ -9,7 +9,9 @@ import { badRequest } from '../../../http/base/errors.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { KINDS, send } from '../exec/frames.ts'
-import type { ConnectBuilder } from './routes.ts'
+
+/** Opens a connection whose other end is `serveBuild` on a host. @throws Error that says why it cannot */
+export type ConnectBuilder = (node: string, signal: AbortSignal) => Promise<Duplex>
 
 /** Tells a host the project, and then carries the bytes between it and the client until either leaves. @throws ProjectError, HttpError */
 export async function relayBuild(connect: ConnectBuilder, reply: FastifyReply): Promise<FastifyReply> {

@@ -1,10 +1,7 @@
-import type { Duplex } from 'node:stream'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { answering } from '../api/requests.ts'
-
-/** Opens a connection whose other end is `serveBuild` on a host. @throws Error that says why it cannot */
-export type ConnectBuilder = (node: string, signal: AbortSignal) => Promise<Duplex>
+import type { ConnectBuilder } from './relay.ts'
 
 /** Adds the route through which `deploy --build` gets an image onto a host. */
 export function addBuildRoutes(routes: Routes, connect: ConnectBuilder): void {

@@ -27,9 +27,6 @@ export interface DeployOptions extends DomainOptions, ProjectWatchOptions {
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
   readonly build?: boolean
-  /** The name of a host, or `local`. */
-  readonly buildOn?: string
-  readonly rebuild?: boolean
   readonly name?: string
   readonly on?: ByService<HostSelector>
   readonly copies?: ByService<Placement['copies']>

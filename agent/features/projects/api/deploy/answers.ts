@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox'
-import type { BuildWish } from '../../../../../providers/projects/builds/pins.ts'
+import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
 import type { Bundle, ImageBuild } from '../../../../../providers/projects/version.ts'
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'

@@ -4,7 +4,8 @@ import { baseImagesOf } from '../../../../../providers/projects/builds/base-imag
 import { buildFilesOf, sourceHashOf } from '../../../../../providers/projects/builds/context.ts'
 import { type BuildDefinition, definitionsOf } from '../../../../../providers/projects/builds/definitions.ts'
 import { localPlatforms } from '../../../../../providers/projects/builds/local-docker.ts'
-import { type BuildWish, isUnbuilt } from '../../../../../providers/projects/builds/pins.ts'
+import { isUnbuilt } from '../../../../../providers/projects/builds/pins.ts'
+import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
 import { parseName } from '../../../../../providers/projects/images/names.ts'
 import { refusal } from '../../../../../providers/projects/spec/disk.ts'
 import type { BuildResult, ImageBuild } from '../../../../../providers/projects/version.ts'
@@ -14,8 +15,15 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { DeployAnswer, DeployRequest } from '../../api/deploy/answers.ts'
 import { call, pathOf } from '../calls.ts'
-import type { DeployOptions } from '../deploy.ts'
 import { makeImage } from './make.ts'
+
+/** The options of `deploy` that concern its builds. */
+export interface ImageBuildOptions {
+  /** The name of a host, or `local`. */
+  readonly buildOn?: string
+  readonly rebuild?: boolean
+  readonly dryRun?: boolean
+}
 
 /** The deploy that wants images. */
 interface BuildingDeploy {
@@ -23,7 +31,7 @@ interface BuildingDeploy {
   readonly name: string
   readonly folder: string
   readonly request: DeployRequest
-  readonly options: DeployOptions
+  readonly options: ImageBuildOptions
 }
 
 /** As a value of `--build-on`, the caller's Docker. */
@@ -88,7 +96,10 @@ export async function buildImages(io: CliIo, deploy: BuildingDeploy): Promise<Re
   return wishes
 }
 
-async function wishOf(definition: BuildDefinition, { rebuild, buildOn }: DeployOptions): Promise<BuildWish> {
+async function wishOf(
+  definition: BuildDefinition,
+  { rebuild, buildOn }: ImageBuildOptions,
+): Promise<BuildWish> {
   const { flags, platforms } = definition
   return {
     source: await sourceHashOf(definition),
@@ -121,7 +132,7 @@ async function requireOwnBases(
 /** The platforms that the caller's Docker is to build. */
 async function platformsHere(
   { env }: CliIo,
-  { buildOn }: DeployOptions,
+  { buildOn }: ImageBuildOptions,
   needed: readonly string[],
   signal: AbortSignal,
 ): Promise<readonly string[]> {

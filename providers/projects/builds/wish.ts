@@ -1,0 +1,15 @@
+import type { ImageBuild } from '../version.ts'
+
+/** What `deploy --build` says about an image. */
+export interface BuildWish {
+  /** As in `ImageBuild`. */
+  readonly source: string
+  /** Build it even if a version has an image of that source. */
+  readonly isForced?: boolean
+  /** The host to build on. */
+  readonly on?: string
+  /** The only platforms to build for. */
+  readonly platforms?: readonly string[]
+  /** Those of the first plan, with the contents that the hosts have answered since. */
+  readonly results?: ImageBuild['results']
+}
