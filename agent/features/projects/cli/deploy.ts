@@ -12,6 +12,7 @@ import { connectPrivately } from '../../../cli/private-line.ts'
 import { section } from '../../../cli/table.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/deploy/answers.ts'
+import type { ImageBuildOptions } from './builds/builds.ts'
 import { call, pathOf } from './calls.ts'
 import { askToUnpublish, checkDomains, type DomainOptions } from './domains/options.ts'
 import { goalAfter, type WatchGoal } from './goals.ts'
@@ -21,7 +22,7 @@ import { thenStandby } from './standby-goal.ts'
 import type { ByService } from './values.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
-export interface DeployOptions extends DomainOptions, ProjectWatchOptions {
+export interface DeployOptions extends ImageBuildOptions, DomainOptions, ProjectWatchOptions {
   /** The name of a source. */
   readonly from?: string
   readonly file?: readonly string[]
@@ -43,7 +44,6 @@ export interface DeployOptions extends DomainOptions, ProjectWatchOptions {
   readonly autoUpdate?: string | false
   /** Milliseconds. */
   readonly healthyWithin?: number
-  readonly dryRun?: boolean
 }
 
 /** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
