@@ -73,7 +73,8 @@ async function replace(path: string, content: Content, options: ReplaceOptions):
     const bytes = await create(temporary, content, options.ownership)
     await options.check?.(temporary)
     await rename(temporary, path)
-    await syncPath(dirname(path))
+    // Windows cannot sync a folder.
+    if (process.platform !== 'win32') await syncPath(dirname(path))
     return bytes
   } catch (error) {
     await discard(temporary)

@@ -1,4 +1,5 @@
-import { dirname, isAbsolute, join } from 'node:path'
+import { dirname, isAbsolute } from 'node:path'
+import { join } from '../../runtime/slash-path.ts'
 import { readEnvFile } from './dotenv.ts'
 import { ComposeError } from './errors.ts'
 import { mergeTrees } from './merge.ts'

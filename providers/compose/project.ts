@@ -1,4 +1,5 @@
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname } from 'node:path'
+import { join, resolve } from '../../runtime/slash-path.ts'
 import { type EnvValue, readEnvFile } from './dotenv.ts'
 import { ComposeError } from './errors.ts'
 import { interpolate, type Variables } from './interpolate.ts'
@@ -64,7 +65,7 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
     for (const each of read.unset) unset.push(each)
   }
   const given = await givenName(files, reader, variables)
-  const name = projectName(given || (reader.folderName ?? basename(resolve(folder))))
+  const name = projectName(given || (reader.folderName ?? basename(resolve('.', folder))))
   values.set(PROJECT_NAME, name)
   const root = await new Loader(reader, { folder, variables }, remarks).files(files, [])
   const services = new Map<string, Tree & { readonly kind: 'map' }>()

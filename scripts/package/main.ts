@@ -9,7 +9,7 @@ import { ARCHITECTURES, type Architecture, executableFor } from './executables.t
 import { type Release, run, writeTree } from './files.ts'
 import { makeImage } from './image.ts'
 import { libraryNotices } from './notices.ts'
-import { makeTarball } from './tarball.ts'
+import { makeTarballs } from './tarball.ts'
 
 /** The kinds of packages, each with the program that it needs. */
 const TOOLS = { npm: 'npm', deb: 'dpkg-deb', image: 'apt-get' } as const
@@ -55,7 +55,7 @@ async function makePackages(named: readonly Kind[], options: Options): Promise<v
   const work = mkdtempSync(join(tmpdir(), 'constellation-package-'))
   process.once('exit', () => rmSync(work, { recursive: true, force: true }))
   const release = (): Release => ({ ...shared, work: mkdtempSync(`${work}/`) })
-  if (kinds.includes('npm')) announce(await makeTarball(release()))
+  if (kinds.includes('npm')) for (const path of await makeTarballs(release())) announce(path)
   const makers = [
     ...(kinds.includes('deb') ? [makeDeb] : []),
     ...(kinds.includes('image') ? [makeImage] : []),
@@ -83,7 +83,7 @@ process.umask(0o022)
 process.once('SIGINT', () => process.exit(130))
 try {
   await new Command('npm run package --')
-    .description('Make the npm tarball, the Debian packages and the container images.')
+    .description('Make the npm tarballs, the Debian packages and the container images.')
     .addArgument(new Argument('[kinds...]', 'what to make; all by default').choices(KINDS))
     .addOption(
       new Option('--arch <processor>', 'only for this processor').choices(Object.keys(ARCHITECTURES)),

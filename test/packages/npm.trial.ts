@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { commit } from '../../agent/commit.ts'
+import { VERSION } from '../../agent/version.ts'
 import { runCommand, startCommand } from '../real/command.ts'
 import { Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
@@ -11,12 +12,13 @@ import { asUser, built, USER_PATH } from './built.ts'
 /** Below the ports that other tests reserve. */
 const PORT = 19_300
 const ON_OUR_NODE = `(Node.js ${process.version}), commit ${commit() ?? 'unknown'}`
+const TARBALL = built(`constellation-${VERSION}.tgz`)
 const folder = mkdtempSync(join(tmpdir(), 'cst-npm-'))
 t.teardown(() => rmSync(folder, { recursive: true }))
 
 t.test('npm install -g of the tarball gives the command, without install scripts', async (t) => {
   const prefix = join(folder, 'my tools')
-  await asUser(folder, 'npm', 'install', '--global', '--prefix', prefix, '--ignore-scripts', built('.tgz'))
+  await asUser(folder, 'npm', 'install', '--global', '--prefix', prefix, '--ignore-scripts', TARBALL)
   const command = join(prefix, 'bin/constellation')
   t.match(await asUser(folder, command, 'version'), ON_OUR_NODE)
   t.equal((await runCommand(command, ['--no-such-flag'])).code, 64, 'the exit code comes through')
@@ -44,7 +46,7 @@ t.test('npx constellation dev runs a cluster outside of any checkout', async (t)
   const cwd = join(folder, 'project')
   mkdirSync(cwd)
   writeFileSync(join(cwd, 'package.json'), '{}')
-  await asUser(cwd, 'npm', 'install', built('.tgz'))
+  await asUser(cwd, 'npm', 'install', TARBALL)
   // With these flags npx cannot fetch somebody else's package of this name.
   const npx = ['npx', '--offline', '--no', '--', 'constellation']
   const dev = startCommand('setsid', [...npx, 'dev', '--http-port', String(PORT)], {

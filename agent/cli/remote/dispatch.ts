@@ -8,6 +8,9 @@ import { formatSshHost } from './hosts.ts'
 import { RELAY_COMMAND } from './protocol.ts'
 import { commandPath, SCOPES, scopeOf } from './scopes.ts'
 
+/** These need process groups, or the owners of files. */
+const NOT_ON_WINDOWS = ['lock', 'template', 'files sync', 'dev']
+
 /** Adds the relay to a program, and `--ssh` and `--context` to the help of the commands that run on a host. */
 export function addRemoteCommands(program: Command, io: CliIo): void {
   for (const command of program.commands.flatMap((each) => [each, ...each.commands]))
@@ -33,6 +36,8 @@ async function route(
   io: CliIo,
 ): Promise<void> {
   const path = commandPath(command)
+  if (process.platform === 'win32' && NOT_ON_WINDOWS.includes(path))
+    throw new CliError('CLI_USAGE', `"${path}" does not run on Windows; run it on a host, or in WSL`)
   const isExplicit = flags.ssh !== undefined || (flags.context ?? LOCAL_CONTEXT) !== LOCAL_CONTEXT
   if (scopeOf(command, false) === 'local') {
     // A group such as `projects` passes its words on to a subcommand, which comes here too.
@@ -47,6 +52,8 @@ async function route(
   const [first] = hosts
   const isHostNamed = isExplicit && hosts.length === 1
   const scope = scopeOf(command, isHostNamed)
+  if (first === undefined && process.platform !== 'linux' && scope === 'one-host')
+    throw new CliError('CLI_USAGE', `"${path}" acts on a Linux host, so name one, as in --ssh admin@n1`)
   if (first === undefined) return
   if ((scope === 'one-agent' || scope === 'one-host') && !isHostNamed)
     throw new CliError(

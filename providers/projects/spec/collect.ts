@@ -1,4 +1,5 @@
-import { basename, dirname, relative, resolve } from 'node:path'
+import { basename, dirname } from 'node:path'
+import { relative, resolve } from '../../../runtime/slash-path.ts'
 import { ComposeError } from '../../compose/errors.ts'
 import { type BundleFiles, excessOf, SHIP_LESS } from './bounds.ts'
 import { discover } from './discover.ts'

@@ -1,5 +1,6 @@
 import { opendirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { messageOf } from '../../../runtime/errors.ts'
+import { withSlashes } from '../../../runtime/slash-path.ts'
 import { ProjectError } from '../errors.ts'
 import { printable, remarkLine } from './remark.ts'
 
@@ -63,7 +64,7 @@ export const OWN_DISK: ProjectDisk = {
       return null
     }
   },
-  real: (file) => realpathSync(file),
+  real: (file) => withSlashes(realpathSync(file)),
   read: async (file, where) => attempt(file, where, () => readFileSync(file)),
 }
 

@@ -1,4 +1,5 @@
-import { isAbsolute, join, posix, relative, resolve } from 'node:path'
+import { isAbsolute, posix } from 'node:path'
+import { join, relative, resolve } from '../../../runtime/slash-path.ts'
 import { decodeText, EncodingError } from '../../../runtime/encoding.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
@@ -150,12 +151,14 @@ export class FileGatherer {
     const bytes = await this.#disk.read(file, where).finally(() => {
       this.#bytes -= found.bytes
     })
-    this.#add(file, bytes, found.isExecutable, where)
+    // Windows has no mode that marks a program, so there a script is known by its first line.
+    const isScript = process.platform === 'win32' && bytes.toString('latin1', 0, 2) === '#!'
+    this.#add(file, bytes, found.isExecutable || isScript, where)
     return bytes
   }
 
   #add(file: string, bytes: Buffer, isExecutable: boolean, where: string): void {
-    if (!isPlainPath(file.slice(1)))
+    if (!isPlainPath(file.replace(/^\/+/, '')))
       throw refusal(where, `the name of "${file}" is too long, or has control characters`, 'rename it')
     this.#files.set(file, { bytes, isExecutable })
     this.#bytes += bytes.length
