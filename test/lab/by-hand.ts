@@ -3,9 +3,10 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { PATH } from '../real/hosts/host.ts'
+import { type Host, PATH } from '../real/hosts/host.ts'
 import { type Lab, quoted } from './lab.ts'
 import { makeImages } from './machines/images.ts'
+import { AS_LAPTOP_USER } from './machines/laptop.ts'
 import { nowMs, outageOf } from './machines/visitor.ts'
 
 /** The words of a command, what it does, and how. What it answers is printed. */
@@ -15,7 +16,7 @@ type Order = readonly [usage: string, meaning: string, run: (...words: string[])
 const SCRIPT = `#!/bin/sh
 ask() { printf '%s\\n' "$@" | curl -sS --fail-with-body --unix-socket "$(dirname "$0")/socket" --data-binary @- http://lab/; }
 case \${1-} in
-n[123] | visitor)
+n[123] | visitor | laptop)
   enter=$(ask enter "$1") || { echo "$enter" >&2; exit 1; }
   shift
   eval "exec env -i PATH=${PATH} HOME=/root TERM=\\"\\$TERM\\" $enter bash -c \\"\\\${*:-bash}\\"" ;;
@@ -29,7 +30,12 @@ esac
  */
 export async function keepUp(
   lab: Lab,
-  { folder, shared, play }: { folder: string; shared: string; play: (row: string) => Promise<string> },
+  {
+    folder,
+    shared,
+    laptop,
+    play,
+  }: { folder: string; shared: string; laptop: Host | undefined; play: (row: string) => Promise<string> },
 ): Promise<void> {
   const { promise: stopped, resolve: stop } = Promise.withResolvers<void>()
   const since = (seconds = '60') => nowMs() - Number(seconds) * 1000
@@ -75,12 +81,15 @@ export async function keepUp(
   const lines = [
     ['n1|n2|n3 [COMMAND]', 'a shell on that host, as root'],
     ['visitor [COMMAND]', "a shell in the visitor's network"],
+    ...(laptop ? [['laptop [COMMAND]', 'a shell on the laptop, whose user can ssh to admin@n1']] : []),
     ...orders,
   ].map(([usage = '', meaning]) => `  ${program} ${usage.padEnd(30)} ${meaning}`)
   const help = `The lab is up:\n${lines.join('\n')}\n`
 
   const obey = async ([verb, ...words]: string[]): Promise<string> => {
     const [name = ''] = words
+    if (verb === 'enter' && name === 'laptop' && laptop)
+      return [...laptop.enter(), ...AS_LAPTOP_USER].map(quoted).join(' ')
     if (verb === 'enter')
       return (name === 'visitor' ? lab.enterVisitor : lab.host(name).enter()).map(quoted).join(' ')
     const order = orders.find(([usage]) => usage.split(' ')[0] === verb)

@@ -7,19 +7,22 @@ import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ROOT, run } from '../../scripts/package/files.ts'
 import { ARCHITECTURE } from '../packages/built.ts'
 import { disksUnavailable } from '../real/hosts/disk.ts'
+import type { Host } from '../real/hosts/host.ts'
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { keepUp } from './by-hand.ts'
-import { outsideUnavailable } from './certificates/outside.ts'
+import { OUTSIDE, outsideUnavailable } from './certificates/outside.ts'
 import { CERTIFICATES, playCertificates } from './certificates/play.ts'
+import { SecureSite } from './certificates/site.ts'
 import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { DATA_DIRS, Lab, PROJECTS_DIR } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
+import { bootLaptop } from './machines/laptop.ts'
 import { messageOf, play } from './play.ts'
 import { GROUPS } from './projects/groups.ts'
 import { PROJECTS, playProjects } from './projects/play.ts'
-import type { SiteOptions } from './projects/site.ts'
+import { ProjectSite, type SiteOptions } from './projects/site.ts'
 import { playRented, RENTED } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, plays, runAll } from './run.ts'
@@ -38,6 +41,7 @@ interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly keep?: string
   readonly bare?: true
   readonly disks?: true
+  readonly laptop?: true
 }
 
 const PLAYS = [
@@ -86,6 +90,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (reason !== null) throw new Error(reason)
   if (options.bare && options.keep === undefined) throw new Error('--bare needs --keep')
   if (options.disks && options.keep === undefined) throw new Error('--disks needs --keep')
+  if (options.laptop && options.keep === undefined) throw new Error('--laptop needs --keep')
   const isShort = options.short === true
   const rows = ROWS.filter(({ name }) => names.length === 0 || names.includes(name))
   const contenders = CONTENDERS.filter(
@@ -195,6 +200,7 @@ async function keep(contender: Contender, shared: string, folder: string, option
       .install(lab)
       .then(() => lab.whole())
       .catch((error) => tell(messageOf(error)))
+  const laptop = options.laptop && (await addLaptop(lab, options))
   const playOnce = async (name: string): Promise<string> => {
     const row = ROWS.find((each) => each.name === name)
     if (row === undefined) throw new Error(`the rows are: ${ROWS.map((each) => each.name).join(', ')}`)
@@ -207,7 +213,20 @@ async function keep(contender: Contender, shared: string, folder: string, option
     burden?.stop()
     return [figuresText(median, true), ...named, ...violations, error ?? ''].join('\n').trim()
   }
-  await keepUp(lab, { folder: resolve(folder), shared, play: playOnce })
+  await keepUp(lab, { folder: resolve(folder), shared, laptop, play: playOnce })
+}
+
+/** Boots the laptop. Unless the hosts are bare, they then run projects, and have a name server and a CA, which the laptop uses too. */
+async function addLaptop(lab: Lab, options: Options): Promise<Host> {
+  const laptop = await bootLaptop(lab)
+  if (options.bare) return laptop
+  await new ProjectSite(lab, { ...options, isShort: false, tell }).start()
+  const secure = new SecureSite(lab, { renewals: 0, tell })
+  labs.add(secure)
+  await secure.start()
+  const trust = `echo nameserver ${OUTSIDE} >/etc/resolv.conf; mkdir -p /etc/ssl/certs; cat >>/etc/ssl/certs/ca-certificates.crt`
+  await laptop.must(trust, secure.ca.root)
+  return laptop
 }
 
 function count(text: string): number {
@@ -255,6 +274,7 @@ try {
     )
     .option('--bare', 'with --keep: install nothing; the package is in /mnt of each host')
     .option('--disks', 'with --keep: store all data on ext4, where a power cut drops unsynced writes')
+    .option('--laptop', 'with --keep: add a machine with ssh and the npm package, a CA, and projects')
     .addHelpText('after', MORE_HELP)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 64))
     .action(main)

@@ -2,6 +2,7 @@ import type { Group } from '../projects/groups.ts'
 import { FIGURES } from './figures.ts'
 import { FORWARD } from './forward.ts'
 import { JOBS } from './jobs.ts'
+import { LAPTOP } from './laptop.ts'
 import { AUTO_UPDATES } from './updates.ts'
 
 /** For the command line, where it stands among the rows. */
@@ -12,4 +13,9 @@ export const DAILY_GROUPS: readonly Group[] = [
   { name: 'daily-forward', what: 'a forwarded port and kept logs through a move', scenes: FORWARD },
   { name: 'daily-jobs', what: 'jobs each minute under faults, for four minutes a round', scenes: JOBS },
   { name: 'daily-updates', what: 'good, bad and migrating images from a registry', scenes: AUTO_UPDATES },
+  {
+    name: 'daily-laptop',
+    what: 'a built HTTPS site from a machine with only ssh and the npm package',
+    scenes: LAPTOP,
+  },
 ]
