@@ -18,5 +18,7 @@ export function relative(from: string, to: string): string {
 
 /** Returns the absolute path of a file. A folder such as `/name`, which is on no disk of Windows, does not receive a drive letter. */
 export function resolve(folder: string, file: string): string {
-  return /^\/[^/]/.test(folder) ? path.posix.resolve(folder, withSlashes(file)) : withSlashes(path.resolve(folder, file))
+  return /^\/[^/]/.test(folder)
+    ? path.posix.resolve(folder, withSlashes(file))
+    : withSlashes(path.resolve(folder, file))
 }

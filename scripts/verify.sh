@@ -59,4 +59,6 @@ if [[ -z $binary ]]; then binary=$root/usr/local/bin/constellation; fi
 [[ -x $binary ]] || fail "$binary is not there or not executable"
 help=$(timeout --kill-after=1s 10s "$binary" --help 2>&1 </dev/null) || fail "$binary does not run: ${help:-no answer}"
 [[ $help == *doctor* ]] || fail "$binary is older than this script: run scripts/install.sh"
+# Root's current context may name other hosts.
+export CONSTELLATION_CONTEXT=local
 exec "$binary" doctor "${options[@]}"

@@ -9,7 +9,7 @@ import { isLoopback, isWildcard, parseTarget } from '../config/host-port.ts'
 import { SSH_USER_HEADER } from '../process/service-socket.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError, NotAnAgentError } from './errors.ts'
-import type { AgentConnection, AgentTransport } from './io.ts'
+import type { AgentConnection, AgentTransport } from './remote/agent-transport.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
 const UNREACHABLE: readonly unknown[] = ['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']

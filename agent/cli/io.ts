@@ -1,7 +1,8 @@
-import type { Duplex, Readable } from 'node:stream'
+import type { Readable } from 'node:stream'
 import { visible } from '../../runtime/visible-text.ts'
 import type { Tables } from '../contract/tables.ts'
 import { CliError } from './errors.ts'
+import type { AgentTransport } from './remote/agent-transport.ts'
 
 type Written = (error?: Error | null) => void
 
@@ -21,25 +22,6 @@ export interface CliProcess {
     write(chunk: string | Uint8Array, done?: Written): unknown
     readonly isTTY?: boolean | undefined
   }
-}
-
-/** A connection to an agent's unix socket on another machine, for one request. */
-export interface AgentConnection {
-  readonly socket: Duplex
-  /** Who has logged in there. */
-  readonly user: string
-}
-
-/** Carries the requests of a command to an agent on another machine. */
-export interface AgentTransport {
-  /** The host in use, for messages. */
-  readonly address: string
-  /** Opens a connection, to another host if need be. @throws CliError, in which case nothing was sent */
-  connect(signal?: AbortSignal): Promise<AgentConnection>
-  /** Checks that the agent in use still answers, and otherwise chooses another for later requests. */
-  recheck(): void
-  /** Ends all connections and logins. */
-  close(): void
 }
 
 /**

@@ -37,7 +37,9 @@ export async function makeTarballs(release: Release): Promise<readonly string[]>
     target: `node${MACHINE_NODE_MIN}`,
   })
   for (const [name, addon] of Object.entries(ADDONS))
-    writeTree(unix, { [`dist/${name}.node`]: readFileSync(join(ROOT, 'node_modules/classic-level/prebuilds', addon)) })
+    writeTree(unix, {
+      [`dist/${name}.node`]: readFileSync(join(ROOT, 'node_modules/classic-level/prebuilds', addon)),
+    })
   writeTree(windows, { 'dist/constellation.cjs': readFileSync(join(unix, 'dist/constellation.cjs')) })
   return Promise.all([
     pack({ ...release, work: unix }, manifest.name, ['linux', 'darwin'], 'constellation'),
@@ -46,7 +48,12 @@ export async function makeTarballs(release: Release): Promise<readonly string[]>
 }
 
 /** Packs the bundle in `work` with a launcher from scripts/package/npm. There is no install script, because npm may be told to run none. */
-function pack({ work, output, notices }: Release, name: string, os: readonly string[], launcher: string): Promise<string> {
+function pack(
+  { work, output, notices }: Release,
+  name: string,
+  os: readonly string[],
+  launcher: string,
+): Promise<string> {
   const { version, description, license, devDependencies } = manifest
   const published = {
     ...{ name, version, description, license },

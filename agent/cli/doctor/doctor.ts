@@ -87,8 +87,9 @@ async function withoutAgent(
       }
     : {
         seen: error.message,
-        remedy:
-          'Check the address, or run this with sudo. If the agent hangs: `systemctl restart constellation`.',
+        remedy: client.isOverSsh
+          ? 'Check that ssh logs in. `constellation doctor --ssh USER@HOST` examines one host without its agent.'
+          : 'Check the address, or run this with sudo. If the agent hangs: `systemctl restart constellation`.',
       }
   const down = [
     finding('agent-down', { node: host?.node ?? null, ...what }),

@@ -37,7 +37,7 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
     }
     throw new CliError(
       'CLI_FAILED',
-      `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. The first host begins with \`sudo constellation init\`, each further one with \`join\``,
+      `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. The first host begins with \`sudo constellation init\`, each further one with \`join\`. From another machine, add --ssh USER@HOST`,
     )
   })
   const { node, findings } = namesAgent(options, io) ? examination : await withCallerView(examination, io)

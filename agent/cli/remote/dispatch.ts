@@ -46,6 +46,10 @@ async function route(
         'CLI_USAGE',
         `"${path}" runs on this machine and asks no cluster; leave out --ssh and --context`,
       )
+    if (path === 'dev' && destinationOf({}, io) !== null)
+      io.note(
+        `warning: your commands go to another cluster through ssh; give them --context ${LOCAL_CONTEXT} to reach this one`,
+      )
     return
   }
   const hosts = destinationOf({ ...command.optsWithGlobals(), ...flags }, io) ?? []

@@ -3,7 +3,8 @@ import type { Duplex } from 'node:stream'
 import { messageOf } from '../../../runtime/errors.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import { CliError } from '../errors.ts'
-import type { AgentConnection, AgentTransport, CliIo } from '../io.ts'
+import type { CliIo } from '../io.ts'
+import type { AgentConnection, AgentTransport } from './agent-transport.ts'
 import { formatSshHost, type SshHost } from './hosts.ts'
 import { SshLogin } from './login.ts'
 import { RELAY_COMMAND } from './protocol.ts'
@@ -111,7 +112,8 @@ export class SshTransport implements AgentTransport {
       }
       const before = this.#current?.host
       if (host !== before && (before !== undefined || failures.length > 0)) {
-        const why = before === undefined ? failures.join('; ') : `${formatSshHost(before)} no longer answers`
+        const why =
+          before === undefined ? failures.join('; ') : `lost the connection to ${formatSshHost(before)}`
         this.#io.note(`warning: ${why}; using ${formatSshHost(host)}`)
       }
       found.hasServed = true

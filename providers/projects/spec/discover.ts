@@ -1,4 +1,4 @@
-import { basename, dirname, delimiter } from 'node:path'
+import { basename, delimiter, dirname } from 'node:path'
 import { join, relative, resolve } from '../../../runtime/slash-path.ts'
 import { readEnvFile } from '../../compose/dotenv.ts'
 import { type ProjectDisk, refusal } from './disk.ts'
@@ -56,7 +56,9 @@ export async function discover(
   const all = { ...Object.fromEntries([...dotEnv.values].map(([name, { value }]) => [name, value])), ...env }
   if (all.COMPOSE_FILE) {
     const files = existing(
-      all.COMPOSE_FILE.split(all.COMPOSE_PATH_SEPARATOR || (disk.top === null ? delimiter : ':')).map((file) => resolve(folder, file)),
+      all.COMPOSE_FILE.split(all.COMPOSE_PATH_SEPARATOR || (disk.top === null ? delimiter : ':')).map(
+        (file) => resolve(folder, file),
+      ),
     )
     return { files, env: dirname(files[0] ?? '') === folder ? env : all }
   }

@@ -1,6 +1,6 @@
 import { isAbsolute, posix } from 'node:path'
-import { join, relative, resolve } from '../../../runtime/slash-path.ts'
 import { decodeText, EncodingError } from '../../../runtime/encoding.ts'
+import { join, relative, resolve } from '../../../runtime/slash-path.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
 import type { ProjectFile } from '../version.ts'

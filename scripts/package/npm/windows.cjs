@@ -14,9 +14,12 @@ function bundledNode() {
   }
 }
 
-const node = bundledNode() ?? (Number.parseInt(process.versions.node, 10) >= NODE_MAJOR ? process.execPath : null)
+const node =
+  bundledNode() ?? (Number.parseInt(process.versions.node, 10) >= NODE_MAJOR ? process.execPath : null)
 if (node === null) {
-  process.stderr.write(`constellation: needs Node ${NODE_MAJOR}. On x64, npm brings it if you install again with --include=optional.\n`)
+  process.stderr.write(
+    `constellation: needs Node ${NODE_MAJOR}. On x64, npm brings it if you install again with --include=optional.\n`,
+  )
   process.exit(1)
 }
 // The console sends Ctrl-C to the command too, which decides when to end.

@@ -25,7 +25,8 @@ export function constellation(
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('CONSTELLATION_'))
   // The test runner adds its own preload to every child; without it a command starts four times as fast.
   const child = spawn('env', ['-u', 'NODE_OPTIONS', process.execPath, MAIN, ...args], {
-    env: { ...Object.fromEntries(inherited), ...options.env },
+    // The developer's current context may be a real cluster.
+    env: { ...Object.fromEntries(inherited), CONSTELLATION_CONTEXT: 'local', ...options.env },
     ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     timeout: 20_000,
     killSignal: 'SIGKILL',

@@ -142,7 +142,7 @@ export const LAPTOP: readonly Scene<ProjectSite>[] = [
         'docker exec $(docker ps -qf label=com.docker.compose.project=slow) touch /tmp/ready',
       )
       await deploy.ended
-      assert.match(await type('cat output'), /admin@n1 no longer answers; using admin@n2/)
+      assert.match(await type('cat output'), /lost the connection to admin@n1; using admin@n2/)
       assert.match(await type('constellation kv put after cut'), /using admin@n2\nwritten/)
       assert.match(await type('! constellation reload --ssh admin@n1'), /no agent answers through ssh/)
     },

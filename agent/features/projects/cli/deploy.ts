@@ -127,7 +127,7 @@ async function requestOf(
   const request: DeployRequest = {
     bundle: { ...bundle, logins },
     // The agent would look for data in a folder of that name on its own host.
-    ...(!api.isOverSsh && { folder }),
+    ...(!api.isOverSsh && process.platform === 'linux' && { folder }),
     filledFolders: [...filledFolders],
     placement: given({ on: on?.get(''), copies: copies?.get(''), cpu, isOnce, failsBack }),
     strategy: strategyOf(options),
