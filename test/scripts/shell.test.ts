@@ -12,7 +12,10 @@ const PROGRAMS = [
 ]
 /** Scripts that dpkg, npm and Ansible run. */
 const HOOKS = globSync(
-  ['scripts/package/{npm/*,debian/{post*,prerm,restart-in-turn}}', 'scripts/ansible/**/*.sh'],
+  [
+    'scripts/package/{npm/{constellation,*.sh},debian/{post*,prerm,restart-in-turn}}',
+    'scripts/ansible/**/*.sh',
+  ],
   { cwd: ROOT },
 )
 const hasShellcheck = spawnSync('shellcheck', ['--version'], { stdio: 'ignore' }).status === 0
