@@ -13,6 +13,8 @@ import { ROUTE } from '../projects/visited.ts'
 import { eventually, type Scene } from '../scenes.ts'
 
 const MIB = 2 ** 20
+/** A deploy tries the route by HTTP and by HTTPS, through the Traefik of its own host. */
+const DEPLOY_VISITS = 2
 const DATA_DIR = '/var/lib/constellation-projects'
 const CUSTOM = '/etc/constellation/traefik/custom.yml'
 /** At /drop nginx closes the connection, for which Traefik answers 502. */
@@ -66,7 +68,7 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
         })
         await site.command(`deploy ./${name} ${FLAGS[name]}`)
       })
-      const [old] = site.lab.others(await site.lab.holder())
+      const [, old] = site.lab.others(await site.lab.holder())
       await Promise.all([
         ...deploys,
         old.must(`echo 'metrics: null' >${CUSTOM}; constellation traefik update; rm ${CUSTOM}`),
@@ -183,7 +185,7 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
       await n3.must(`umount -l ${DATA_DIR}`)
       await Promise.all([n2.cutPower(), n3.cutPower()])
       await shows(site, 'api', ({ silentHosts, total }) =>
-        assert.deepEqual([silentHosts, total.requests], [['n2', 'n3'], 187]),
+        assert.deepEqual([silentHosts, total.requests], [['n2', 'n3'], DEPLOY_VISITS + 187]),
       )
     },
   },
@@ -223,7 +225,7 @@ function counts(site: ProjectSite, requests: number, errors: number): Promise<vo
   return shows(site, 'api', ({ routes }) =>
     assert.deepEqual(
       routes.map((each) => [each.name, each.requests, each.errors]),
-      [['api', requests, errors]],
+      [['api', DEPLOY_VISITS + requests, errors]],
     ),
   )
 }
