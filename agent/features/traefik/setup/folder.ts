@@ -98,7 +98,11 @@ export class TraefikFolder {
 
   /** The text of traefik.yml: ours, with the user's laid over it. */
   render(access: AgentAccess): string {
-    return sealed(stringify(merged(staticConfig(access), this.#custom), { lineWidth: 0 }))
+    const ours = staticConfig(access)
+    // If custom.yml removes our entry point, Traefik would open one for the metrics on all addresses.
+    const { entryPoints } = merged(ours, this.#custom)
+    if (!isObject(entryPoints) || entryPoints.traefik === undefined) delete ours.metrics
+    return sealed(stringify(merged(ours, this.#custom), { lineWidth: 0 }))
   }
 
   /** Writes traefik.yml, and an example of custom.yml if there is none. */

@@ -140,3 +140,10 @@ t.test('traefik config follows the ports of the agent', async (t) => {
     t.equal(isMounted, origin.startsWith('https'), yaml)
   }
 })
+
+t.test('the metrics are on, unless custom.yml removes their entry point on loopback', async (t) => {
+  const root = t.testdir({ usual: {}, removed: { 'custom.yml': 'entrypoints: { traefik: null }' } })
+  const access = { origin: 'http://127.0.0.1:8500', secret: '', certificatesSecret: '' }
+  t.match((await TraefikFolder.read(`${root}/usual`)).render(access), /addRoutersLabels: true/)
+  t.notMatch((await TraefikFolder.read(`${root}/removed`)).render(access), /metrics/)
+})
