@@ -142,7 +142,7 @@ export const FIGURES: readonly Scene<ProjectSite>[] = [
       await order(n3, 'shaky', 'exit 1')
       const others = await told(site, 'project-copy-sick', /"shaky" keeps ending/)
       assert.ok(!others.includes('project-restart-loop'), 'a fast loop is reported twice')
-      await told(site, 'project-disk-filling', /of 100 MB left.*"work" with 95 MB/)
+      await told(site, 'project-disk-filling', /of 105 MB left.*"work" with 100 MB/)
       await told(site, 'project-route-failing', /"api"/)
       await shows(site, 'work', ({ services: [shaky, writer] }) =>
         assert.deepEqual([Number(shaky?.restarts) >= 3, writer?.restarts], [true, 0]),

@@ -18,8 +18,8 @@ import { projectOf } from '../../../../providers/projects/groups/records.ts'
 import type { DataPlace } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
+import { sizeText } from '../../../../runtime/text.ts'
 import { abortable } from '../../../../runtime/wait.ts'
-import { sized } from '../../../../runtime/words.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import type { ProjectsOptions } from '../settings.ts'
@@ -120,7 +120,7 @@ export class StorageFigures {
     const [largest] = [...sums].sort(([, a], [, b]) => b - a)
     return largest === undefined
       ? null
-      : `the largest project there is "${largest[0]}" with ${sized(largest[1])}`
+      : `the largest project there is "${largest[0]}" with ${sizeText(largest[1])}`
   }
 
   #sizes(): readonly { readonly subject: Subject; readonly path: string; readonly bytes: number }[] {

@@ -6,7 +6,8 @@ import {
   type RequestSample,
 } from '../../../../providers/projects/figures/requests.ts'
 import type { SampledContainer } from '../../../../providers/projects/figures/usage.ts'
-import { lasting, listed, sized } from '../../../../runtime/words.ts'
+import { sizeText } from '../../../../runtime/text.ts'
+import { lasting, listed } from '../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import { FREE_BYTES_LOW } from '../../../findings/rules/host.ts'
 import { finding } from '../findings/codes.ts'
@@ -92,7 +93,7 @@ export function fillingDisk(
   if (!isBelow(LOW) && !isSoonFull) return []
   if ((hasAgent && freeBytes < FREE_BYTES_LOW) || (hasTightPool && !isBelow(FULL))) return []
   const trend = isSoonFull && !isBelow(FULL) ? `, and will be full in about ${lasting(fullInMs)}` : ''
-  const seen = `the disk of ${listed(paths)} on ${node} has ${sized(freeBytes)} of ${sized(sizeBytes)} left${trend}`
+  const seen = `the disk of ${listed(paths)} on ${node} has ${sizeText(freeBytes)} of ${sizeText(sizeBytes)} left${trend}`
   const about = { node, subject: paths[0] ?? '', severity: isBelow(FULL) ? 'fail' : 'warn' } as const
   return [
     finding('project-disk-filling', {
