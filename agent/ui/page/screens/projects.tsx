@@ -57,7 +57,9 @@ export function ProjectsScreen(): VNode {
 function Projects({ projects }: Pick<ProjectList, 'projects'>): VNode {
   const loaded = useFigures<FiguresList>('api/v1/figures')
   const period = loaded.data
-  const figures = new Map(period?.projects.map((each) => [each.name, each]))
+  const figures = new Map(
+    period?.projects.filter(({ series }) => Object.keys(series).length > 0).map((each) => [each.name, each]),
+  )
   return (
     <Section title="Failures first" note={period?.isOn && CHARTS_NOTE}>
       <Await loaded={loaded}>{(answer) => <MissingFigures of={answer} />}</Await>

@@ -37,6 +37,7 @@ const LOOKS: Looks = [
   [1200, 'light'],
   [375, 'light'],
   [1200, 'dark'],
+  [768, 'light'],
 ]
 const SLOW = { timeout: 240_000 }
 
@@ -133,7 +134,11 @@ t.test('the pages of running projects', { timeout: 590_000 }, async (t) => {
 
   await t.test('tokens with few rights', SLOW, async (t) => {
     const prefixes = ['node', 'service', 'agent'].map((kind) => `${kind}_prefix "" { policy = "read" }`)
+    const denial = page.waitForResponse(
+      (answer) => answer.url().includes('protection') && answer.status() === 403,
+    )
     await signIn(await tokenWith('hosts', ['operator = "read"', ...prefixes].join('\n')), 'overview')
+    await denial
     await shows(t, /^(?!.*(no standby|project:read)).*Hosts.*Services/)
     await visitor.open('Projects')
     await shows(t, /project:read.*Sign in/)
