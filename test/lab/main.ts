@@ -31,6 +31,7 @@ import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
 import { DATABASES } from './standby/compose.ts'
 import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
 import { figuresText, tableText } from './table.ts'
+import { TRUST, TRUST_GROUPS } from './trust/groups.ts'
 
 interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly contender?: readonly string[]
@@ -58,6 +59,8 @@ const PLAYS = [
   ...BACKUP_GROUPS,
   DAILY,
   ...DAILY_GROUPS,
+  TRUST,
+  ...TRUST_GROUPS,
 ]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
@@ -107,6 +110,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
     ...STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group)),
     ...SPLIT_GROUPS.filter((group) => has(SPLIT) || has(group)),
     ...DAILY_GROUPS.filter((group) => has(DAILY) || has(group)),
+    ...TRUST_GROUPS.filter((group) => has(TRUST) || has(group)),
     ...BACKUP_GROUPS.filter((group) => has(BACKUP) || has(group)),
   ]
   const diskLack = withDisks.length > 0 ? disksUnavailable() : null

@@ -16,7 +16,7 @@ import { VERSIONS } from './versions.ts'
 
 /** Scenes that build on each other. Each group begins with whole hosts and no project. */
 export interface Group {
-  /** For the command line. It begins with `projects-`, `standby-`, `split-`, `daily-` or `backup-`. */
+  /** For the command line. It begins with `projects-`, `standby-`, `split-`, `daily-`, `trust-` or `backup-`. */
   readonly name: string
   readonly what: string
   readonly scenes: readonly Scene<ProjectSite>[]

@@ -1,0 +1,6 @@
+import type { Group } from '../projects/groups.ts'
+
+/** For the command line, where it stands among the rows. */
+export const TRUST = { name: 'trust', what: 'all groups that begin with trust-' }
+
+export const TRUST_GROUPS: readonly Group[] = []
