@@ -29,7 +29,7 @@ export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] 
  */
 export function decideProjects(
   part: readonly KeyRecord[],
-  { view }: RestoreTarget,
+  { view, isOwn }: RestoreTarget,
   readable: Readable,
 ): ProjectsVerdict {
   const saved = part.flatMap(withoutBackupWork)
@@ -56,7 +56,8 @@ export function decideProjects(
   const isKept = (record: KeyRecord): boolean =>
     kept.some(({ name }) => name === nameOf(record)) ||
     projectsIn([record]).some((each) => isAmong(kept, each))
-  const records = [...saved.filter((record) => !isKept(record)), ...present.filter(isKept)]
+  const taken = saved.filter((record) => !isKept(record))
+  const records = [...taken.map((record) => broughtUpToDate(record, ours)), ...present.filter(isKept)]
 
   const after = projectsIn(records).filter((project) => !isRemoved(project))
   const known = new Set(ours.flatMap(({ versions }) => builtImagesOf(versions)))
@@ -65,7 +66,7 @@ export function decideProjects(
   const dropped = others.filter(({ name }) => !saved.some((record) => nameOf(record) === name))
   const warning = (projects: readonly Project[], text: (names: string) => string): readonly string[] =>
     projects.length === 0 ? [] : [text(quoted(projects.map(({ name }) => name)))]
-  const restored = saved.filter((record) => !isKept(record) && !projectsIn([record])[0]?.partOf).length
+  const restored = taken.filter((record) => !projectsIn([record])[0]?.partOf).length
   return {
     outcome: records.length === 0 ? 'absent' : restored === 0 ? 'kept' : 'restored',
     detail: [
@@ -102,12 +103,33 @@ export function decideProjects(
           `${names} may lack an image that no registry has: unless a host still has it, run \`constellation projects restore\`, or build it and deploy again`,
       ),
       ...warning(
+        projectsIn(taken).filter(({ standby }) => isOwn && standby),
+        (names) =>
+          `${names} may have changed to the standby after the snapshot: if \`constellation projects NAME\` finds newer data there, run \`constellation projects takeover NAME\``,
+      ),
+      ...warning(
         dropped,
         (names) =>
           `the snapshot lacks ${names}: the containers run on, but nothing replaces or updates them until you deploy again`,
       ),
     ],
   }
+}
+
+/** Keeps an old record from trying failed images again, and from mistaking the snapshots of later versions for those of its next ones. */
+function broughtUpToDate(record: KeyRecord, present: readonly Project[]): KeyRecord {
+  const [project] = projectsIn([record])
+  if (!project?.autoUpdate && !project?.standby) return record
+  const { name, autoUpdate, standby } = project
+  const skipped = present.find((each) => each.name === name)?.autoUpdate?.skipped ?? []
+  const next = {
+    ...project,
+    ...(autoUpdate && {
+      autoUpdate: { ...autoUpdate, skipped: [...new Set([...autoUpdate.skipped, ...skipped])] },
+    }),
+    ...(standby && { standby: { ...standby, inheritedUntilMs: Date.now() } }),
+  }
+  return { ...record, value: Buffer.from(JSON.stringify(next)) }
 }
 
 /** Tells whether only the present record knows how far the restore of a backup has got, or where it has put the data. */

@@ -420,6 +420,22 @@ t.test('the cluster keeps its record of a project that has or had a standby', as
   )
 })
 
+t.test('a restored record knows what has happened to its images and its pool since', async (t) => {
+  const shop = (more: object) => project('shop', 'a', KEY, {}, { outcomes: [], ...more })
+  const recordOf = ({ records }) => JSON.parse(records.find(({ key }) => key.startsWith(PROJECTS)).value)
+  const updated = plan(shop({ autoUpdate: { skipped: ['a'] } }), {
+    present: shop({ autoUpdate: { skipped: ['b'] } }),
+  })
+  t.same(recordOf(updated).autoUpdate.skipped, ['a', 'b'])
+  const beforeMs = Date.now()
+  const revived = plan(shop({ standby: { inheritedUntilMs: 0 } }), { isOwn: true })
+  t.ok(
+    recordOf(revived).standby.inheritedUntilMs >= beforeMs,
+    'the next versions reuse numbers that snapshots may have',
+  )
+  t.match(revived.report.warnings.join(), /"shop" .*takeover/)
+})
+
 t.test('no record comes back that would undo or repeat the restore of a backup', async (t) => {
   const shop = (bundle: string, more: object = {}) =>
     project('shop', bundle, KEY, {}, { outcomes: [], ...more })
