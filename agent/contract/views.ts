@@ -89,8 +89,6 @@ interface ProjectViews {
   news?: NewsSource
   /** The secrets that the projects of this host have given to a container. */
   projectSecrets?: SecretsOf
-  /** Says which project has the most data on the disk of `data_dir`; null if none is known to have any. */
-  largestProjectData?: () => string | null
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
   leavingProjects?: (node: string) => readonly string[]
   /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */

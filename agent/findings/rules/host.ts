@@ -21,18 +21,12 @@ export interface DiskFacts {
 export function diskFindings(
   node: string,
   { path, freeBytes, medium, isTrial }: DiskFacts,
-  largestProject: string | null = null,
 ): readonly Finding[] {
   const found: Finding[] = []
   if (freeBytes < (isTrial ? FREE_BYTES_MIN : FREE_BYTES_LOW)) {
     const severity = freeBytes < FREE_BYTES_MIN ? 'fail' : 'warn'
-    const seen = `the disk of ${path} has ${sized(freeBytes)} left`
     found.push(
-      finding('disk-full', {
-        node,
-        severity,
-        ...(largestProject === null ? { seen } : explained(seen, largestProject)),
-      }),
+      finding('disk-full', { node, severity, seen: `the disk of ${path} has ${sized(freeBytes)} left` }),
     )
   }
   if (medium !== 'disk' && !isTrial) {

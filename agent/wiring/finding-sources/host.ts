@@ -17,7 +17,7 @@ import type { DiscoveryParts } from '../facts.ts'
 
 /** Processor, disk and resolvers of this host. */
 export function hostSources(
-  { config, membership, views }: DiscoveryParts,
+  { config, membership }: DiscoveryParts,
   dns: DnsServer,
 ): readonly FindingSource[] {
   const node = config.node.name
@@ -34,7 +34,7 @@ export function hostSources(
       summaries: () => [ok('health', `the agent of ${node}, version ${VERSION}, answers in time`)],
     },
     {
-      find: async () => diskFindings(node, await disk(), views.largestProjectData?.()),
+      find: async () => diskFindings(node, await disk()),
       probe: async () => slowDiskFindings(node, await syncTimer.measure()),
       summaries: async () => [diskSummary(await disk())],
     },

@@ -102,12 +102,6 @@ export class StorageFigures {
     )
   }
 
-  /** Names the project with the most data on the disk of the agent's `data_dir`; null if none has any there. */
-  largestBesideAgent(): string | null {
-    const disk = this.#watch.disks.find(({ device }) => device === this.#agentDevice)
-    return disk === undefined ? null : this.#largestOn(disk)
-  }
-
   #largestOn({ paths }: WatchedDisk): string | null {
     const { disks } = this.#mounts
     const isOnDisk = (path: string): boolean =>

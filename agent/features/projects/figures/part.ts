@@ -52,7 +52,6 @@ export function setUpFigures(
     changes.run(async () => sampler).then((own) => own?.report(question)),
   )
   host.findings.add({ find: () => sampler?.findings() ?? [] })
-  host.views.largestProjectData = () => sampler?.storage?.largestBesideAgent() ?? null
   addFigureRoutes(
     host.routes,
     context,

@@ -82,7 +82,7 @@ interface DiskCircumstances {
   readonly hasTightPool: boolean
 }
 
-/** Reports a disk that is nearly full or soon will be, unless `disk-full` or `project-pool-tight` does. */
+/** Reports a disk that is nearly full or soon will be, unless `disk-full` or `project-pool-tight` says all. Readers of `disk-full` may not see projects. */
 export function fillingDisk(
   node: string,
   { paths, freeBytes, sizeBytes, fullInMs }: WatchedDisk,
@@ -91,7 +91,8 @@ export function fillingDisk(
   const isBelow = ({ share, bytes }: typeof FULL): boolean => freeBytes < Math.min(bytes, share * sizeBytes)
   const isSoonFull = fullInMs !== null && fullInMs < LOW.fullInMs
   if (!isBelow(LOW) && !isSoonFull) return []
-  if ((hasAgent && freeBytes < FREE_BYTES_LOW) || (hasTightPool && !isBelow(FULL))) return []
+  if ((hasAgent && largest === null && freeBytes < FREE_BYTES_LOW) || (hasTightPool && !isBelow(FULL)))
+    return []
   const trend = isSoonFull && !isBelow(FULL) ? `, and will be full in about ${lasting(fullInMs)}` : ''
   const seen = `the disk of ${listed(paths)} on ${node} has ${sizeText(freeBytes)} of ${sizeText(sizeBytes)} left${trend}`
   const about = { node, subject: paths[0] ?? '', severity: isBelow(FULL) ? 'fail' : 'warn' } as const

@@ -42,7 +42,7 @@ const SAVED = {
 /** Keeps the figures of this host. Each source has its own loop, so that one that hangs delays no other. */
 export class Sampler {
   /** Null on a host that runs no projects. */
-  readonly storage: StorageFigures | null
+  readonly #storage: StorageFigures | null
   readonly #containers: ContainerFigures | null
   readonly #routes: RouteFigures
   readonly #history = new FigureHistory()
@@ -63,7 +63,7 @@ export class Sampler {
     this.#path = join(host.config().dataDir, 'figures.json')
     this.#routes = new RouteFigures(host, collaborators.clusterOf, this.#history)
     this.#containers = docker && new ContainerFigures(host, this.#store, this.#history, docker)
-    this.storage = docker && new StorageFigures(host, collaborators, this.#history, docker.engine)
+    this.#storage = docker && new StorageFigures(host, collaborators, this.#history, docker.engine)
   }
 
   /** Takes up the figures of the last run, and begins to sample. */
@@ -86,8 +86,8 @@ export class Sampler {
     }
     repeat(SAMPLE_MS, 0, (signal) => this.#turns.run(() => this.#routes.sample(signal)))
     repeat(SAMPLE_MS, 0, (signal) => this.#containers?.sample(signal))
-    repeat(SAMPLE_MS, 0, (signal) => this.storage?.sample(signal))
-    repeat(SAMPLE_MS, SAMPLE_MS, (signal) => this.storage?.measure(signal))
+    repeat(SAMPLE_MS, 0, (signal) => this.#storage?.sample(signal))
+    repeat(SAMPLE_MS, SAMPLE_MS, (signal) => this.#storage?.measure(signal))
     repeat(SAVE_MS, SAVE_MS, () => this.#turns.run(() => this.#save()))
   }
 
@@ -105,7 +105,7 @@ export class Sampler {
       throw new Error('that is no question for figures')
     const rows = await inTurns(this.#history.rows({ project, lastStep, count }, this.#host.clock.wall()))
     const notes = new Set(
-      [this.#containers, this.#routes, this.storage].flatMap((each) => each?.notes(project) ?? []),
+      [this.#containers, this.#routes, this.#storage].flatMap((each) => each?.notes(project) ?? []),
     )
     if (this.#history.isFull)
       notes.add(`figures are kept for only ${SUBJECTS_MAX} services, volumes and routes`)
@@ -117,7 +117,7 @@ export class Sampler {
   }
 
   findings(): readonly Finding[] {
-    return [this.#containers, this.#routes, this.storage].flatMap((each) => each?.findings() ?? [])
+    return [this.#containers, this.#routes, this.#storage].flatMap((each) => each?.findings() ?? [])
   }
 
   /** A node that has not caught up may not know all projects yet. */
@@ -136,7 +136,7 @@ export class Sampler {
     await inTurns(this.#history.restore(rows, saved.lastStep))
     this.#routes.meter.last = saved.traefik
     this.#containers?.incidents.restore(saved.incidents, this.#host.clock.wall())
-    if (this.storage !== null) this.storage.data.sizes = saved.sizes
+    if (this.#storage !== null) this.#storage.data.sizes = saved.sizes
   }
 
   async #save(): Promise<void> {
@@ -148,7 +148,7 @@ export class Sampler {
       rows: await inTurns(this.#history.rows({ project: null, lastStep, count: STEPS }, nowMs)),
       traefik: this.#routes.meter.last,
       incidents: this.#containers?.incidents.saved() ?? [],
-      sizes: this.storage?.data.sizes ?? [],
+      sizes: this.#storage?.data.sizes ?? [],
     }
     await replaceFile(this.#path, JSON.stringify(saved))
   }

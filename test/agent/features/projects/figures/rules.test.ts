@@ -4,7 +4,6 @@ import {
   failingRoute,
   fillingDisk,
 } from '../../../../../agent/features/projects/figures/rules.ts'
-import { diskFindings } from '../../../../../agent/findings/rules/host.ts'
 
 const [NOW_MS, GIB] = [1e12, 2 ** 30]
 const ago = (minutes: number): number => NOW_MS - minutes * 60_000
@@ -57,9 +56,6 @@ t.test('a filling disk is reported once, with the largest project', async (t) =>
   t.match(find(50, 100, 10_800_000), [{ seen: /full in about 3 h/ }])
   t.match(find(0.1, 100), [{ severity: 'fail' }])
   t.strictSame(find(4, 100, null, { hasTightPool: true }), [])
-  t.strictSame(find(0.9, 100, null, { hasAgent: true }), [])
-  t.match(
-    diskFindings('n1', { path: '/data', freeBytes: 0.9 * GIB, medium: 'disk', isTrial: false }, largest),
-    [{ code: 'disk-full', detail: largest }],
-  )
+  t.strictSame(find(0.9, 100, null, { hasAgent: true, largest: null }), [])
+  t.match(find(0.9, 100, null, { hasAgent: true }), [{ detail: largest }])
 })
