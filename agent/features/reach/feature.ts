@@ -12,7 +12,7 @@ export const REACH: Feature<ReachConfig> = {
   commands: [
     {
       group: 'Services',
-      summary: 'Show how each copy is reached: direct, tunnel or not at all',
+      summary: 'Show whether each copy is reached directly or by tunnel',
       build: reachCommand,
     },
   ],

@@ -5,6 +5,7 @@ import { modeOf } from '../../../../providers/projects/mode.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
 import { ROUND_MS, type Standby } from '../../../../providers/projects/standby.ts'
 import { sizeText } from '../../../../runtime/text.ts'
@@ -85,10 +86,13 @@ function withStandby(
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
   const included = standby.includes.filter((path) => !old?.standby?.includes.includes(path))
+  const down = standby.node && whyDown(cluster, standby.node)
   const lines = [
-    isAuto
-      ? `yes; ${takes} by itself`
-      : `by hand; ${takes} when you run \`constellation projects takeover ${addressOf(next)}\``,
+    down
+      ? `not now, since ${down}; when the standby has caught up, it takes over ${isAuto ? 'by itself' : 'on request'}`
+      : isAuto
+        ? `yes; ${takes} by itself`
+        : `by hand; ${takes} when you run \`constellation projects takeover ${addressOf(next)}\``,
     !isAuto &&
       standby.takeover === 'auto' &&
       'a third agent, even without Docker, makes the takeover automatic',

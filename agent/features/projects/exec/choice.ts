@@ -45,6 +45,15 @@ export function hostFor(
   )
   if (services.size === 0) throw refusal(`no version of "${name}" has started yet; ${see}`)
   if (service !== undefined && !services.has(service)) throw noService(name, service, services)
+  if (
+    verb !== 'run' &&
+    liveVersions(project).every(({ shape }) =>
+      shape.services.some((each) => each.name === service && each.schedule),
+    )
+  )
+    throw refusal(
+      `"${service}" is a scheduled job, and has no lasting container; use \`constellation projects run\`, or \`constellation projects jobs ${projectOf(project)} ${service} --now\``,
+    )
   if (wanted === 'stopped' && verb !== 'run')
     throw refusal(`"${name}" is stopped; run \`constellation projects start ${projectOf(project)}\``)
   const hosts = assignments

@@ -12,7 +12,11 @@ import type { ProjectsContext } from '../api/context.ts'
 import type { JobDetail, JobEntry } from '../api/jobs/answers.ts'
 
 /** Describes the scheduled jobs of all groups of a project. */
-export function jobDetailsOf({ store, clusterOf }: ProjectsContext, project: string): JobDetail[] {
+export function jobDetailsOf(
+  { store, clusterOf }: ProjectsContext,
+  project: string,
+  mayBeStale: boolean,
+): JobDetail[] {
   const cluster = clusterOf()
   return scheduledJobsOf(groupsOf(project, cluster.projects)).map((job) => {
     const { nextMs, request, entries } = withTimes(
@@ -23,7 +27,9 @@ export function jobDetailsOf({ store, clusterOf }: ProjectsContext, project: str
     return {
       service: job.service,
       ...job.schedule,
-      ...hostOfJob(job, cluster),
+      ...(mayBeStale
+        ? { node: null, obstacle: pauseOf(job) ?? 'this node has no quorum' }
+        : hostOfJob(job, cluster)),
       next: pauseOf(job) === null ? iso(nextMs) : null,
       requested: request?.id ?? null,
       history: entries.map(entryOf),

@@ -21,7 +21,7 @@ export function addJobRoutes(routes: Routes, context: ProjectsContext): void {
     answer: answering(async (request, reply): Promise<JobList> => {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const { name, partOf = name } = projectAt(context, projectName(request), mayBeStale)
-      return { jobs: (await import('./operations.ts')).jobDetailsOf(context, partOf), mayBeStale }
+      return { jobs: (await import('./operations.ts')).jobDetailsOf(context, partOf, mayBeStale), mayBeStale }
     }),
   })
   routes.add({

@@ -37,8 +37,8 @@ export async function runJobs(
 ): Promise<void> {
   const api = await connect(options, io)
   const asked = { io, api, project, options }
-  if (options.log !== undefined) return printWholeLog(asked, options.log)
   const { jobs: all, mayBeStale } = await call<JobList>(api, pathOf(project, 'jobs'))
+  if (options.log !== undefined) return printWholeLog(asked, options.log, all)
   const jobs = all.filter((job) => job.service === (service ?? job.service))
   const known =
     all.length > 0
@@ -51,7 +51,7 @@ export async function runJobs(
   if (options.now && jobs[0]) return runNow(asked, jobs[0].service)
   if (mayBeStale) io.note(STALE_NOTE)
   if (options.json) return io.writeJson({ jobs, mayBeStale })
-  if (jobs.length === 0) io.print(`"${project}" has no scheduled job; ${known}`)
+  if (jobs.length === 0) io.print(`no running version of "${project}" has a scheduled job; ${known}`)
   for (const job of jobs) {
     if (job !== jobs[0]) io.print('')
     await printJob(asked, job, service === undefined ? SHOWN.each : SHOWN.alone)
@@ -73,8 +73,7 @@ async function printJob(asked: JobsCall, job: JobDetail, shown: typeof SHOWN.eac
       'It has not run yet.',
     ),
   ])
-  const runs = entries.filter(({ run }) => run)
-  const { run } = runs.findLast(({ result }) => result === 'failed') ?? runs.at(-1) ?? {}
+  const { run } = entries.findLast((each) => each.run) ?? {}
   if (!run) return
   asked.io.print(['', `End of the log of ${run.id}:`])
   await printLogIfAllowed(asked, { run: run.id, node: run.node, tail: String(shown.lines) })
@@ -121,12 +120,13 @@ async function runNow(asked: JobsCall, service: string): Promise<void> {
   }
 }
 
-async function printWholeLog(asked: JobsCall, run: string): Promise<void> {
-  if ((await printLog(asked, { run, tail: 'all' })) === 0)
-    throw new CliError(
-      'CLI_FAILED',
-      `no host has lines of that run; \`constellation projects jobs ${asked.project}\` lists the runs`,
-    )
+async function printWholeLog(asked: JobsCall, run: string, jobs: readonly JobDetail[]): Promise<void> {
+  const node = jobs.flatMap(({ history }) => history).find((each) => each.run?.id === run)?.run?.node
+  if ((await printLog(asked, { run, node, tail: 'all' })) > 0) return
+  const why = node
+    ? `${node} has sent no lines of that run`
+    : `no host has lines of that run; \`constellation projects jobs ${asked.project}\` lists the runs`
+  throw new CliError('CLI_FAILED', why)
 }
 
 /** Logs need more rights than runs, and a caller without them still gets the runs. */

@@ -127,3 +127,12 @@ t.test('a deploy is done only when the standby could take over', async (t) => {
     '  n2  has received 12 MB',
   ])
 })
+
+t.test('the plan promises no takeover by a standby that is down', async (t) => {
+  const { run, plan, world } = await site(t)
+  await run(requestOf(WITH_DB, WANTED), AT_N1)
+  world.nodes = world.nodes.map((each) =>
+    each.name === 'n2' ? { ...each, status: 'lost', isAlive: false } : each,
+  )
+  t.match((await plan(WITH_DB)).survival?.lines[0], /^not now, since n2 is away/)
+})
