@@ -113,6 +113,7 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/files/*/push/*',
     'GET /api/v1/secrets',
     'PUT /api/v1/secrets/*',
+    'POST /api/v1/secrets/*',
     'DELETE /api/v1/secrets/*',
     'GET /api/v1/secret-values/*',
     'POST /api/v1/templates/data',

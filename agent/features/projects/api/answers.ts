@@ -296,7 +296,7 @@ export type SecretList = Static<typeof SecretList>
 
 export const SecretAnswer = Type.Object({
   name: Type.String(),
-  isChanged: flag('False if it had this value already'),
+  isChanged: flag('False if it had this value already, or if POST found that it exists'),
   rolls: Type.Array(Type.String(), { description: 'The projects that get a new version for it' }),
 })
 export type SecretAnswer = Static<typeof SecretAnswer>

@@ -25,6 +25,21 @@ const VALUE_BYTES_MAX = 256 * 1024
 const SECRETS_MAX = 1000
 /** What Compose allows, so that it is also the name of a file. */
 const NAME = /^\w[\w.-]{0,127}$/
+/** Creating has a method of its own, because an older agent would ignore a parameter of PUT and replace the value. */
+const WRITES = [
+  {
+    method: 'PUT',
+    summary: 'Set a secret, and update the projects that use it.',
+    decide: setting,
+    refused: 'There is no room, or no cluster key',
+  },
+  {
+    method: 'POST',
+    summary: 'Create a secret. One that exists keeps its value.',
+    decide: creating,
+    refused: 'There is no room or no cluster key, or a project uses an earlier value',
+  },
+] as const
 
 /** /api/v1/secrets. None of these answers a value. `wall`: Unix milliseconds. */
 export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: () => number): void {
@@ -66,31 +81,32 @@ export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: ()
       return { secrets: secrets.sort(byName), mayBeStale }
     },
   })
-  routes.add({
-    method: 'PUT',
-    url,
-    permission: 'project:write',
-    summary: `Set a secret, and update the projects that use it. The body is the value, at most ${VALUE_BYTES_MAX / 1024} KiB.`,
-    bodyLimit: VALUE_BYTES_MAX,
-    responses: {
-      200: { description: 'It is stored', json: SecretAnswer },
-      400: 'That is no name of a secret, or the value is empty',
-      409: 'Others keep writing, or a member must be upgraded first',
-      413: 'The value is too large',
-      422: 'There is no room, or no cluster key',
-    },
-    answer: answering((request, reply) => {
-      const [name, value] = [nameIn(request), bodyBytes(request)]
-      if (!NAME.test(name))
-        throw badRequest(
-          'the name of a secret has up to 128 letters, digits, _, . and -, and does not begin with . or -',
-        )
-      // A command that failed before a pipe must not roll every project to an empty password.
-      if (value.length === 0) throw badRequest('the value is empty; a secret needs at least one byte')
-      const record = { revision: randomUUID(), at: new Date(wall()).toISOString(), by: authorOf(request) }
-      return commit(records, null, () => setting(records, name, value, record), operationCall(reply))
-    }),
-  })
+  for (const { method, summary, decide, refused } of WRITES)
+    routes.add({
+      method: [method],
+      url,
+      permission: 'project:write',
+      summary: `${summary} The body is the value, at most ${VALUE_BYTES_MAX / 1024} KiB.`,
+      bodyLimit: VALUE_BYTES_MAX,
+      responses: {
+        200: { description: 'It is stored', json: SecretAnswer },
+        400: 'That is no name of a secret, or the value is empty',
+        409: 'Others keep writing, or a member must be upgraded first',
+        413: 'The value is too large',
+        422: refused,
+      },
+      answer: answering((request, reply) => {
+        const [name, value] = [nameIn(request), bodyBytes(request)]
+        if (!NAME.test(name))
+          throw badRequest(
+            'the name of a secret has up to 128 letters, digits, _, . and -, and does not begin with . or -',
+          )
+        // A command that failed before a pipe must not roll every project to an empty password.
+        if (value.length === 0) throw badRequest('the value is empty; a secret needs at least one byte')
+        const record = { revision: randomUUID(), at: new Date(wall()).toISOString(), by: authorOf(request) }
+        return commit(records, null, () => decide(records, name, value, record), operationCall(reply))
+      }),
+    })
   routes.add({
     method: 'DELETE',
     url,
@@ -144,6 +160,23 @@ function setting(
       { verb: 'set', key, value: Buffer.from(JSON.stringify(record)), flags: 0n },
     ],
   }
+}
+
+/** Never changes the value that a project uses, because its database would still expect the old one. */
+function creating(
+  records: ProjectRecords,
+  name: string,
+  value: Buffer,
+  record: SecretRecord,
+): WriteDecision<SecretAnswer> {
+  if (records.store.secrets.values.has(name)) return { answer: { name, isChanged: false, rolls: [] } }
+  const [user] = usersOf(records, name)
+  if (user !== undefined)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `the secret "${name}" is missing, but "${user.name}" was deployed with it; store that value with \`constellation secrets set ${name}\``,
+    )
+  return setting(records, name, value, record)
 }
 
 function remove(records: SecretRecords, name: string, call: CallOptions): Promise<undefined> {

@@ -79,6 +79,7 @@ t.test('without access control only root changes anything', async (t) => {
     `DELETE ${SHOP}/snapshots/a`,
     ...[...VERBS, 'takeover', 'restore', 'start-without-quorum'].map((verb) => `POST ${SHOP}/${verb}`),
     'PUT /api/v1/secrets/a',
+    'POST /api/v1/secrets/a',
     'DELETE /api/v1/secrets/a',
   ]
   for (const line of lines) {

@@ -10,6 +10,7 @@ import { systemClock } from '../../../../../runtime/clock.ts'
 import { silent } from '../../../../consensus/cluster.ts'
 import { safety } from '../../../../safety.ts'
 import { until } from '../../../../until.ts'
+import { site } from '../standby/site.ts'
 import { projectServer, requestOf, WEB, WITH_SECRET } from './server.ts'
 
 const PASSWORD = '/api/v1/secrets/password'
@@ -177,4 +178,47 @@ t.test('a locked secret is listed as such, and a project without files is not sa
     [...context.secrets.locked].sort(),
     'a new deploy ends the finding',
   )
+})
+
+t.test('--generate stores a password once, and shows it only on request', async (t) => {
+  const {
+    cli,
+    context: { store },
+  } = await site(t)
+  const stored = (name: string) => String(store.secretValue(store.secrets.values.get(name)?.revision ?? ''))
+  t.has(await cli('secrets set db --generate'), { code: 0, out: 'Generated the secret db.\n', err: '' })
+  const first = stored('db')
+  t.match(first, /^[0-9a-f]{32}$/)
+  t.match(await cli('secrets set db --generate'), { code: 0, out: /keeps its value/ })
+  t.has(await cli('secrets set db --generate --show'), { code: 0, out: '' })
+  t.equal(stored('db'), first)
+  t.equal((await cli('secrets set login --generate --show')).out, `${stored('login')}\n`)
+  t.not(stored('login'), first)
+  t.equal(JSON.parse((await cli('secrets set a --generate --show --json')).out).value, stored('a'))
+  t.notMatch((await cli('secrets set b --generate --json')).out, /value/)
+  for (const words of ['--show', '--generate --file x'])
+    t.match(await cli(`secrets set c ${words}`), { code: 64 })
+})
+
+t.test('creating replaces no value: not in a race, nor one that is locked or lost', async (t) => {
+  const { root, run, context, consensus, beforeNextWrite } = await projectServer(t)
+  const { store, secrets } = context
+  beforeNextWrite(() => root(`POST ${PASSWORD}`, 'winner'))
+  t.equal((await root(`POST ${PASSWORD}`, 'loser')).json().isChanged, false)
+  t.equal(String(store.secretValue(store.secrets.values.get('password')?.revision ?? '')), 'winner')
+  await run(requestOf(WITH_SECRET))
+  for (const name of secrets.values.keys()) secrets.locked.add(name)
+  t.equal((await root(`POST ${PASSWORD}`, 'new')).json().isChanged, false)
+  await consensus.propose({
+    type: 'kv.txn',
+    operations: [{ verb: 'delete', key: `${store.prefixes.secrets}password` }],
+  })
+  t.match((await root(`POST ${PASSWORD}`, 'new')).json().error.message, /"shop" was deployed with it/)
+})
+
+t.test('the list shows ages after its other columns', async (t) => {
+  const { cli, context, write } = await site(t)
+  const at = new Date(Date.now() - 40 * 86_400_000).toISOString()
+  await write(`${context.store.prefixes.secrets}old`, { revision: 'r', at, by: 'ada' })
+  t.match((await cli('secrets list')).out, /^NAME +SET +BY +USED BY +AGE\nold .* ada +- +40 d/)
 })
