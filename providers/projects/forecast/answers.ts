@@ -59,9 +59,9 @@ export interface GroupForecast {
   readonly outcome: Outcome
   /** Null unless the outcome is `down` or `fewer-copies`. */
   readonly cause: Cause | null
-  /** The hosts that serve it without the outage, sorted. */
+  /** The hosts that run it now, sorted. */
   readonly before: readonly string[]
-  /** The hosts that serve it afterwards, sorted. */
+  /** The hosts that run it afterwards, sorted. A group that is down for lack of another group still has its hosts. */
   readonly after: readonly string[]
   /** One line that follows the name, such as `moves from n1 to n2`. */
   readonly text: string

@@ -9,16 +9,18 @@ export interface DependencyFacts extends Pick<Cluster, 'projects' | 'reportsOf'>
   readonly nodes: readonly Pick<Node, 'name' | 'isAlive'>[]
 }
 
+/** Returns a group and all groups that it needs, directly or through others. */
+export function neededBy(record: Project, groups: readonly Project[]): ReadonlySet<Project> {
+  const reached = new Set([record])
+  for (const each of reached) for (const other of groups) if (uses(each, other.name)) reached.add(other)
+  return reached
+}
+
 /** Returns the groups that a group needs, directly or through others, and that do not need it in turn. */
 export function upstreamOf(record: Project, groups: readonly Project[]): readonly Project[] {
-  const neededBy = (first: Project): ReadonlySet<Project> => {
-    const reached = new Set([first])
-    for (const each of reached) for (const other of groups) if (uses(each, other.name)) reached.add(other)
-    return reached
-  }
-  return [...neededBy(record)].filter(
+  return [...neededBy(record, groups)].filter(
     (other) =>
-      !neededBy(other)
+      !neededBy(other, groups)
         .values()
         .some(({ name }) => name === record.name),
   )

@@ -77,7 +77,8 @@ function placeFreely(project: Project, cluster: Cluster): Project {
   let next = project
   for (const copy of surplus(project, wanted, cluster)) next = withLeaving(next, copy)
   if (!isActive) return next
-  for (const name of candidates(next, cluster).slice(0, wanted - copiesOf(next).length))
+  const lacking = wanted - copiesOf(next).length
+  for (const name of lacking > 0 ? candidates(next, cluster).slice(0, lacking) : [])
     next = withCopy(next, name, cluster.nowMs)
   // Worst first: if hosts are scarce, replacing a lost copy matters more than relocating a copy that still runs.
   for (const copy of bestFirst(next, copiesOf(next), cluster).toReversed()) {

@@ -32,7 +32,7 @@ import {
 } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import { reconcileGroups } from '../groups/reconcile.ts'
-import { groupsOf, projectOf } from '../groups/records.ts'
+import { byProject, projectOf } from '../groups/records.ts'
 import type { Project } from '../project.ts'
 import type { ProjectStore, RecordSwap } from '../store.ts'
 import { eventsBetween } from './changes.ts'
@@ -74,8 +74,10 @@ export class Scheduler {
       cluster.projects.map(({ name }) => [name, before.get(name) ?? new Stopwatch()]),
     )
     let hasFailed = false
-    for (const [project, records] of Map.groupBy(cluster.projects, projectOf)) {
-      await this.#schedule(groupsOf(project, records), cluster, signal).catch((err: unknown) => {
+    // An earlier project gets the better host. The order of the names is the same on every node, so a forecast can follow it.
+    for (const groups of byProject(cluster.projects)) {
+      const project = projectOf(groups[0])
+      await this.#schedule(groups, cluster, signal).catch((err: unknown) => {
         if (isConsensusError(err) || signal.aborted) throw err
         // One record that cannot be handled must not hold up the others.
         hasFailed = true

@@ -1,0 +1,87 @@
+import { addressOf } from '../groups/records.ts'
+import { modeOf } from '../mode.ts'
+import { dataHolderOf } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { copiesOf } from '../record.ts'
+import { statusOf } from '../schedule/cluster.ts'
+import { candidates, isAmong } from '../schedule/eligibility.ts'
+import { isEveryHostEligible, whyNoHost } from '../schedule/placement-change.ts'
+import { standbyStatusOf } from '../schedule/standby/status.ts'
+import { summaryOf } from '../schedule/summary.ts'
+import type { Cause } from './answers.ts'
+import type { DryRun } from './dry-run.ts'
+import type { Present } from './present.ts'
+import { missingSupplyOf } from './supplies.ts'
+
+/** Why a record has fewer copies after an outage. */
+export interface Reason {
+  readonly cause: Cause
+  readonly text: string
+}
+
+/** Explains why a dry run has left a record with fewer copies. It decides nothing. */
+export function reasonFor(before: Project, run: DryRun, present: Present): Reason {
+  const { cluster, outage } = run
+  const record = run.latest(before)
+  const remaining = copiesOf(record).filter(({ node }) => statusOf(cluster, node) === 'up')
+  if (!outage.hasQuorum && remaining.some(({ isGuarded }) => isGuarded))
+    return { cause: 'no-quorum', text: 'it runs only under a lease, which needs a quorum' }
+  const [missing] = remaining.flatMap(
+    ({ node, version }) => missingSupplyOf(record, version, node, cluster, present.facts) ?? [],
+  )
+  return missing ?? reasonOfMode(record, run, present) ?? reasonOfCluster(record, run)
+}
+
+function reasonOfMode(record: Project, run: DryRun, present: Present): Reason | null {
+  const { kind, pinnedHosts } = modeOf(record)
+  const hosts = (pinnedHosts ?? []).filter((node) => run.outage.lost.has(node)).join(', ')
+  if (hosts === '') return null
+  switch (kind) {
+    case 'floating':
+    case 'guarded':
+      return null
+    case 'pinned':
+      return { cause: 'pinned', text: `--on ties it to ${hosts}` }
+    case 'local-data':
+      return { cause: 'local-data', text: `no other host has the data that it keeps on ${hosts}` }
+    case 'standby':
+    case 'armed-standby':
+      return reasonOfStandby(record, run, present)
+  }
+}
+
+function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: Present): Reason | null {
+  const { node = null, takeover } = record.standby ?? {}
+  if (node === null) return { cause: 'standby-lost', text: 'no host is its standby' }
+  if (statusOf(cluster, node) !== 'up')
+    return {
+      cause: 'standby-lost',
+      text: `its data are on ${dataHolderOf(record)}, and its standby ${node} is down too`,
+    }
+  if (takeover === 'manual')
+    return {
+      cause: 'standby-manual',
+      text: `its standby ${node} waits for \`constellation projects takeover ${addressOf(record)}\``,
+    }
+  if (!outage.hasQuorum) return null
+  const cause = cluster.survivesVoterLoss ? 'standby-not-ready' : 'standby-manual'
+  return {
+    cause,
+    text: `its standby would not take over by itself: ${standbyStatusOf(record, present.cluster)?.text}`,
+  }
+}
+
+function reasonOfCluster(record: Project, { cluster, outage }: DryRun): Reason {
+  if (!outage.hasQuorum) return { cause: 'no-quorum', text: 'no other host can take over without a quorum' }
+  if (!modeOf(record).isRelocatable || candidates(record, cluster).length > 0)
+    return { cause: 'other', text: summaryOf(record, cluster).text }
+  const nodes = cluster.nodes.filter(
+    (node) => !outage.lost.has(node.name) && node.platform !== null && isAmong(record.placement.on, node),
+  )
+  if (nodes.length === 0) return { cause: 'no-host', text: 'none of the hosts that may run it remains' }
+  const others = { ...cluster, nodes }
+  const text = isEveryHostEligible(record, others)
+    ? 'each remaining host has a copy'
+    : `no other host can take it: ${whyNoHost(record, others)}`
+  return { cause: 'no-host', text }
+}

@@ -1,0 +1,93 @@
+/* The hosts of a forecast. They confirm every order at once, unless the facts say that they could not carry it out. */
+
+import { isDeepStrictEqual } from 'node:util'
+import { PROJECT_TIMING } from '../../guard/timing.ts'
+import { epochOf, isPooled } from '../pooled.ts'
+import type { Assignment, Project } from '../project.ts'
+import type { CopyReport, MoveReport } from '../report.ts'
+import { type Cluster, currentReport, statusOf, troubleOf } from '../schedule/cluster.ts'
+import { poolReportOf } from '../schedule/standby/choosing.ts'
+import { whyUnreadable } from '../schedule/unreadable.ts'
+import { TAKEOVER_AGE_MS_MAX } from '../standby.ts'
+import { standbyAgeOf } from './data-loss.ts'
+import type { Present } from './present.ts'
+import { missingSupplyOf } from './supplies.ts'
+
+/** Returns the report with which a host answers its assignment; null if it has nothing new to say. */
+export function copyReportOf(
+  record: Project,
+  assignment: Assignment,
+  cluster: Cluster,
+  present: Present,
+): CopyReport | null {
+  const { node, version, generation, prepare, isGuarded } = assignment
+  const state = currentReport(record, assignment, cluster)?.state ?? 'working'
+  if (state !== 'working' || statusOf(cluster, node) !== 'up') return null
+  if (isGuarded && version !== null && cluster.holderOf(record.name) !== node) return null
+  const trouble = lastingTroubleOf(record, assignment, present)
+  if (trouble !== null) return { ...trouble, generation }
+  const needed = prepare.filter((number) => number === version || number === prepare.at(-1))
+  const [missing] = needed.flatMap(
+    (number) => missingSupplyOf(record, number, node, cluster, present.facts) ?? [],
+  )
+  // A host waits for files without a time limit, whereas a missing image is a failure.
+  if (missing?.cause === 'source' || needed.some((number) => whyUnreadable(record, number, cluster) !== null))
+    return null
+  const reports = cluster.reportsOf(record.name)
+  // Only reports tell of the `VOLUME`s of images, and a rollout would release the data without them.
+  const data = (reports.get(node) ?? reports.values().next().value)?.data ?? []
+  const report = { project: record.name, node, generation, data, places: {}, downMs: null }
+  return missing === undefined
+    ? { ...report, state: 'ready', text: '', running: version, prepared: prepare }
+    : {
+        ...report,
+        state: 'failed',
+        text: missing.text,
+        running: null,
+        prepared: reports.get(node)?.prepared ?? [],
+      }
+}
+
+/** Returns the report with which the target of a move answers its present step. */
+export function moveReportOf(record: Project, cluster: Cluster, present: Present): MoveReport | null {
+  const { name, move, homes } = record
+  const known = present.cluster.moveOf(name)
+  if (move === null || (known?.id === move.id && (known.state === 'equal' || known.state === 'failed')))
+    return known
+  const needsSource = move.backup === undefined && move.kind !== 'takeover' && move.kind !== 'forced-takeover'
+  if (statusOf(cluster, move.to) !== 'up' || (needsSource && statusOf(cluster, move.from) !== 'up'))
+    return known
+  const report = {
+    id: move.id,
+    text: '',
+    bytes: 0,
+    places: homes.find(({ node }) => node === move.from)?.places ?? {},
+  }
+  if (move.step !== 'copying') return { ...report, state: 'checked' }
+  if (move.kind === 'takeover' && !hasRecentCopy(record, present)) return { ...report, state: 'failed' }
+  return { ...report, state: 'equal', epoch: { number: epochOf(record) + 1, base: null, last: null } }
+}
+
+/** Tells whether the standby will still accept its copy when the lease of the holder has ended. */
+function hasRecentCopy(record: Project, present: Present): boolean {
+  return (
+    isPooled(record) &&
+    poolReportOf(record, record.standby.node, present.cluster)?.newestEpoch === epochOf(record) &&
+    (standbyAgeOf(record, present)?.ms ?? Infinity) + PROJECT_TIMING.ttlMs <= TAKEOVER_AGE_MS_MAX
+  )
+}
+
+/** A host that cannot prepare or run a version today is not expected to succeed when it is asked again. */
+function lastingTroubleOf(
+  { name }: Project,
+  assignment: Assignment,
+  { cluster, records }: Present,
+): CopyReport | null {
+  const record = records.get(name)
+  const old = record?.assignments.find(({ node }) => node === assignment.node)
+  if (record === undefined || old === undefined) return null
+  const isSame =
+    isDeepStrictEqual(old.prepare, assignment.prepare) &&
+    (old.version === null || old.version === assignment.version)
+  return isSame ? troubleOf(record, old, cluster) : null
+}

@@ -1,0 +1,90 @@
+import { lasting } from '../../../runtime/words.ts'
+import { isPooled } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { poolReportOf } from '../schedule/standby/choosing.ts'
+import { LAG_MS } from '../standby.ts'
+import type { DataLoss } from './answers.ts'
+import type { Present } from './present.ts'
+
+interface RemainingCopy {
+  readonly remains: DataLoss['remains']
+  readonly ms: number
+  /** Such as `the last 5 s of writes`. */
+  readonly lacks: string
+}
+
+/** Returns the age of the standby's copy; null if it has none. Without a measurement, only the bound of a current copy is known. */
+export function standbyAgeOf(
+  record: Project,
+  { cluster, facts }: Present,
+): { readonly ms: number; readonly isBound: boolean } | null {
+  const report = isPooled(record) ? poolReportOf(record, record.standby.node, cluster) : null
+  if (!report?.newestEpoch) return null
+  const ms =
+    facts.standbyAgeMs(record) ?? (report.copiedAtMs == null ? null : cluster.nowMs - report.copiedAtMs)
+  if (ms !== null) return { ms, isBound: false }
+  return report.currentEpoch === null ? null : { ms: LAG_MS, isBound: true }
+}
+
+/** Returns what a takeover by the standby loses; null if it has no copy. */
+export function lossByTakeover(record: Project, present: Present): DataLoss | null {
+  const [copy] = standbyCopyOf(record, present)
+  if (copy === undefined) return null
+  return { when: 'takeover', remains: 'standby', seconds: secondsOf(copy.ms), text: `it loses ${copy.lacks}` }
+}
+
+/** Returns what is lost if the hosts never return; null if they have no data of the record. Of several copies, the worst counts. */
+export function lossForGood(record: Project, lost: ReadonlySet<string>, present: Present): DataLoss | null {
+  const [worst] = record.homes
+    .filter(({ node }) => lost.has(node))
+    .map(({ node }) => ({ node, ...newestCopyOf(record, node, lost, present) }))
+    .sort((a, b) => b.ms - a.ms || 0)
+  if (worst === undefined) return null
+  const { node, remains, ms, lacks } = worst
+  return {
+    when: 'host-never-returns',
+    remains,
+    seconds: remains === 'nothing' ? null : secondsOf(ms),
+    text: `if ${node} never returns, it loses ${lacks}`,
+  }
+}
+
+function newestCopyOf(
+  record: Project,
+  home: string,
+  lost: ReadonlySet<string>,
+  present: Present,
+): RemainingCopy {
+  const backups = present.facts
+    .backupsOf(record, home)
+    .filter(({ node }) => node === null || !lost.has(node))
+    .map(({ atMs }): RemainingCopy => {
+      const ms = present.cluster.nowMs - atMs
+      return { remains: 'backup', ms, lacks: `${writesText(ms)}, which no remaining backup has` }
+    })
+  const standby = lost.has(record.standby?.node ?? '') ? [] : standbyCopyOf(record, present)
+  const [newest] = [...standby, ...backups].sort((a, b) => a.ms - b.ms)
+  return newest ?? { remains: 'nothing', ms: Infinity, lacks: 'all its data there, since no backup remains' }
+}
+
+function standbyCopyOf(record: Project, present: Present): readonly RemainingCopy[] {
+  const age = standbyAgeOf(record, present)
+  return age === null
+    ? []
+    : [
+        {
+          remains: 'standby',
+          ms: age.ms,
+          lacks: `${age.isBound ? 'at most' : 'about'} ${writesText(age.ms)}`,
+        },
+      ]
+}
+
+function writesText(ms: number): string {
+  return `the last ${lasting(secondsOf(ms) * 1000)} of writes`
+}
+
+/** The clock of another host may be ahead. */
+function secondsOf(ms: number): number {
+  return Math.max(0, Math.ceil(ms / 1000))
+}

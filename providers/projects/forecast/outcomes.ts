@@ -1,0 +1,131 @@
+import { abridged } from '../../../runtime/text.ts'
+import { neededBy } from '../groups/dependencies.ts'
+import { addressOf } from '../groups/records.ts'
+import { dataHolderOf } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { copiesOf, liveVersions } from '../record.ts'
+import { type Cluster, statusOf, troubleOf } from '../schedule/cluster.ts'
+import { summaryOf } from '../schedule/summary.ts'
+import type { GroupForecast } from './answers.ts'
+import { type Reason, reasonFor } from './causes.ts'
+import { lossByTakeover, lossForGood } from './data-loss.ts'
+import type { DryRun } from './dry-run.ts'
+import type { Present } from './present.ts'
+import { backupRemedy, remediesFor } from './remedies.ts'
+
+/** The cluster now, and where it comes to rest with and without the outage. */
+export interface Comparison {
+  readonly present: Present
+  readonly run: DryRun
+  readonly undisturbed: DryRun
+  /** As `doubtsAbout`. */
+  readonly doubts: ReadonlyMap<string, string>
+}
+
+type Verdict = Pick<GroupForecast, 'outcome' | 'text'> & Partial<Pick<GroupForecast, 'cause'>>
+
+const HOSTS_SHOWN = 5
+
+/** Describes what a dry run has done to one record, regardless of the groups that it needs. */
+export function groupForecastOf(record: Project, comparison: Comparison): GroupForecast {
+  const { present, run, doubts } = comparison
+  const [before, after] = [runningHostsOf(record, present.cluster), run.hostsOf(record)]
+  const { outcome, text, cause = null } = verdictOn(record, before, after, comparison)
+  const data = isTakenOver(record, run)
+    ? lossByTakeover(record, present)
+    : lossForGood(run.latest(record), run.outage.lost, present)
+  const remedies = [
+    ...(outcome === 'down' && cause !== null ? remediesFor(run.latest(record), cause, run) : []),
+    ...(data?.remains === 'nothing' ? [backupRemedy(record, run)] : []),
+  ]
+  return {
+    name: addressOf(record),
+    outcome,
+    cause,
+    before,
+    after,
+    text,
+    data,
+    remedies,
+    doubt: doubts.get(record.name) ?? null,
+  }
+}
+
+/** Counts a group as down if it needs a group that stays down. No group needs jobs that have completed. */
+export function withDependencies(forecasts: ReadonlyMap<Project, GroupForecast>): readonly GroupForecast[] {
+  const hasServers = (record: Project): boolean =>
+    liveVersions(record).some(({ shape }) => shape.services.some(({ isJob }) => !isJob))
+  const groups = [...forecasts.keys()]
+  const down = groups.filter((record) => forecasts.get(record)?.outcome === 'down' && hasServers(record))
+  return [...forecasts].map(([record, forecast]) => {
+    if (down.length === 0 || forecast.after.length === 0) return forecast
+    const [needed] = neededBy(record, groups).intersection(new Set(down))
+    return needed === undefined
+      ? forecast
+      : { ...forecast, ...downFor({ cause: 'dependency', text: `it needs ${addressOf(needed)}` }) }
+  })
+}
+
+function verdictOn(
+  record: Project,
+  before: readonly string[],
+  after: readonly string[],
+  { present, run, undisturbed }: Comparison,
+): Verdict {
+  if (record.wanted === 'stopped') return { outcome: 'stopped', text: 'is stopped' }
+  const expected = undisturbed.hostsOf(record).length
+  // The hosts of a dry run would start a broken application without complaint.
+  const isBroken =
+    record.rollout === null &&
+    copiesOf(record).some((copy) => troubleOf(record, copy, present.cluster) !== null)
+  if ((before.length === 0 && isBroken) || (expected === 0 && after.length === 0))
+    return { outcome: 'already-down', text: `is down already: ${summaryOf(record, present.cluster).text}` }
+  if (after.length === 0) return downFor(reasonFor(record, run, present))
+  if (isTakenOver(record, run))
+    return { outcome: 'takeover', text: `its standby ${after[0]} takes over from ${dataHolderOf(record)}` }
+  if (after.length < expected) {
+    const { cause, text } = reasonFor(record, run, present)
+    return {
+      outcome: 'fewer-copies',
+      cause,
+      text: `serves with ${after.length} of ${expected} copies: ${text}`,
+    }
+  }
+  const { lost } = run.outage
+  const [from, to] = [before.filter((node) => lost.has(node)), after.filter((node) => !before.includes(node))]
+  if (from.length === 0 || to.length === 0)
+    return { outcome: 'unaffected', text: `runs on ${listed(after)}${sideEffectOn(record, lost)}` }
+  const meanwhile =
+    from.length < before.length ? 'its other copies serve meanwhile' : 'it is down until it has started there'
+  return { outcome: 'moves', text: `moves from ${listed(from)} to ${listed(to)}; ${meanwhile}` }
+}
+
+function downFor({ cause, text }: Reason): Verdict {
+  return { outcome: 'down', cause, text: `stays down: ${text}` }
+}
+
+function sideEffectOn({ move, standby }: Project, lost: ReadonlySet<string>): string {
+  if (move !== null && lost.has(move.to)) return `; its move to ${move.to} fails`
+  return lost.has(standby?.node ?? '') ? `, but loses its standby ${standby?.node}` : ''
+}
+
+function isTakenOver(record: Project, run: DryRun): boolean {
+  const holder = dataHolderOf(record)
+  return run.outage.lost.has(holder) && dataHolderOf(run.latest(record)) === record.standby?.node
+}
+
+/** Unlike `serves`, this counts a host that runs one version while it works on the next. */
+function runningHostsOf({ name, assignments }: Project, cluster: Cluster): readonly string[] {
+  const isRunning = (node: string): boolean => {
+    const { running = null, state } = cluster.reportsOf(name).get(node) ?? {}
+    return running !== null && (state === 'ready' || state === 'working') && statusOf(cluster, node) === 'up'
+  }
+  return assignments
+    .map(({ node }) => node)
+    .filter(isRunning)
+    .sort()
+}
+
+function listed(hosts: readonly string[]): string {
+  return abridged(hosts, HOSTS_SHOWN)
+}

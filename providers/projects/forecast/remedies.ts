@@ -1,0 +1,133 @@
+import { shellQuote } from '../../../runtime/shell-quote.ts'
+import { splitKey } from '../data/places.ts'
+import { ProjectError } from '../errors.ts'
+import { groupsOf, projectOf, splitOf } from '../groups/records.ts'
+import { modeOf } from '../mode.ts'
+import { dataHolderOf } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { liveVersions } from '../record.ts'
+import { type Cluster, zoneOf } from '../schedule/cluster.ts'
+import { candidates } from '../schedule/eligibility.ts'
+import { standbyCandidates } from '../schedule/standby/choosing.ts'
+import { withStandbyOrder } from '../schedule/standby/wish.ts'
+import type { Cause, Remedy } from './answers.ts'
+import type { DryRun } from './dry-run.ts'
+
+const ADD_HOST: Remedy = {
+  text: 'add a host that can run it, and run `sudo constellation setup --projects` there',
+  command: 'sudo constellation invite',
+}
+const ADD_VOTER: Remedy = {
+  text: 'add agents, even without Docker, until a majority of at least three voters remains',
+  command: 'sudo constellation invite',
+}
+
+/** Returns what would keep a record from staying down. All of the remedies are needed. */
+export function remediesFor(record: Project, cause: Cause, run: DryRun): readonly Remedy[] {
+  if (cause === 'dependency') return []
+  const needsVoter = !run.outage.hasQuorum || (modeOf(record).hasLocalData && !run.cluster.survivesVoterLoss)
+  return [remedyFor(record, cause, run) ?? [], needsVoter ? ADD_VOTER : []].flat()
+}
+
+/** Returns the remedy for data of which no copy remains. */
+export function backupRemedy(record: Project, { cluster }: DryRun): Remedy {
+  const hosts = cluster.nodes.flatMap(({ name, status }) => (status === 'up' ? name : [])).sort()
+  const others = hosts.filter((name) => !record.homes.some(({ node }) => node === name))
+  const target =
+    others.find((name) => zoneOf(cluster, name) !== zoneOf(cluster, dataHolderOf(record))) ??
+    others[0] ??
+    hosts[0]
+  return {
+    text: target === undefined ? 'back it up to S3 or SFTP' : 'back it up to another host',
+    command: `sudo constellation projects backup ${projectOf(record)} --to ${target ?? 'TARGET'}`,
+  }
+}
+
+function remedyFor(record: Project, cause: Exclude<Cause, 'dependency'>, run: DryRun): Remedy | null {
+  switch (cause) {
+    case 'pinned':
+    case 'no-host':
+      return hostRemedy(record, run.cluster)
+    case 'local-data':
+    case 'standby-lost':
+      return standbyRemedy(record, run)
+    case 'standby-manual':
+      return record.standby?.takeover === 'manual'
+        ? {
+            text: 'let the standby take over by itself',
+            command: deployCommand(record, ['--takeover', 'auto'], run.cluster),
+          }
+        : null
+    case 'image':
+      return { text: 'push the image to a registry, and deploy it from there', command: null }
+    case 'source':
+      return { text: 'see why the other hosts lack the files', command: 'constellation files' }
+    case 'standby-not-ready':
+    case 'other':
+      return { text: 'see what it is waiting for', command: `constellation projects ${projectOf(record)}` }
+    case 'no-quorum':
+      return null
+  }
+}
+
+/** Asks the scheduler which change would give it a host. */
+function hostRemedy(record: Project, cluster: Cluster): Remedy {
+  const nodes = cluster.nodes.map((node) => ({ ...node, isCordoned: false }))
+  const [cordoned] = candidates(record, { ...cluster, nodes })
+  if (cordoned !== undefined)
+    return { text: `let ${cordoned} take copies again`, command: `sudo constellation uncordon ${cordoned}` }
+  if (
+    candidates({ ...record, placement: { ...record.placement, on: { kind: 'any' } } }, cluster).length === 0
+  )
+    return ADD_HOST
+  return {
+    text: 'let it run on any host',
+    command: deployCommand(record, ['--on', forGroup(record, 'any')], cluster),
+  }
+}
+
+function standbyRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
+  if (modeOf(record).hasDataPerCopy)
+    return { text: 'add a host to --on that does not fail together with these', command: null }
+  const anywhere: Project = { ...record, placement: { ...record.placement, on: { kind: 'any' } } }
+  const [allowed] = standbyCandidates(record, dataHolderOf(record), cluster)
+  const host = allowed ?? standbyCandidates(anywhere, dataHolderOf(record), cluster)[0]
+  if (host === undefined) return ADD_HOST
+  const includes = (liveVersions(record).at(-1)?.shape.data ?? []).flatMap(({ key, scope }) =>
+    scope === 'local' && key.startsWith('path:') ? splitKey(key).rest : [],
+  )
+  try {
+    withStandbyOrder(anywhere, { id: 'forecast', on: host, includes }, cluster)
+  } catch (error) {
+    if (error instanceof ProjectError) return { text: error.message, command: null }
+    throw error
+  }
+  // A standby that the cluster has chosen is replaced when it fails, so the host is named only where it matters.
+  const on = forGroup(record, outage.lost.size === 1 && record.standby === undefined ? 'any' : host)
+  const flags = [
+    ...(allowed === undefined ? ['--on', forGroup(record, 'any')] : []),
+    ...(on === 'any' ? ['--standby'] : ['--standby-on', on]),
+    ...(record.standby?.takeover === 'manual' ? ['--takeover', 'auto'] : []),
+    ...includes.flatMap((path) => ['--standby-include', path]),
+  ]
+  return {
+    text: 'keep a copy of its data on a host that takes over',
+    command: deployCommand(record, flags, cluster),
+  }
+}
+
+/** Prefixes the value of a flag with the service that a user has placed. A plain value applies to the remaining services. */
+function forGroup(record: Project, value: string): string {
+  const service = splitOf(record)?.groups.find(({ name }) => name === record.name)?.placed[0]
+  return service === undefined ? value : `${service}=${value}`
+}
+
+function deployCommand(record: Project, flags: readonly string[], cluster: Cluster): string {
+  const groups = groupsOf(projectOf(record), cluster.projects)
+  const follows = groups[0]?.follows
+  const files = follows
+    ? ['--from', follows.source, follows.path || '.', ...follows.files.flatMap((file) => ['-f', file])]
+    : ['FOLDER']
+  const words = [...files, '--name', projectOf(record), ...flags]
+  return `sudo constellation deploy ${words.map(shellQuote).join(' ')}`
+}
