@@ -12,6 +12,7 @@ export const FOR_NEWER = 'for a newer one'
 export const NOTHING_CHANGED = 'nothing has changed'
 /** `Version.by` of an automatic update. */
 export const AUTO_UPDATE = 'auto-update'
+const NOT_ADMITTED = '" is not admitted: '
 const SECRET_CAUSE = 'the secret'
 
 /** Tells from `Rollout.reason` whether a user has ended the rollout, as opposed to a failure. */
@@ -54,8 +55,22 @@ export function withAddress({ address, text }: { readonly address: string; reado
   return text.includes(address) ? text : `${address}: ${text}`
 }
 
-/** Tells whether an `unsuccessfulText` is of a rollout that failed before any container started, or that a stop or a deploy cut short. */
+/** Returns the text of the report about an image that a host's admission command keeps from running. */
+export function notAdmittedText(image: string, reason: string): string {
+  return `the image "${image}${NOT_ADMITTED}${reason}`
+}
+
+/** Tells whether an `unsuccessfulText` is of a rollout that a `notAdmittedText` has ended before any container started. */
+export function isNotAdmittedText(text: string): boolean {
+  return text.includes(NOT_ADMITTED) && text.endsWith(`; ${NOTHING_CHANGED}`)
+}
+
+/**
+ * Tells whether an `unsuccessfulText` is of a rollout that failed before any container started, or that a stop or a deploy cut short.
+ * An image that was not admitted counts as tried, because each further attempt would cost a backup.
+ */
 export function isUntriedText(text: string): boolean {
+  if (isNotAdmittedText(text)) return false
   if (isFailureText(text)) return text.endsWith(`; ${NOTHING_CHANGED}`)
   return text.includes(` was ${GIVEN_UP}; `) || text.endsWith(`${FOR_NEWER}; ${NOTHING_CHANGED}`)
 }

@@ -1,7 +1,8 @@
+import { isAbsolute } from 'node:path'
 import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { settingsOf, unset } from '../../config/setting.ts'
-import { baseUrl, duration, flag, oneOf, path, text } from '../../config/values.ts'
+import { baseUrl, duration, flag, list, oneOf, path, text } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
 export interface ProjectsOptions {
@@ -16,6 +17,9 @@ export interface ProjectsOptions {
   readonly traefikMetricsUrl: string | null
   /** How long the logs of removed containers are kept; 0 keeps none. */
   readonly logRetentionMs: number
+  /** The program that decides which images may run, and its arguments; empty if all may. */
+  readonly admissionCommand: readonly string[]
+  readonly admissionTimeoutMs: number
 }
 
 const setting = settingsOf((options: ProjectsOptions) => options)
@@ -26,6 +30,18 @@ const TABLE = {
     '/var/lib/constellation-projects',
     'Where folders of projects lie, such as ./data of a Compose file. The engine creates them, and removing the agent leaves them.',
     'dataDir',
+  ),
+  'projects.admission.command': setting(
+    list(text('words: the absolute path of a program, then its arguments', (word) => word)),
+    '[]',
+    'A command that is asked once about each image before a project runs it on this host. The image is appended, and exit code 0 admits it.',
+    'admissionCommand',
+  ),
+  'projects.admission.timeout': setting(
+    duration('1s', '30m'),
+    '5m',
+    'How long the admission command may take for one image. After that the image is refused.',
+    'admissionTimeoutMs',
   ),
   'projects.log_retention': setting(
     duration('0s', '2160h'),
@@ -66,7 +82,17 @@ const TABLE = {
 
 export const PROJECTS_SETTINGS: FeatureSettings<ProjectsOptions> = {
   table: TABLE,
-  read: (given) => given.fields(TABLE),
+  read(given) {
+    const options = given.fields(TABLE)
+    const [program] = options.admissionCommand
+    if (program !== undefined && (!isAbsolute(program) || /\s-/.test(program)))
+      given.refuse(
+        'projects.admission.command',
+        'does not begin with the absolute path of a program',
+        'a list with one item for each word, such as [/usr/local/bin/cosign, verify]',
+      )
+    return options
+  },
 }
 
 function parseNetworkRange(value: string): string {

@@ -23,6 +23,12 @@ export interface Images {
   ): Promise<void>
 }
 
+/** Decides which images may run on this host. */
+export interface ImageAdmission {
+  /** Resolves if containers may be created from the images of a version, which must be here. @throws ProjectError, DockerError, NotYet */
+  require(version: Version, signal: AbortSignal, tell?: (text: string) => void): Promise<void>
+}
+
 /** The data of projects on this host. */
 export interface RunnerData {
   /** Returns the data items of a version, including the `VOLUME`s of its images. The images must be on this host. @throws DockerError */
@@ -111,6 +117,7 @@ export interface RunnerCollaborators {
   /** `get` starts them, and `peek` returns null until then. */
   readonly clusterNetworks: { get(): ClusterNetworks; peek(): ClusterNetworks | null }
   readonly images: Images
+  readonly admission: ImageAdmission
   readonly data: RunnerData
   readonly logs: LogKeeper
   readonly mounts: Mounts

@@ -27,10 +27,12 @@ import type { ClusterNetworks } from '../../networks/networks.ts'
 import type { DumpLoad, DumpLoads } from '../backups/dumps/loads.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
-import type { RunnerCollaborators } from './collaborators.ts'
+import type { Version } from '../version.ts'
+import type { ImageAdmission, RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
 import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
+import { idOf } from './plan/versions.ts'
 import { SavedState } from './saved-state.ts'
 
 /** Where the runner runs. */
@@ -143,6 +145,21 @@ export class Runner {
   /** The networks of this host that span hosts; null until a project has needed one. */
   get clusterNetworks(): ClusterNetworks | null {
     return this.#with.clusterNetworks.peek()
+  }
+
+  /** Decides which images may run on this host. */
+  get admission(): ImageAdmission {
+    return this.#with.admission
+  }
+
+  /** The versions that the copies run by their saved states, and those to which a failed rollout would return them. */
+  get runningVersions(): readonly Version[] {
+    return [...this.#copies.values()].flatMap(({ saved }) => {
+      const { project, running, containers, inputs } = saved.now
+      const proven = Object.values(containers).filter(({ isProven }) => isProven)
+      const numbers = [running, ...proven.flatMap(({ version }) => [version, project.rollout?.from])]
+      return project.versions.filter((each) => numbers.includes(each.number) && idOf(each) in inputs)
+    })
   }
 
   /** The sources that the copies are to mount. */

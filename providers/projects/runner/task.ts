@@ -2,7 +2,7 @@ import { abortable } from '../../../runtime/wait.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment } from '../project.ts'
 import { mountedBy } from '../record.ts'
-import type { DataItem } from '../version.ts'
+import type { DataItem, Version } from '../version.ts'
 import type { CopyContext } from './copy-context.ts'
 import { isTransient, NoData, NotYet } from './errors.ts'
 import { digestOf } from './folders.ts'
@@ -110,6 +110,7 @@ async function prepare(context: CopyContext, number: number, attempt: Attempt): 
   const version = context.version(number)
   const plan = await versions.open(version, signal)
   await context.with.images.fetch(version, versions.bundleOf(version).logins, tell, signal)
+  await admit(context, version, attempt)
   for (const source of mountedBy([version])) await context.with.mounts.open(source, attempt)
   const data = await context.with.data.itemsOf(version, signal)
   signal.throwIfAborted()
@@ -117,6 +118,20 @@ async function prepare(context: CopyContext, number: number, attempt: Attempt): 
   await saved.change({ prepared, ...(number === prepared.at(-1) && { data }) })
   onChange()
   return { plan, data }
+}
+
+async function admit(context: CopyContext, version: Version, { tell, signal }: Attempt): Promise<void> {
+  const { project, assignment, saved } = context
+  // A refusal must not keep a copy from reporting its stop. Unlike a standby, it gets a new task when the project starts.
+  if (project.wanted !== 'running' && assignment?.role !== 'spare') return
+  try {
+    await context.with.admission.require(version, signal, tell)
+  } catch (error) {
+    // A standby may have prepared the version under another admission command, and must no longer count as ready.
+    if (!signal.aborted && !isTransient(error))
+      await saved.change({ prepared: saved.now.prepared.filter((number) => number !== version.number) })
+    throw error
+  }
 }
 
 async function rest(context: CopyContext, attempt: Attempt): Promise<void> {

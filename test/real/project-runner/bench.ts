@@ -299,6 +299,7 @@ export class Bench {
         },
       },
       subnets: SUBNETS.getOrInsertComputed(this.#real, () => new Subnets(engine)),
+      admission: { require: async () => {} },
       images: { fetch: ({ number }, _logins, _tell, signal) => this.pull(number, signal) },
       data: new LocalData(
         { node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) },

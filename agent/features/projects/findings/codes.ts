@@ -162,7 +162,7 @@ export const PROJECT_CODES = {
     afterMs: 10_000,
     dependsOn: ['docker-forbidden', 'docker-missing'],
     meaning:
-      'A container of a copy is unhealthy or keeps ending, a copy could not start, or a spare host could not get the images. The host goes on trying. This is a failure if no copy serves.',
+      'A container of a copy is unhealthy or keeps ending, a copy could not start, or a spare host could not get or did not admit the images. The host goes on trying. This is a failure if no copy serves.',
     remedy:
       '`constellation projects NAME` says what is wrong, and `sudo constellation projects logs NAME` what the containers print.',
   },
@@ -253,7 +253,7 @@ export const PROJECT_CODES = {
     severity: 'warn',
     dependsOn: STALE,
     meaning:
-      'The images of an automatic update did not get healthy, and were rolled back. It is a failure while the old version is not healthy either, as after a migration of the data. Otherwise it ends after a day.',
+      'The images of an automatic update were not admitted, or did not get healthy and were rolled back. It is a failure while the old version is not healthy either, as after a migration of the data. Otherwise it ends after a day.',
     remedy:
       'See why with `sudo constellation projects logs NAME`. These images are not tried again, but later ones are.',
   },

@@ -13,7 +13,7 @@ import {
   watchedImages,
   watchedProjects,
 } from '../../../../providers/projects/updates/images.ts'
-import { failureIn } from '../../../../providers/projects/wording.ts'
+import { failureIn, isNotAdmittedText } from '../../../../providers/projects/wording.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { finding, PROJECT_CODES } from '../findings/codes.ts'
@@ -22,6 +22,8 @@ import { withNames } from '../findings/rules/with-names.ts'
 /** With the pauses between them, so many daily checks take more than a day. */
 const CHECK_FAILURES = 6
 const UPDATE_TRIES = 3
+const NOT_ADMITTED_REMEDY =
+  'These images are not tried again, but later ones are. To ask the admission command again, deploy the project.'
 
 /** Reports failed updates, and checks or updates that keep failing. A newer image is no finding. */
 export function updateFindings({ store, clusterOf, imageCheck }: ProjectsContext): readonly Finding[] {
@@ -68,7 +70,9 @@ function failedUpdate(groups: ProjectGroups, cluster: Cluster): readonly Finding
         `the automatic update of the project "${name}" failed, and ${isBroken ? `version ${current} is no longer healthy either` : `it is back at version ${current}`}`,
         failureIn(outcome.text) ?? outcome.text,
       ),
-      remedy: PROJECT_CODES['project-update-failed'].remedy + (commands.length > 0 ? restore : ''),
+      remedy: isNotAdmittedText(outcome.text)
+        ? NOT_ADMITTED_REMEDY
+        : PROJECT_CODES['project-update-failed'].remedy + (commands.length > 0 ? restore : ''),
     }),
   ]
 }

@@ -34,6 +34,7 @@ import { watchAddressRoom } from '../findings/address-room.ts'
 import { PlainCompose } from '../findings/plain-compose.ts'
 import { setUpNetworks } from '../networks/part.ts'
 import type { ProjectsOptions } from '../settings.ts'
+import { createAdmission } from './admission.ts'
 import { createMounts } from './mounts.ts'
 import { createTraffic } from './traffic.ts'
 
@@ -62,10 +63,13 @@ export function setUpRunning(
   const subnets = new Subnets(engine)
   watchAddressRoom(host, source, subnets)
   watchPlainCompose(host, store, source)
+  const roots = rootsOf(host)
+  const admission = createAdmission(host, store, engine, settings.socket, roots)
   const runner: Runner = new Runner(
-    { node, roots: rootsOf(host) },
+    { node, roots },
     {
       ...{ engine, store, subnets, clusterNetworks, images, data, logs, mounts, fence, timers, log },
+      admission,
       compose: () => compose,
       hasStartInterval: () => hasStartInterval,
       isSuperseded: () => client.status().supersededBy !== null,
@@ -142,6 +146,7 @@ export function setUpRunning(
   host.run('the copies of projects', {
     start: async () => {
       await runner.load()
+      await admission.start(runner.runningVersions)
       await mounts.start()
       unsubscribe = [
         followContainers(source, runner),
@@ -160,6 +165,7 @@ export function setUpRunning(
       for (const each of unsubscribe) each()
       await Promise.all([records.stop(), offering.stop(), reporting.stop()])
       await runner.stop()
+      await admission.stop()
       await mounts.stop()
     },
   })

@@ -100,6 +100,7 @@ export class DumpLoads {
     const plan = await versions.open({ ...version, shape }, signal)
     const labels = { [LOAD_LABEL]: this.#node, [LABELS.oneOff]: name }
     const model = loadModelOf({ ...plan, version }, dump, { project: name, places, labels })
+    await this.#with.admission.require(version, signal)
     await versions.create(async () => model, UNABORTED, name)
   }
 

@@ -69,6 +69,7 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
     await host.engineImages.load(Readable.from(file, { objectMode: false }), signal)
   }
   await host.images.fetch(version, manifest.bundle.logins, tell, signal)
+  await host.runner.admission.require(version, signal, tell)
   await pending.write(mark, signal, async () => {
     const create = async (kind: 'volume' | 'path'): Promise<void> => {
       for (const [key, place] of Object.entries(written))

@@ -11,6 +11,7 @@ import { createNetworks } from '../networks/networks.ts'
 import { withNameServer } from '../networks/spanning.ts'
 import type { HostBindings } from '../plan/creation.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import { withImagesOf } from '../plan/plan.ts'
 import { oneOffOf, templateOf } from './one-off-creation.ts'
 
 /** A command of a user for a service. */
@@ -97,6 +98,7 @@ export async function createOneOff(
   const { plan, places } = await openAssigned(context, signal)
   const service = serviceIn(plan, order.service)
   files.push(...service.placed.map(({ path }) => path))
+  await context.with.admission.require(withImagesOf(plan.version, [service]), signal)
   const labels = context.fenceLabels
   const bindings = {
     project: context.name,

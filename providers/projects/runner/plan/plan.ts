@@ -204,3 +204,11 @@ function refusal(service: string, what: string): ProjectError {
 export function isAwaited({ services }: VersionPlan, { name }: ServicePlan): boolean {
   return services.some(({ after }) => after.some((each) => each.service === name && each.mustBeReady))
 }
+
+/** Returns a version with only the images of these services. `docker image prune` may have removed the others. */
+export function withImagesOf(version: Version, services: readonly ServicePlan[]): Version {
+  const used = Object.entries(version.images).filter(([, { reference }]) =>
+    services.some(({ definition }) => definition.image === reference),
+  )
+  return { ...version, images: Object.fromEntries(used) }
+}

@@ -3,6 +3,7 @@ import { createNetworks } from '../networks/networks.ts'
 import { spanningOf, withAddresses, withNameServer } from '../networks/spanning.ts'
 import { creationOf, type HostBindings } from '../plan/creation.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import { withImagesOf } from '../plan/plan.ts'
 import { type ImageCheck, withStartInterval } from '../plan/start-interval.ts'
 
 interface CreationGoal {
@@ -21,6 +22,7 @@ export async function createContainers(
   scales: ReadonlyMap<ServicePlan, number>,
   signal: AbortSignal,
 ): Promise<void> {
+  await context.with.admission.require(withImagesOf(goal.plan.version, [...scales.keys()]), signal)
   // In a network that spans hosts each container is given its address, so one run of Compose can add only one to a service.
   for (const [service, scale] of scales) {
     if (service.replicas < 2 || spanningOf(goal.plan, [service]).size === 0) continue

@@ -13,7 +13,7 @@ const NEVER = new AbortController().signal
 const TICK = { name: 'tick', isJob: true, schedule: { cron: '@daily', timeZone: 'UTC', timeoutMs: 5_000 } }
 
 /** Runs a job whose program exits with 0. `meanwhile` changes the engine during the run. */
-async function run(meanwhile: object = {}, fields: object = {}) {
+async function run(meanwhile: object = {}, fields: object = {}, require = async (): Promise<void> => {}) {
   const world = { bridge: 'a', action: 'die', containers: [], kept: null }
   const client = {
     listContainers: async () => world.containers,
@@ -51,6 +51,7 @@ async function run(meanwhile: object = {}, fields: object = {}) {
         start: async () => Object.assign(world, meanwhile),
         stop: async () => {},
       },
+      admission: { require },
       timers: systemClock,
       fence: { labels: () => ({}) },
       data: { open: async () => ({}) },
@@ -58,7 +59,10 @@ async function run(meanwhile: object = {}, fields: object = {}) {
       logs: { keep: async (_project, { mask }) => Object.assign(world, { kept: mask('done') }) },
     },
   )
-  context.versions.open = async () => ({ services: [{ name: 'tick', placed: [], joins: [] }] })
+  context.versions.open = async () => ({
+    version: { images: {} },
+    services: [{ name: 'tick', placed: [], joins: [] }],
+  })
   context.versions.create = async () => {}
   const end = await runJob(context, { id: 'a1', service: 'tick', dueMs: 0, timeoutMs: 5_000 }, null, NEVER)
   return { ...end, kept: world.kept }
@@ -68,6 +72,13 @@ t.test('exit code 0 is a success only if nothing has stopped the run', async (t)
   t.same(await run(), { exitCode: 0, text: '', kept: 'done' })
   t.match(await run({ action: 'stop' }), { exitCode: null, text: /stopped through Docker/ })
   t.match(await run({ bridge: 'b' }), { exitCode: null, text: /Docker has restarted/ })
+})
+
+t.test('a run whose image is not admitted does not begin', async (t) => {
+  await t.rejects(
+    run({}, {}, () => Promise.reject(new Error('not admitted'))),
+    /not admitted/,
+  )
 })
 
 t.test('a run that a stop has overtaken does not begin', async (t) => {

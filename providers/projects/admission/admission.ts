@@ -1,0 +1,196 @@
+/*
+ * Admission: a command in the host's own configuration decides which images projects may run here.
+ *
+ * The runner asks when it prepares a version, so a refusal changes no container, and spares have their answers before they are
+ * needed. It asks again before it creates a container, which only costs a look at the image. Starting an existing container never asks.
+ *
+ * - An admission is for the content under our tag, together with the name that the version claims for it (`subject.ts`).
+ * - The versions that run when the command is set or changed are exempt on this host, with the content that they have then.
+ * - A refusal is kept in memory for one version. So the scheduler's retries do not run the command, and a new deploy does.
+ */
+import type { Logger } from 'pino'
+import { backoffMs } from '../../../runtime/backoff.ts'
+import type { Timers } from '../../../runtime/clock.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { Semaphore } from '../../../runtime/semaphore.ts'
+import { shorten } from '../../../runtime/text.ts'
+import { abortable } from '../../../runtime/wait.ts'
+import { ProjectError } from '../errors.ts'
+import type { EngineImages } from '../images/engine-images.ts'
+import type { LocalImage } from '../images/local-image.ts'
+import { parseName } from '../images/names.ts'
+import type { WantedImage } from '../images/tags.ts'
+import type { ImageAdmission } from '../runner/collaborators.ts'
+import { isTransient, NotYet } from '../runner/errors.ts'
+import { idOf } from '../runner/plan/versions.ts'
+import type { RegistryLogin, Version } from '../version.ts'
+import { notAdmittedText } from '../wording.ts'
+import { Admitted } from './admitted.ts'
+import { askCommand, type CommandOptions, type CommandResult, fingerprintOf } from './command.ts'
+import { claimedName, type Subject, subjectOf } from './subject.ts'
+
+export interface AdmissionOptions extends CommandOptions {
+  /** Where admissions are stored. */
+  readonly file: string
+}
+
+export interface AdmissionCollaborators {
+  readonly engine: Pick<EngineImages, 'inspect' | 'pull' | 'list'>
+  readonly loginsOf: (version: Version) => readonly RegistryLogin[]
+  readonly timers: Pick<Timers, 'now'>
+  readonly log: Logger
+}
+
+interface Refusal {
+  readonly error: Error
+  /** In a row. */
+  readonly count: number
+  readonly untilMs: number
+}
+
+/** An exit code does not tell a bad image from a registry that was down, so a refusal must not last for ever. */
+const REFUSAL = { firstMs: 600_000, maxMs: 86_400_000 }
+const REFUSALS_KEPT = 1000
+const LINES_SHOWN = 5
+const LINE_CHARS_MAX = 200
+
+/** Asks the admission command about the images of versions, and remembers its answers. */
+export class Admission implements ImageAdmission {
+  readonly #options: AdmissionOptions
+  readonly #with: AdmissionCollaborators
+  /** A scanner takes much memory, and locks its cache. */
+  readonly #turns = new Semaphore(1)
+  readonly #lifetime = new AbortController()
+  readonly #refusals = new Map<string, Refusal>()
+  #admitted: Admitted | null = null
+  /** The versions whose exemption is not stored yet, because that needs the engine. */
+  #exempt: readonly Version[] | null = null
+
+  constructor(options: AdmissionOptions, collaborators: AdmissionCollaborators) {
+    this.#options = options
+    this.#with = collaborators
+  }
+
+  /** Reads the stored admissions. @param running the versions that ran on this host before this start of the agent */
+  async start(running: readonly Version[]): Promise<void> {
+    const { file, command } = this.#options
+    const admitted = new Admitted(file, await fingerprintOf(command), this.#with.log)
+    if (!(await admitted.load())) this.#exempt = running
+    this.#admitted = admitted
+  }
+
+  /** Kills a command that is running, and waits until its login is removed. */
+  async stop(): Promise<void> {
+    this.#lifetime.abort(new NotYet('its agent is shutting down'))
+    await this.#turns.run(async () => {}, new AbortController().signal)
+  }
+
+  async require(version: Version, signal: AbortSignal, tell?: (text: string) => void): Promise<void> {
+    const admitted = await this.#withExemptions(signal)
+    for (const [name, image] of Object.entries(version.images)) {
+      const wanted = { name, image }
+      if ((await this.#undecided(admitted, version, wanted, signal)) === null) continue
+      tell?.(`asking the admission command about "${name}"`)
+      // A command that has begun runs on when the task changes, because the next task probably needs its answer.
+      await abortable(
+        this.#turns.run(() => this.#decide(admitted, version, wanted), signal),
+        signal,
+      )
+    }
+  }
+
+  async #withExemptions(signal: AbortSignal): Promise<Admitted> {
+    const admitted = this.#admitted
+    if (admitted === null) throw new NotYet('its agent is starting')
+    if (this.#exempt === null) return admitted
+    const entries = new Map<string, string>()
+    for (const version of this.#exempt)
+      for (const { reference } of Object.values(version.images)) {
+        const image = await this.#with.engine.inspect(reference, signal)
+        if (image !== null) entries.set(keyOf(idOf(version), image), image.id)
+      }
+    await admitted.add(entries)
+    this.#exempt = null
+    return admitted
+  }
+
+  /** Returns the image if the command must be asked; null if the image may run. @throws a refusal that still holds */
+  async #undecided(
+    admitted: Admitted,
+    version: Version,
+    wanted: WantedImage,
+    signal: AbortSignal,
+  ): Promise<LocalImage | null> {
+    const image = await this.#with.engine.inspect(wanted.image.reference, signal)
+    if (image === null)
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `the image "${wanted.name}" was removed from this host; deploy again`,
+      )
+    if ([claimedName(wanted), idOf(version)].some((name) => admitted.has(keyOf(name, image)))) return null
+    const refusal = this.#refusals.get(keyOf(idOf(version), image))
+    if (refusal !== undefined && this.#with.timers.now() < refusal.untilMs) throw refusal.error
+    return image
+  }
+
+  async #decide(admitted: Admitted, version: Version, wanted: WantedImage): Promise<void> {
+    const { engine, loginsOf, log } = this.#with
+    const { signal } = this.#lifetime
+    const image = await this.#undecided(admitted, version, wanted, signal)
+    if (image === null) return
+    await admitted.prune(engine, signal)
+    const login =
+      loginsOf(version).find(({ registry }) => registry === parseName(wanted.name)?.registry) ?? null
+    const key = keyOf(idOf(version), image)
+    try {
+      const subject = await subjectOf(engine, wanted, image, login, signal)
+      const result = await askCommand(this.#options, subject, login, signal)
+      if (result.wasInterrupted)
+        throw this.#remember(key, new NotYet('the admission command was interrupted'))
+      if (result.failure !== null) {
+        log.warn({ image: subject.name, output: result.lines }, 'the admission command has refused an image')
+        throw new Error(reasonFor(subject, result))
+      }
+      if ((await engine.inspect(wanted.image.reference, signal))?.id !== image.id)
+        throw new Error('it was replaced while the command ran')
+      log.info({ image: subject.name }, 'the admission command has admitted an image')
+    } catch (error) {
+      signal.throwIfAborted()
+      if (isTransient(error)) throw error
+      throw this.#remember(
+        key,
+        new ProjectError('PRJ_FAILED', notAdmittedText(wanted.name, messageOf(error))),
+      )
+    }
+    await admitted.add([[keyOf(claimedName(wanted), image), image.id]])
+  }
+
+  #remember(key: string, error: Error): Error {
+    const count = this.#refusals.get(key)?.count ?? 0
+    this.#refusals.delete(key)
+    this.#refusals.set(key, {
+      error,
+      count: count + 1,
+      untilMs: this.#with.timers.now() + backoffMs(REFUSAL, count),
+    })
+    const [oldest = key] = this.#refusals.keys()
+    if (this.#refusals.size > REFUSALS_KEPT) this.#refusals.delete(oldest)
+    return error
+  }
+}
+
+/** @param scope the claimed name of the image, or the id of the one version for which an answer holds */
+function keyOf(scope: string, { content }: LocalImage): string {
+  return `${scope} ${content}`
+}
+
+function reasonFor({ doubt }: Subject, { failure, lines }: CommandResult): string {
+  // The borders of a table would crowd out its rows.
+  const said = lines
+    .filter((line) => /[\p{L}\p{N}]/u.test(line))
+    .slice(-LINES_SHOWN)
+    .map((line) => shorten(line, LINE_CHARS_MAX))
+    .join(' | ')
+  const copy = doubt === undefined ? '' : `its digest could not be verified (${doubt}), and `
+  return `${copy}the admission command ${failure}${said && `: ${said}`}`
+}

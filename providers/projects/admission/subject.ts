@@ -1,0 +1,71 @@
+import { messageOf } from '../../../runtime/errors.ts'
+import { deadline } from '../../../runtime/wait.ts'
+import { refusalIn } from '../../docker/engine/refusals.ts'
+import { ProjectError } from '../errors.ts'
+import type { EngineImages } from '../images/engine-images.ts'
+import type { LocalImage } from '../images/local-image.ts'
+import { parseName, repositoryOf } from '../images/names.ts'
+import { reasonOf } from '../images/registry-answer.ts'
+import type { WantedImage } from '../images/tags.ts'
+import type { RegistryLogin } from '../version.ts'
+
+/** An image as the admission command is told about it. */
+export interface Subject {
+  /** `REPOSITORY@DIGEST` for the source `registry`. Otherwise our tag, which no registry can have. */
+  readonly name: string
+  /** `copy`: the version names a digest, but this host has only another host's word for it. `local`: no registry has the image. */
+  readonly source: 'registry' | 'copy' | 'local'
+  readonly image: LocalImage
+  /** Why the digest of a copy is not verified. */
+  readonly doubt?: string
+}
+
+/** The layers are here already, so this pull fetches little more than a manifest. */
+const PULL_MS = 120_000
+
+/** Returns the name under which a version claims an image: with its digest if it has one, otherwise our tag. */
+export function claimedName({ name, image: { digest, reference } }: WantedImage): string {
+  const parts = parseName(name)
+  return digest === undefined || parts === null ? reference : `${repositoryOf(parts)}@${digest}`
+}
+
+/**
+ * Finds out what this host can vouch for about the image under our tag. An archive from another host or from a backup can put
+ * any image there, so a digest counts only if this engine has pulled the same content by it.
+ * @throws ProjectError if the digest stands for other content; DockerError
+ */
+export async function subjectOf(
+  engine: Pick<EngineImages, 'inspect' | 'pull'>,
+  wanted: WantedImage,
+  image: LocalImage,
+  login: RegistryLogin | null,
+  signal: AbortSignal,
+): Promise<Subject> {
+  const { digest, reference } = wanted.image
+  if (digest === undefined) return { name: reference, source: 'local', image }
+  const name = claimedName(wanted)
+  const findPulled = async (): Promise<LocalImage | null> => {
+    const found = await engine.inspect(name, signal)
+    // The containerd store takes any name from an archive, but computes the id. It shows no platform for an image that it cannot read.
+    return found === null || found.platform === '/' || (found.isInContainerd && found.id !== digest)
+      ? null
+      : found
+  }
+  let doubt = 'Docker cannot inspect the image of that digest'
+  if ((await findPulled()) === null) {
+    const limit = deadline(PULL_MS, () => new Error(`no answer within ${PULL_MS / 1000} s`))
+    await engine
+      .pull(name, login, () => {}, AbortSignal.any([signal, limit.signal]))
+      .catch((error) => {
+        doubt = reasonOf(refusalIn(error)?.message ?? messageOf(error), login)
+      })
+    limit.cancel()
+  }
+  const pulled = await findPulled()
+  if (pulled === null) return { name: reference, source: 'copy', image, doubt }
+  if (pulled.content === image.content) return { name, source: 'registry', image }
+  throw new ProjectError(
+    'PRJ_FAILED',
+    `this host has other content than its digest stands for; run \`docker rmi ${reference}\` there`,
+  )
+}
