@@ -23,6 +23,8 @@ import type { Part } from '../process/parts.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
 import type { SealedMap } from '../security/secrets/sealed-map.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
+import type { Consequence } from './consequence.ts'
+import type { ForecastSource } from './forecast.ts'
 import type { FeatureViews } from './views.ts'
 
 /** When a part runs. Without any of these it starts after consensus, and stops before it. */
@@ -84,6 +86,8 @@ export interface Host<Options = unknown> {
   run(name: string, part: Part, schedule?: Schedule): void
   readonly routes: Routes
   readonly findings: Pick<Findings, 'add' | 'excuse' | 'subscribe'>
+  /** What `constellation what-if` asks about the loss of hosts. Each feature sets the kinds that it knows. */
+  readonly forecasts: Map<Consequence['kind'], ForecastSource>
   readonly leases: ClusterLeases
   /** Adds a field to /api/v1/status. */
   readonly status: { add(field: StatusField): void }

@@ -20,6 +20,7 @@ import type { TargetRules } from '../../providers/traefik/targets/allowed.ts'
 import type { Additions } from '../../providers/traefik/view/additions.ts'
 import type { TraefikDocument } from '../../providers/traefik/view/served.ts'
 import type { HttpError } from '../http/base/errors.ts'
+import type { IngressHolder, Loss } from './forecast.ts'
 
 /**
  * What features show to the core and to each other, grouped by the feature that sets the fields in its `setUp`. A field is absent
@@ -28,6 +29,7 @@ import type { HttpError } from '../http/base/errors.ts'
 export interface FeatureViews
   extends TraefikViews,
     CertificateViews,
+    LoadBalancerViews,
     PublicDnsViews,
     DockerViews,
     ProjectViews,
@@ -59,6 +61,12 @@ interface CertificateViews {
   lacksCertificates?: () => boolean
 }
 
+/** Set by `features/load-balancer`. */
+interface LoadBalancerViews {
+  /** The host that would hold `lb_leader` after a loss. */
+  loadBalancerAfter?: (loss: Loss) => IngressHolder | null
+}
+
 /** Set by `features/public-dns`. */
 interface PublicDnsViews {
   /** The zones that the cluster writes. */
@@ -69,6 +77,8 @@ interface PublicDnsViews {
 interface DockerViews {
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
+  /** The ids of the nodes that could run each run-once service. It is also set on a host without Docker. */
+  runOnceClaimants?: () => Promise<ReadonlyMap<string, ReadonlySet<string>>>
   /** The engine of this host, and what follows its containers. Features after `docker` may read it in `setUp`. */
   containers?: { readonly engine: DockerEngine; readonly source: DockerSource; readonly shares: Shares }
   /** Lets guarded projects run on one host at a time. It is set, as early as `containers`, if this host runs projects. */
@@ -120,6 +130,11 @@ interface SourceViews {
       remove(source: string, folder: string): void
     }
   }
+  /** Asks which hosts have the files of these sources. Those that can be fetched again from an origin are left out. */
+  holdersOfPushed?: (
+    names: readonly string[],
+    signal: AbortSignal,
+  ) => Promise<ReadonlyMap<string, readonly string[]>>
   /** The names of the sources whose origin needs a secret. */
   sourcesUsing?: (secret: string) => readonly string[]
 }

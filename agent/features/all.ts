@@ -13,6 +13,7 @@ import { ROLES } from './roles/feature.ts'
 import { FILES } from './sources/feature.ts'
 import { TEMPLATES } from './templates/feature.ts'
 import { TRAEFIK } from './traefik/feature.ts'
+import { WHAT_IF } from './what-if/feature.ts'
 
 /** Every feature, in the order in which they start and in which the docs and `doctor` list them. */
 export const FEATURES: readonly Feature[] = [
@@ -28,6 +29,7 @@ export const FEATURES: readonly Feature[] = [
   FILES,
   TEMPLATES,
   QUERIES,
+  WHAT_IF,
   REBOOT,
   NOTIFY,
 ]

@@ -35,6 +35,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
       core.access.runsProjects = true
     },
     projectHosts: () => core.access.projectHosts,
+    forecasts: new Map(),
     clock: systemClock,
     descriptors: core.descriptors,
     secrets: core.secrets,

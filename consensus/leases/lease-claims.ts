@@ -297,13 +297,9 @@ export class LeaseClaims {
       return known
     }
     const claimed = new Set<string>()
-    for (const { key, session, value } of view.kvList(textToKey(CLAIM_PREFIX + prefix))) {
-      if (session === null) continue
-      const [name = ''] = keyToText(key)
-        .slice(CLAIM_PREFIX.length + prefix.length)
-        .split('/')
-      entryOf(decoded(name)).claimants.add(new TextDecoder().decode(value))
-      if (session === own) claimed.add(decoded(name))
+    for (const { name, nodeId, session } of claimsIn(view, prefix)) {
+      entryOf(name).claimants.add(nodeId)
+      if (session === own) claimed.add(name)
     }
     const held = new Set<string>()
     for (const { name: encoded, holder, fencingToken, session } of this.#locks.read(view)) {
@@ -396,6 +392,19 @@ export class LeaseClaims {
       }
     }
   }
+}
+
+/** Returns the claims of all nodes on the leases with this prefix. */
+export function claimsIn(
+  view: StateView,
+  prefix: string,
+): readonly { readonly name: string; readonly nodeId: string; readonly session: string }[] {
+  return view.kvList(textToKey(CLAIM_PREFIX + prefix)).flatMap(({ key, session, value }) => {
+    const [name = ''] = keyToText(key)
+      .slice(CLAIM_PREFIX.length + prefix.length)
+      .split('/')
+    return session === null ? [] : { name: decoded(name), nodeId: new TextDecoder().decode(value), session }
+  })
 }
 
 function decoded(text: string): string {

@@ -53,6 +53,23 @@ export function canHoldInstead(
   return othersAlive(membership, among).some((member) => !cordoned.includes(member.id))
 }
 
+/**
+ * Returns the living member that would take a free lease first.
+ * @param among only members with these ids; default: all
+ */
+export function preferredHolder(
+  { membership, status }: EligibilityCollaborators,
+  among?: ReadonlySet<string>,
+): Member | undefined {
+  const members = membership.members()
+  const ranked = members.flatMap((member) => {
+    if (member.status !== 'alive' || among?.has(member.id) === false) return []
+    const there = { status, membership: { local: () => member, members: () => members } }
+    return mayHoldLeases(there, among) ? { member, rank: leaseRank(there, among) } : []
+  })
+  return ranked.sort((a, b) => a.rank - b.rank)[0]?.member
+}
+
 function othersAlive(
   membership: EligibilityCollaborators['membership'],
   among: ReadonlySet<string> | undefined,

@@ -23,5 +23,7 @@ export function setUp(host: Host<DockerConfig | null>): void {
     })
   } else host.views.docker = followEngineModule().followEngine(host, settings)
   for (const source of addressSources(host)) host.findings.add(source)
+  host.views.runOnceClaimants = async () =>
+    (await import('./run-once-leases.ts')).runOnceClaimants(host.client)
   addDockerRoutes(host.routes, host.views.docker ?? null)
 }

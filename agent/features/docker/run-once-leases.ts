@@ -1,5 +1,6 @@
-import type { LeaseInfo } from '../../../consensus/client.ts'
+import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
 import type { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
+import { claimsIn } from '../../../consensus/leases/lease-claims.ts'
 import type { DockerRunOnce, RunOnceLeases } from '../../../providers/docker/run-once/run-once.ts'
 import { type LeaseTiming, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
 import {
@@ -123,4 +124,14 @@ export class ClusterRunOnceLeases implements RunOnceLeases {
       return runOnce === service && !isOwn ? [container.id, `/${container.name}`] : []
     })
   }
+}
+
+/** Returns the ids of the nodes that claim the lease of each run-once service. It needs no leader. */
+export async function runOnceClaimants(
+  client: ConsensusClient,
+): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
+  const claimants = new Map<string, Set<string>>()
+  for (const { name, nodeId } of claimsIn((await client.read('stale')).view, RUN_ONCE_PREFIX))
+    claimants.getOrInsertComputed(name, () => new Set()).add(nodeId)
+  return claimants
 }

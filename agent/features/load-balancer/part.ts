@@ -38,6 +38,10 @@ export function setUp(host: Host<LbConfig>): void {
     summaries: () => [ingressSummary(balancer.ingress())],
     onChange: (listener) => leases.onChange(listener),
   })
+  host.views.loadBalancerAfter = (loss) => placement.holderIn(loss, 'lb_leader', false)
+  host.forecasts.set('address', async () =>
+    (await import('./forecast.ts')).addressForecast(addresses, placement, leases.list()),
+  )
   host.run('the load balancer', balancer, { handsOver: true })
   if (addresses.length > 0) keepLeadershipApart(host, names)
 }

@@ -3,6 +3,7 @@ import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { LeasePlacement } from '../../cluster/lease-eligibility/cluster-leases.ts'
 import { type EligibilityCollaborators, priority } from '../../cluster/lease-eligibility/eligibility.ts'
+import type { IngressHolder } from '../../contract/forecast.ts'
 
 /**
  * What a node announces as `lb` in its meta, the best first. With `floating` it can take all its floating addresses; `down` means that
@@ -114,9 +115,24 @@ export class IngressPlacement implements LeasePlacement {
     return found === undefined ? `${node} cannot hold ${lease}` : faultOf(found, candidates[0] ?? found)
   }
 
+  /**
+   * Returns the node that would keep or take a lease in another picture of the cluster; null if none could.
+   * @param needsAddress it is a fault if that node cannot take the floating address
+   */
+  holderIn(cluster: EligibilityCollaborators, lease: string, needsAddress: boolean): IngressHolder | null {
+    const candidates = this.#candidates(lease, cluster)
+    const holder = this.#with.leases().find(({ name }) => name === lease)?.holder
+    const next = candidates.find(({ name }) => name === holder) ?? candidates[0]
+    if (next === undefined) return null
+    const ideal = FITNESS.indexOf(needsAddress || canFloat(next.fitness) ? 'floating' : 'up')
+    // Old routes are the worst hindrance with which most visitors are still served.
+    const serves = next.fitness <= ideal + 1 - HINDRANCES.old.bonus
+    return { name: next.name, fault: faultOf(next, { ...next, fitness: ideal }), serves }
+  }
+
   /** The nodes that could hold a lease, the best first. */
-  #candidates(lease: string): Candidate[] {
-    const { membership, status, leases } = this.#with
+  #candidates(lease: string, { membership, status }: EligibilityCollaborators = this.#with): Candidate[] {
+    const { leases } = this.#with
     const { cordoned, draining } = status()
     const { cluster } = membership.local().meta
     const nodes = membership

@@ -70,6 +70,9 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpFigures(host, context, data.ownPools)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpUpdates(host, context)
+  host.forecasts.set('project', async (signal) =>
+    (await import('./forecast/forecast.ts')).projectForecast(host, context, signal),
+  )
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)
   setUpNetworkMetrics(host, () => runner?.clusterNetworks ?? null)

@@ -19,15 +19,16 @@ function bestDnsWriters({ membership, status }: EligibilityCollaborators): Reado
   const living = membership
     .members()
     .filter((each) => each.status === 'alive' && each.meta.cluster === cluster && !draining.includes(each.id))
-  const most = Math.max(...living.map(zonesOf))
+  const most = Math.max(...living.map(writableZones))
   return new Set(
     membership
       .members()
-      .filter((member) => zonesOf(member) >= most)
+      .filter((member) => writableZones(member) >= most)
       .map(({ id }) => id),
   )
 }
 
-function zonesOf({ meta }: Member): number {
+/** Returns how many zones a member says that it can write; -1 if it has no DNS settings. */
+export function writableZones({ meta }: Member): number {
   return meta.dns === undefined ? -1 : Number(meta.dns) || 0
 }

@@ -65,6 +65,10 @@ export function setUp(host: Host<PublicDnsConfig | null>): void {
     },
   })
   host.findings.add(zoneSource(node, zones))
+  host.forecasts.set('public-dns', async (signal) => {
+    const { dnsFactsOf, publicDnsForecast } = await import('./forecast.ts')
+    return publicDnsForecast(await dnsFactsOf(host, zones.options(), signal))
+  })
   host.run('public DNS', zones)
 }
 

@@ -44,6 +44,9 @@ export function setUp(host: Host<RolesOptions>): void {
   })
   host.findings.add(roleSource(host, checks, replication))
   host.leases.annotate((lease) => replication.annotate(lease))
+  host.forecasts.set('primary', async () =>
+    (await import('./forecast.ts')).primaryForecast(catalog, (await host.client.read('stale')).view),
+  )
   host.run('role checks', checks, { startsEarly: true })
   host.run('the records of sets', records)
   host.run('replication', replication, { handsOver: true, yields: true })

@@ -93,7 +93,8 @@ function copyOf(copy: CatalogInstance): ServiceRoles['copies'][number] {
   }
 }
 
-function tagOf({ service: { tags } }: CatalogInstance): string | null {
+/** Returns the role that the tags of a copy give it: `primary`, `replica` or null. */
+export function tagOf({ service: { tags } }: CatalogInstance): string | null {
   if (tags.includes('primary') || tags.includes('master')) return 'primary'
   return tags.includes('replica') ? 'replica' : null
 }

@@ -37,6 +37,9 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   addTraefikRoutes(host.routes, host.node, traefik, host.views)
   const pollers = new Pollers(host, traefik)
   addPollersRoute(host.routes, pollers)
+  host.forecasts.set('traefik', async () =>
+    (await import('./forecast.ts')).traefikForecast(await pollers.ask()),
+  )
   host.views.hasTraefik = async () => {
     if (traefik?.isPolled()) return true
     const answer = await pollers.ask()

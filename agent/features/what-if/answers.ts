@@ -7,7 +7,7 @@ export interface Scenario {
   readonly hosts: readonly string[]
   /** `down` if any consequence is, otherwise `unknown` if any is. */
   readonly verdict: 'survives' | 'down' | 'unknown'
-  /** Projects, services and hosts are listed only if the loss affects them. */
+  /** The worst first. Projects, services and hosts are listed only if the loss affects them. */
   readonly consequences: readonly Consequence[]
 }
 

@@ -104,9 +104,17 @@ export function raftProblem(
 }
 
 /** The majorities that must agree: one, or two during a joint change. */
-function votersOf({ joint, peers }: ConsensusStatus): readonly (readonly string[])[] {
+export function votersOf({
+  joint,
+  peers,
+}: Pick<ConsensusStatus, 'joint' | 'peers'>): readonly (readonly string[])[] {
   if (joint !== null) return [joint.incoming, joint.outgoing]
   return [peers.filter(({ voter }) => voter).map(({ id }) => id)]
+}
+
+/** Returns how many of so many voters make a quorum. */
+export function majorityOf(voters: number): number {
+  return Math.floor(voters / 2) + 1
 }
 
 function namesOf(
@@ -140,7 +148,7 @@ function lackingMajorities(
 ): string {
   const sentences = votersOf(status).flatMap((voters) => {
     const count = voters.filter(answers).length
-    const needed = Math.floor(voters.length / 2) + 1
+    const needed = majorityOf(voters.length)
     if (voters.length === 0 || count >= needed) return []
     const silent = namesOf(voters, (id) => !answers(id), nameOf)
     return [`${count} of ${voters.length} voters answer, ${needed} are needed; silent: ${silent}`]

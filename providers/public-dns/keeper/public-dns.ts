@@ -50,6 +50,11 @@ export class PublicDns {
     return this.#with.leases.list().find(({ name }) => name === WRITER_LEASE)?.holder ?? null
   }
 
+  /** The options in force of each zone. */
+  options(): readonly ZoneOptions[] {
+    return this.#zones.map((zone) => zone.options)
+  }
+
   /** The state of each zone. Only that of the writer counts. */
   statuses(): readonly Answers['status'][] {
     return this.#zones.map((zone) => zone.status())

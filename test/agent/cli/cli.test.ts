@@ -26,6 +26,7 @@ const COMMANDS = [
   ['engine', 'status'],
   ['engine', 'migrate'],
   ['reboot'],
+  ['what-if'],
   ['notify'],
   ['notify', 'test'],
   ['notify', 'queue'],

@@ -37,6 +37,7 @@ import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
 import { addPollersRoute } from '../../../agent/features/traefik/pollers.ts'
 import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
 import { addTraefikRoutes, traefikStatus } from '../../../agent/features/traefik/routes.ts'
+import { addWhatIfRoute } from '../../../agent/features/what-if/routes.ts'
 import { KnownHosts } from '../../../agent/http/base/known-hosts.ts'
 import type { FeatureInterfaces, HttpCollaborators } from '../../../agent/http/collaborators.ts'
 import type { RouteSpec } from '../../../agent/http/route-table.ts'
@@ -214,6 +215,7 @@ function featuresOver(
   addPollersRoute(routes, { ask: async () => ({ pollers: [], missing: [] }) })
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
+  addWhatIfRoute(routes, async () => ({ mayBeStale: false, alreadyDown: [], scenarios: [] }))
   addRolesRoutes(routes, {
     report: async () => [],
     records: { get: () => null, refresh: async () => {}, forget: async () => {} },

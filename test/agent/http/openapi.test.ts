@@ -282,6 +282,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/nodes/*/debug/*',
     'GET /api/v1/reboot',
     'PUT /api/v1/reboot',
+    'GET /api/v1/what-if',
     'GET /api/v1/roles',
     'DELETE /api/v1/roles',
     'GET /api/v1/certificates',

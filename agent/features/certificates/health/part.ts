@@ -30,5 +30,9 @@ export function setUpHealth(
   announceChanges(host, store)
   const overview = overviewOf(host, store, health)
   addHealthRoutes(host.routes, { overview, check: new ClusterCheck(host, health), ordering })
+  host.forecasts.set('certificates', async (signal) => {
+    if (!store.isKnown || store.locked.length > 0) throw new Error('this node cannot read all certificates')
+    return (await import('../forecast.ts')).servingForecast(await overview(signal))
+  })
   host.run('the watch on certificates', health)
 }

@@ -1,3 +1,4 @@
+import type { Member } from '../../../../discovery/membership/types.ts'
 import type { OrderSettings } from '../../../../providers/certificates/ordering/settings.ts'
 import type { LeasePolicy } from '../../../cluster/lease-eligibility/cluster-leases.ts'
 import type { EligibilityCollaborators } from '../../../cluster/lease-eligibility/eligibility.ts'
@@ -34,4 +35,10 @@ export function orderingPolicy({ membership, status }: EligibilityCollaborators)
     return new Set(told.filter(({ meta }) => Number(meta.acme) >= best).map(({ id }) => id))
   }
   return { among: { ids, otherwise: 'lacks a file, a key or a release that ordering needs' } }
+}
+
+/** Tells by its score whether a member has usable settings and can decrypt all certificates. */
+export function canOrder({ meta }: Member): boolean {
+  const least = fitnessMeta({ settings: { problem: null }, hasLocked: false, seesRouters: false })
+  return Number(meta.acme) >= Number(least.acme)
 }

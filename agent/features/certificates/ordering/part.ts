@@ -47,6 +47,12 @@ export function setUpOrdering(
     lease.name === ORDERING_LEASE && watcher.settings() === null ? { ...lease, idle: true } : lease,
   )
   addOrderingRoutes(host.routes, service)
+  host.forecasts.set('renewal', async () =>
+    (await import('../forecast.ts')).renewalForecast({
+      holder: leases.list().find(({ name }) => name === ORDERING_LEASE)?.holder ?? null,
+      orders: await service.orders(),
+    }),
+  )
   host.findings.add({
     isShared: true,
     async find() {

@@ -30,6 +30,15 @@ export function setUpApi(
   }
   const own = host.options().keepsCopies ? reports : null
   const askHosts = hostReports(host, own?.of ?? null)
+  host.views.holdersOfPushed = async (names, signal) => {
+    const pushed = names.filter((name) => records.sources.values.get(name)?.origin === null)
+    const answers = await askHosts(pushed, signal)
+    const holdersOf = (name: string): readonly string[] =>
+      answers.flatMap((each) =>
+        typeof each.reports !== 'string' && each.reports.get(name)?.revision ? each.node : [],
+      )
+    return new Map(pushed.map((name) => [name, holdersOf(name)]))
+  }
   setUpFindings(host, records, own, askHosts)
   setUpMetrics(host, records, own)
   announceRevisions(host, records)

@@ -12,6 +12,7 @@ import { Facts, Head, Section } from '../parts/layout.tsx'
 import { WhatMoved } from '../parts/moments.tsx'
 import { IdleContainers, ServiceTable } from '../parts/service-table.tsx'
 import { Outputs, State } from '../parts/text.tsx'
+import { WhatIf } from '../parts/what-if.tsx'
 import { hostOrder, maintenance } from '../questions/hosts.tsx'
 
 export function HostsScreen({ cluster }: { readonly cluster: ClusterOverview }): VNode {
@@ -85,6 +86,7 @@ export function HostScreen({
           <Outputs checks={host.checks} />
         </Section>
       )}
+      {host.status === 'alive' && <WhatIf node={name} />}
       <Section title="Facts">
         <Facts facts={factsOf(host, cluster.hosts)} />
       </Section>

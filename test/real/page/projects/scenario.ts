@@ -85,6 +85,17 @@ t.test('the pages of running projects', { timeout: 590_000 }, async (t) => {
     await visitor.inspect(t, 'overview', LOOKS)
   })
 
+  await t.test('a host shows what its failure would do', SLOW, async (t) => {
+    await visitor.go('hosts/n1')
+    await shows(
+      t,
+      /If this host fails.*quorum\s+down.*Traefik\s+down.*project shop\s+down.*no backup remains.*--standby.*project notes\s+reduced/,
+    )
+    await inspect(t, 'what-if')
+    await visitor.go('hosts/n2')
+    await shows(t, /project notes\s+down.*loses (about )?the last [^\n]* of writes.*Traefik\s+holds/)
+  })
+
   await t.test('a job runs on request, and each run has its own log', SLOW, async (t) => {
     await visitor.go('projects/shop')
     await shows(t, /job: report.*Europe\/Berlin.*Next run: .* on n1.*It has not run yet/)

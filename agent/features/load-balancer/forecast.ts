@@ -1,0 +1,48 @@
+import type { LeaseInfo } from '../../../consensus/client.ts'
+import type { Judgement } from '../../contract/consequence.ts'
+import type { Forecast, Loss } from '../../contract/forecast.ts'
+import { addressLease } from './load-balancer.ts'
+import type { IngressPlacement } from './placement.ts'
+
+const kind = 'address'
+
+/** Judges each floating address by the host that its lease would go to. */
+export function addressForecast(
+  addresses: readonly string[],
+  placement: IngressPlacement,
+  leases: readonly Pick<LeaseInfo, 'name' | 'holder'>[],
+): Forecast {
+  const judge = (address: string, lease: string, loss: Loss): Judgement => {
+    if (!loss.hasQuorum) return { outcome: 'down', text: 'no host has it without a quorum' }
+    const remedy = `run \`sudo constellation setup --traefik --address ${address}\` on another host of its network`
+    const next = placement.holderIn(loss, lease, true)
+    if (next === null) return { outcome: 'down', text: 'no remaining host can take it', remedy }
+    const stays = leases.some(({ name, holder }) => name === lease && holder === next.name)
+    if (!next.serves)
+      return {
+        outcome: stays ? 'already-down' : 'down',
+        text: `no remaining host serves it: ${next.fault}`,
+        remedy,
+      }
+    const found: Judgement = stays
+      ? { outcome: 'holds', text: `it stays on ${next.name}` }
+      : { outcome: 'moves', text: `${next.name} takes it`, to: [next.name] }
+    return next.fault === null
+      ? found
+      : { ...found, outcome: 'reduced', text: `${found.text}, but ${next.fault}` }
+  }
+  return (loss) => {
+    if (addresses.length > 0)
+      return addresses.map((name, position) => ({
+        kind,
+        name,
+        ...judge(name, addressLease(name, position), loss),
+      }))
+    const other = loss.membership
+      .members()
+      .find(({ meta, status }) => status !== 'left' && meta.floats !== undefined)
+    return other === undefined
+      ? [{ kind, outcome: 'not-set-up', text: 'lb.address is empty' }]
+      : [{ kind, outcome: 'unknown', text: `this node has no lb.address; ask ${other.name}` }]
+  }
+}

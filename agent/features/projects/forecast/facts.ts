@@ -1,0 +1,54 @@
+import { askEach } from '../../../../discovery/mesh/reports.ts'
+import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import { backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import type { ForecastFacts } from '../../../../providers/projects/forecast/outage.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { sourcesOf } from '../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import { NEW_JOB, taskStateOf } from '../../../../providers/schedules/job.ts'
+import type { FeatureViews } from '../../../contract/views.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+const STANDBYS_AT_ONCE = 32
+
+/** Asks the standbys for their ages and the hosts for their sources. Backups are read from the records of their runs; no target is asked. */
+export async function forecastFactsOf(
+  { store, pools }: Pick<ProjectsContext, 'store' | 'pools'>,
+  views: Pick<FeatureViews, 'holdersOfPushed'>,
+  cluster: Cluster,
+  signal: AbortSignal,
+): Promise<ForecastFacts> {
+  const ageOf = async ({ name, standby }: Project): Promise<readonly [string, number | undefined | null]> => [
+    name,
+    standby?.node ? (await pools.statusOf(name, standby.node, signal))?.ageMs : null,
+  ]
+  const [{ answers }, holders] = await Promise.all([
+    askEach(cluster.projects, STANDBYS_AT_ONCE, ageOf),
+    views.holdersOfPushed?.([...new Set(cluster.projects.flatMap(sourcesOf))], signal),
+  ])
+  const ages = new Map(answers.values())
+  return {
+    standbyAgeMs: ({ name }) => ages.get(name) ?? null,
+    holdersOfSource: (source) => holders?.get(source) ?? null,
+    backupsOf({ name, partOf }, home) {
+      const policy = store.backups.values.get(partOf ?? name)
+      if (policy === undefined) return []
+      const job = store.jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB
+      return backupTasksOf(policy, job, cluster)
+        .filter(
+          ({ kind, copy, group = policy.name }) =>
+            kind === 'backup' && group === name && ['', home].includes(copy),
+        )
+        .flatMap(({ key, target: { address } }) => {
+          const { lastOk } = taskStateOf(job, key)
+          if (lastOk === null) return []
+          // A path without a host may be mounted from elsewhere, but nothing shows that, so it counts as a disk of the host that wrote to it.
+          return {
+            atMs: lastOk.startedMs,
+            node: address.startsWith('/') ? lastOk.node : parseTarget(address).node,
+          }
+        })
+    },
+  }
+}

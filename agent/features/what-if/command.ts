@@ -1,0 +1,41 @@
+import type { Command } from 'commander'
+import { type ClientOptions, clientCommand, connect, printBody } from '../../cli/client-command.ts'
+import { CliError } from '../../cli/errors.ts'
+import type { CliIo } from '../../cli/io.ts'
+import { STALE_NOTE } from '../../cli/table.ts'
+import type { WhatIfAnswer } from './answers.ts'
+
+/** The agent runs the scheduler once for each host. */
+const ANSWER_MS = 300_000
+
+/** `constellation what-if`. */
+export function whatIfCommand(io: CliIo): Command {
+  return clientCommand(
+    'what-if',
+    'Show what would stop or move if a host or a zone failed now, and how to close each gap. It changes nothing. ' +
+      'Exits with 1 if something would stay down, and with 2 if that cannot be told.',
+    ['constellation what-if', 'constellation what-if n2', 'constellation what-if zone=home'],
+  )
+    .argument('[node]', 'a host, or zone=NAME (default: every host in turn)')
+    .option('--json', 'print the answer as JSON')
+    .action(async (target: string | undefined, options: ClientOptions) => {
+      const path = `/api/v1/what-if${queryOf(target)}`
+      const api = await connect(options, io)
+      const body = await api.expect(path, { timeoutMs: ANSWER_MS })
+      const answer = api.parse(body) as WhatIfAnswer
+      if (answer.mayBeStale) io.note(STALE_NOTE)
+      if (options.json === true) printBody(io, body)
+      else io.print((await import('./lines.ts')).answerLines(answer))
+      const verdicts = answer.scenarios.map(({ verdict }) => verdict)
+      io.exitCode = verdicts.includes('down') ? 1 : verdicts.includes('unknown') ? 2 : 0
+    })
+}
+
+function queryOf(target: string | undefined): string {
+  if (target === undefined) return ''
+  const [, zone] = /^zone=(.+)$/s.exec(target) ?? []
+  if (zone !== undefined) return `?${new URLSearchParams({ zone })}`
+  if (target === '' || target.includes('='))
+    throw new CliError('CLI_USAGE', `${JSON.stringify(target)} is neither the name of a host nor zone=NAME`)
+  return `?${new URLSearchParams({ node: target })}`
+}

@@ -1,0 +1,30 @@
+import { listed } from '../../../runtime/words.ts'
+import { paragraphs, renderTable } from '../../cli/table.ts'
+import { detailLines, subjectText, verdictText } from '../../ui/consequence-texts.ts'
+import type { Scenario, WhatIfAnswer } from './answers.ts'
+
+/** Returns the output of `constellation what-if`. With several scenarios it leaves out what holds. */
+export function answerLines({ alreadyDown, scenarios }: WhatIfAnswer): readonly string[] {
+  const unused = scenarios.flatMap(({ consequences }) =>
+    consequences.filter(({ outcome }) => outcome === 'not-set-up'),
+  )
+  return paragraphs([
+    alreadyDown.length === 0 ? [] : [`Down already, and counted as down below: ${listed(alreadyDown)}.`],
+    ...scenarios.map((scenario) => scenarioLines(scenario, scenarios.length === 1)),
+    unused.length === 0 ? [] : [`Not set up: ${[...new Set(unused.map(subjectText))].join(', ')}.`],
+  ])
+}
+
+function scenarioLines({ target, hosts, consequences }: Scenario, showsAll: boolean): readonly string[] {
+  const rows = consequences
+    .filter(({ outcome }) => outcome !== 'not-set-up' && (showsAll || outcome !== 'holds'))
+    .flatMap((each) => [
+      ['', each.outcome.replace('-', ' '), subjectText(each), each.text],
+      ...detailLines(each).map((line) => ['', '', '', line]),
+    ])
+  const who = hosts.includes(target) ? target : `${target} (${listed(hosts)})`
+  return [
+    `If ${who} fails, ${verdictText(consequences)}.`,
+    ...renderTable(['', '', '', ''], rows, '').slice(1),
+  ]
+}

@@ -1,0 +1,71 @@
+import { Type } from 'typebox'
+import { OUTCOMES, SUBJECT_KINDS } from '../../contract/consequence.ts'
+import { badRequest } from '../../http/base/errors.ts'
+import { firstParam } from '../../http/base/query.ts'
+import { clientSignal } from '../../http/base/replies.ts'
+import { query } from '../../http/base/schemas.ts'
+import type { Routes } from '../../http/route-table.ts'
+import type { WhatIfAnswer } from './answers.ts'
+
+/** What is supposed to fail. With neither field, every host fails in turn. */
+export interface Target {
+  readonly node?: string | undefined
+  readonly zone?: string | undefined
+}
+
+const text = (description: string) => Type.String({ description })
+const hosts = (description: string) => Type.Array(Type.String(), { description })
+
+const ConsequenceSchema = Type.Object({
+  kind: text(SUBJECT_KINDS.join(', ')),
+  name: Type.Optional(text('The project, service, host or address')),
+  outcome: text(OUTCOMES.join(', ')),
+  text: text('One line for people'),
+  notes: Type.Optional(Type.Array(text('A line about lost data, or about what timing may change'))),
+  to: Type.Optional(hosts('The hosts that take over')),
+  lostSeconds: Type.Optional(
+    Type.Number({ description: 'The age of the newest copy of the data that remains' }),
+  ),
+  remedy: Type.Optional(text('What would close the gap beforehand, one line for each step')),
+})
+
+const AnswerSchema = Type.Object({
+  mayBeStale: Type.Boolean({ description: 'This node has no leader' }),
+  alreadyDown: hosts('These hosts stay down in every scenario'),
+  scenarios: Type.Array(
+    Type.Object({
+      target: text('A host, or zone=NAME'),
+      hosts: hosts('The hosts that fail'),
+      verdict: text('survives, down or unknown'),
+      consequences: Type.Array(ConsequenceSchema),
+    }),
+  ),
+})
+
+/** /api/v1/what-if. */
+export function addWhatIfRoute(
+  routes: Routes,
+  whatIf: (target: Target, signal: AbortSignal) => Promise<WhatIfAnswer>,
+): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/what-if',
+    // An answer without what the caller may not read could say that nothing stays down, so such a caller is refused.
+    permission: 'operator:read',
+    andPermissions: ['node:read', 'service:read', 'project:read'],
+    summary:
+      'What would stop or move if a host or a zone failed; without a parameter, for every host in turn.',
+    query: query({ node: 'The host that fails', zone: 'The zone whose hosts fail together' }),
+    responses: {
+      200: { description: 'OK', json: AnswerSchema },
+      400: 'Both parameters are given',
+      404: 'There is no such host or zone',
+      409: 'The host or zone is down already',
+    },
+    answer(request, reply) {
+      const [node, zone] = [firstParam(request.query, 'node'), firstParam(request.query, 'zone')]
+      if (node !== undefined && zone !== undefined) throw badRequest('give either ?node or ?zone, not both')
+      return whatIf({ node, zone }, clientSignal(reply))
+    },
+  })
+}

@@ -1,0 +1,110 @@
+import type { ConsensusStatus } from '../../../consensus/client.ts'
+import type { Member } from '../../../discovery/membership/types.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { ownTurn } from '../../../runtime/steps.ts'
+import { compareText } from '../../../runtime/text.ts'
+import { zoneIn } from '../../../runtime/zones.ts'
+import { type Consequence, OUTCOMES, SUBJECT_KINDS } from '../../contract/consequence.ts'
+import type { Forecast, Loss } from '../../contract/forecast.ts'
+import type { Host } from '../../contract/host.ts'
+import type { Scenario, WhatIfAnswer } from './answers.ts'
+import { etcdHostsOf } from './etcd-hosts.ts'
+import { quorumOf } from './quorum.ts'
+import { askLinks, relayOutlook } from './relays.ts'
+import type { Target } from './routes.ts'
+import { failuresOf } from './targets.ts'
+
+/**
+ * Gathers the facts once, and judges each scenario by them. It changes nothing, and needs no leader.
+ * @param linksReport the name of the report in which a node lists its connections
+ * @throws HttpError as `failuresOf`, or the signal's reason
+ */
+export async function whatIf(
+  host: Host,
+  linksReport: string,
+  target: Target,
+  signal: AbortSignal,
+): Promise<WhatIfAnswer> {
+  const status = host.client.status()
+  const members = host.membership.members()
+  const living = members.filter((member) => member.status === 'alive')
+  const alreadyDown = downHostsOf(host, status, living)
+  const zoneOf = (name: string): string => zoneIn(host.catalog.store.node(name)?.record.meta)
+  const failures = failuresOf(target, { living: living.map(({ name }) => name), alreadyDown, zoneOf })
+  const [forecasts, links, etcdHosts] = await Promise.all([
+    gather(host, signal),
+    askLinks(host.reports, linksReport, living, signal),
+    etcdHostsOf(status.etcd?.endpoints ?? [], host.catalog.store.nodes()),
+  ])
+  const quorumAmong = (left: readonly Member[]): Consequence =>
+    quorumOf(left, { status, living, alreadyDown, etcdHosts })
+  const scenarios: Scenario[] = []
+  for (const failure of failures) {
+    await ownTurn()
+    signal.throwIfAborted()
+    const others = living.filter(({ name }) => !failure.hosts.includes(name))
+    const { quorum, remaining, consequences } = relayOutlook(others, links, quorumAmong)
+    const loss = lossOf(
+      { local: host.membership.local(), members, status },
+      remaining,
+      quorum.outcome !== 'down',
+    )
+    const all = [quorum, ...consequences]
+    for (const forecast of forecasts) all.push(...(await forecast(loss, all)))
+    all.sort((a, b) => OUTCOMES.indexOf(a.outcome) - OUTCOMES.indexOf(b.outcome))
+    const worst = all[0]?.outcome
+    scenarios.push({
+      ...failure,
+      verdict: worst === 'down' || worst === 'unknown' ? worst : 'survives',
+      consequences: all,
+    })
+  }
+  return { mayBeStale: status.leader === null, alreadyDown, scenarios }
+}
+
+/** Returns the picture of a cluster in which only `remaining` are still alive. */
+export function lossOf(
+  now: {
+    readonly local: Member
+    readonly members: readonly Member[]
+    readonly status: ReturnType<Loss['status']>
+  },
+  remaining: readonly Member[],
+  hasQuorum: boolean,
+): Loss {
+  const left = new Map(remaining.map((member) => [member.name, member]))
+  const isLost = ({ name, status }: Member): boolean => status === 'alive' && !left.has(name)
+  const members = now.members.map((each): Member => (isLost(each) ? { ...each, status: 'failed' } : each))
+  return {
+    lost: new Set(now.members.filter(isLost).map(({ name }) => name)),
+    remaining: left,
+    hasQuorum,
+    membership: { local: () => now.local, members: () => members },
+    status: () => now.status,
+  }
+}
+
+/** A host that has left counts while it is in the Raft group, which also knows the hosts that this node has not met since its start. */
+function downHostsOf(
+  { membership, peerNames }: Host,
+  { peers }: ConsensusStatus,
+  living: readonly Member[],
+): readonly string[] {
+  const expected = new Set([
+    ...membership.members().flatMap(({ name, status }) => (status === 'left' ? [] : name)),
+    ...peers.map(({ id }) => (membership.get(id) ?? peerNames.get(id))?.name ?? id),
+  ])
+  return [...expected.difference(new Set(living.map(({ name }) => name)))].sort(compareText)
+}
+
+/** A part whose facts cannot be had says so, and the other parts are still judged. */
+function gather({ forecasts }: Host, signal: AbortSignal): Promise<readonly Forecast[]> {
+  return Promise.all(
+    SUBJECT_KINDS.flatMap((kind) => {
+      const unknown =
+        (error: unknown): Forecast =>
+        () => [{ kind, outcome: 'unknown', text: messageOf(error) }]
+      return forecasts.get(kind)?.(signal).catch(unknown) ?? []
+    }),
+  )
+}

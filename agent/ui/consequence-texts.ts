@@ -1,0 +1,37 @@
+/* The words that `constellation what-if` and the web UI share. */
+import type { Consequence } from '../contract/consequence.ts'
+
+const KIND_TEXTS: Readonly<Record<Consequence['kind'], string>> = {
+  quorum: 'quorum',
+  host: 'hosts behind NAT',
+  address: 'floating address',
+  'public-dns': 'public DNS',
+  traefik: 'Traefik',
+  'cluster-dns': 'cluster DNS',
+  certificates: 'certificates',
+  renewal: 'certificate renewal',
+  project: 'projects',
+  service: 'services',
+  primary: 'primaries',
+}
+
+/** Names the subject of a consequence for people, such as `project wiki` or `public DNS`. A later release may send other kinds. */
+export function subjectText({ kind, name }: Consequence): string {
+  if (name === undefined) return KIND_TEXTS[kind] ?? kind
+  return kind === 'primary' ? `primary of ${name}` : `${kind} ${name}`
+}
+
+/** Returns the lines that follow the text of a consequence. */
+export function detailLines({ notes = [], remedy }: Consequence): readonly string[] {
+  return [...notes, ...(remedy?.split('\n').map((step) => `fix: ${step}`) ?? [])]
+}
+
+/** Completes the sentence "If this host fails, ". */
+export function verdictText(consequences: readonly Consequence[]): string {
+  const count = (wanted: Consequence['outcome']): number =>
+    consequences.filter(({ outcome }) => outcome === wanted).length
+  if (count('down') > 0)
+    return count('down') === 1 ? '1 thing stays down' : `${count('down')} things stay down`
+  if (count('unknown') > 0) return 'it is unknown whether something stays down'
+  return count('already-down') > 0 ? 'nothing that works now stays down' : 'nothing stays down'
+}
