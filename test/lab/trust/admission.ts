@@ -47,7 +47,7 @@ export const ADMISSION: readonly Scene<ProjectSite>[] = [
       await site.command('projects backup notes --to n1 --every never --yes')
       await unchanged(site, () => configure(site, site.lab.hosts, COSIGN))
       await site.command('projects run plain app -- true </dev/null')
-      await fails(site, 'settings set projects.admission.command /bin/true', /file|node|host/)
+      await fails(site, 'settings set projects.admission.command /bin/true', /belongs to each node/)
       await asked(site.lab.hosts[1], 0)
     },
   },
@@ -147,7 +147,7 @@ export const ADMISSION: readonly Scene<ProjectSite>[] = [
       await site.command('deploy ./plain')
       await site.write('built', {
         'compose.yaml': JSON.stringify({ services: { app: { ...IDLE, build: '.' } } }),
-        Dockerfile: 'FROM busybox:stable\nCOPY key /app/key\n',
+        Dockerfile: 'FROM scratch\nCOPY key /app/key\n',
       })
       await asAdmin(n1, 'openssl genrsa 2048 >built/key')
       await fails(site, 'deploy ./built --build --on n2', /is not admitted: .*Asymmetric Private Key/)
