@@ -70,6 +70,28 @@ export function nodeOf(cluster: Cluster, name: string): Node | undefined {
   return cluster.nodes.find((node) => node.name === name)
 }
 
+/** Placement asks about every host for each copy, which would otherwise take the product of hosts and projects. */
+const PROJECTS_BY_HOST = new WeakMap<Cluster['projects'], ReadonlyMap<string, readonly Project[]>>()
+
+/** Returns the projects that have an assignment on a host, or are bound to get one there. */
+export function projectsOn({ projects }: Cluster, name: string): readonly Project[] {
+  return PROJECTS_BY_HOST.getOrInsertComputed(projects, byHost).get(name) ?? []
+}
+
+function byHost(projects: readonly Project[]): ReadonlyMap<string, readonly Project[]> {
+  const index = new Map<string, Project[]>()
+  for (const project of projects) {
+    const { assignments, homes, placement, standby, move } = project
+    // A damaged placement must not keep the other projects from being placed.
+    const named = placement.on?.kind === 'nodes' ? placement.on.nodes : []
+    const hosts = [...assignments, ...homes]
+      .map(({ node }) => node)
+      .concat(named, standby?.node ?? [], move?.to ?? [])
+    for (const host of new Set(hosts)) index.getOrInsert(host, []).push(project)
+  }
+  return index
+}
+
 /** Returns the zone of a node; `''` if it has none, or is unknown. */
 export function zoneOf(cluster: Cluster, name: string): string {
   return zoneIn(nodeOf(cluster, name)?.meta)

@@ -4,7 +4,7 @@ import { projectOf } from '../groups/records.ts'
 import type { Assignment, HostSelector, Project } from '../project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'
-import { type Cluster, hasDone, type Node, nodeOf, troubleOf, zoneOf } from './cluster.ts'
+import { type Cluster, hasDone, type Node, nodeOf, projectsOn, troubleOf, zoneOf } from './cluster.ts'
 import { whyNoMemory } from './memory.ts'
 
 /** Tells whether `--on` allows a node. */
@@ -57,7 +57,7 @@ export function whyUnfit(
   if (source !== undefined && node.platform !== null && !node.mountsSources)
     return `${node.name} cannot mount the source "${source}": it has files.copies off, or an older release`
   const ports = portsOf(versions)
-  for (const other of ports.length === 0 ? [] : cluster.projects) {
+  for (const other of ports.length === 0 ? [] : projectsOn(cluster, node.name)) {
     // A port passes from one group to another only while both are stopped.
     const isOwn =
       other.name === project || versions.some(({ shape }) => shape.split?.project === projectOf(other))
@@ -78,7 +78,7 @@ export function ranked(project: Project, names: readonly string[], cluster: Clus
     project.setbacks?.nodes.indexOf(name) ?? -1,
     distance(project, name, cluster),
     nodeOf(cluster, name)?.priority ?? Number.MAX_SAFE_INTEGER,
-    cluster.projects.filter((other) => other.name !== project.name && occupies(other, name)).length,
+    projectsOn(cluster, name).filter((other) => other.name !== project.name && occupies(other, name)).length,
     on.kind === 'nodes' ? on.nodes.indexOf(name) : 0,
   ]
   return names

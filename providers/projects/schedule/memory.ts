@@ -3,7 +3,7 @@ import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, liveVersions } from '../record.ts'
 import type { Version } from '../version.ts'
-import { type Cluster, nodeOf } from './cluster.ts'
+import { type Cluster, nodeOf, projectsOn } from './cluster.ts'
 
 /* Placement by memory compares reservations, never the memory in use, so that its answers do not change with the load. */
 
@@ -29,7 +29,7 @@ export function memoryShortage(project: Project, name: string, cluster: Cluster)
   const needed = bytesOf(liveVersions(project))
   const total = needed === 0 ? undefined : nodeOf(cluster, name)?.memoryBytes
   if (total === undefined) return null
-  const left = cluster.projects
+  const left = projectsOn(cluster, name)
     .filter((other) => other.name !== project.name && reservesOn(other, name))
     .reduce((rest, other) => rest - bytesOf(liveVersions(other)), total)
   if (needed <= left) return null
