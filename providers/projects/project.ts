@@ -44,6 +44,7 @@
  * - `record.ts` reads and edits a record, and `store.ts` keeps records, reports and encrypted values in the replicated state.
  * - `schedule/` decides what runs where (start at `scheduler.ts`), and `runner/` carries that out on a host (start at `runner.ts`).
  * - `spec/` reads and checks Compose files, `images/` pins and transfers images, and `data/` finds, checks and moves local data.
+ * - `forecast/` runs the scheduler on a copy of the cluster, to tell what the loss of hosts would do.
  * - `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
  */
 

@@ -64,6 +64,11 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
       text: `its standby ${node} waits for \`constellation projects takeover ${addressOf(record)}\``,
     }
   if (!outage.hasQuorum) return null
+  if (record.standby?.state === 'declined')
+    return {
+      cause: 'standby-not-ready',
+      text: `the copy on its standby ${node} is too old for an automatic takeover`,
+    }
   const cause = cluster.survivesVoterLoss ? 'standby-not-ready' : 'standby-manual'
   return {
     cause,

@@ -126,3 +126,13 @@ t.test('projects that are placed in the same round do not share memory that suff
   const assignments = [...store.projects.values.values()].flatMap((project) => project.assignments)
   t.same(assignments.map(({ node }) => node).sort(), ['n1', 'n2', 'n3'])
 })
+
+t.test('projects are placed in the order of their names, however they were stored', async (t) => {
+  const { store, model, put, round } = await setUp(t)
+  for (const name of ['wiki', 'blog']) await put({ ...model.record, name })
+  await round()
+  t.same(
+    ['blog', 'shop', 'wiki'].map((name) => store.projects.values.get(name)?.assignments[0]?.node),
+    ['n1', 'n2', 'n3'],
+  )
+})

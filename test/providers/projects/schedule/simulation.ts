@@ -67,17 +67,23 @@ export class Simulation {
   /** Answers the first invariant that breaks, with what led there; null if none does. */
   run(): string | null {
     try {
-      this.#deploy('good', this.#kind.placement)
-      for (let event = 0; event < EVENTS; event++) {
-        this.#act()
-        this.#model.pass(this.#pick([0.5, 1, 2, 4, 8, 15, 40]))
-      }
+      this.disturb(EVENTS)
       this.#heal()
       return null
     } catch (error) {
       const record = JSON.stringify({ ...this.#model.project, versions: undefined })
       return [(error as Error).stack, ...this.#history, record].join('\n')
     }
+  }
+
+  /** Plays random commands and faults, and leaves the model as they have left it. */
+  disturb(events: number): Model {
+    this.#deploy('good', this.#kind.placement)
+    for (let event = 0; event < events; event++) {
+      this.#act()
+      this.#model.pass(this.#pick([0.5, 1, 2, 4, 8, 15, 40]))
+    }
+    return this.#model
   }
 
   #pick<T>(items: readonly T[]): T {

@@ -78,14 +78,7 @@ export class GroupsSimulation {
   async run(): Promise<string | null> {
     const model = this.#model
     try {
-      await model.changeSecret()
-      for (let event = 0; event < EVENTS; event++) {
-        await this.#act()
-        await model.pass(this.#pick([0, 1, 3, 5, 8, 12, 20]))
-        if (this.#random() < 0.3) this.#fail()
-        await model.pass(this.#pick([0, 0, 5, 40]))
-        if (this.#random() < 0.4) this.#repair()
-      }
+      await this.disturb(EVENTS)
       await this.#heal()
       return null
     } catch (error) {
@@ -94,6 +87,20 @@ export class GroupsSimulation {
         ...model.history,
       ].join('\n')
     }
+  }
+
+  /** Plays random commands and faults, and leaves the model as they have left it. */
+  async disturb(events: number): Promise<GroupsModel> {
+    const model = this.#model
+    await model.changeSecret()
+    for (let event = 0; event < events; event++) {
+      await this.#act()
+      await model.pass(this.#pick([0, 1, 3, 5, 8, 12, 20]))
+      if (this.#random() < 0.3) this.#fail()
+      await model.pass(this.#pick([0, 0, 5, 40]))
+      if (this.#random() < 0.4) this.#repair()
+    }
+    return model
   }
 
   #pick<T>(items: readonly T[]): T {

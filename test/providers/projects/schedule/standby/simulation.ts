@@ -39,15 +39,7 @@ export class StandbySimulation {
   run(): string | null {
     const { model } = this
     try {
-      model.deploy('good', { isWanted: model.random() < 0.8 }).pass(this.#pick([2, 8, 30, 30]))
-      // Most faults follow a command closely, so that they hit the steps of rollouts and moves.
-      for (let event = 0; event < EVENTS; event++) {
-        if (model.hasQuorum) this.#act((name) => this.#commands(name))
-        model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
-        if (model.random() < 0.6) this.#act((name) => this.#faults(name))
-        model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))
-        if (model.random() < 0.4) repair(model).pass(this.#pick([1, 5, 25, 25]))
-      }
+      this.disturb(EVENTS)
       heal(model)
       return null
     } catch (error) {
@@ -55,6 +47,21 @@ export class StandbySimulation {
       const record = JSON.stringify({ ...model.project, versions: undefined, outcomes: undefined })
       return [error.message, ...model.invariants.history, `${model.nowMs / 1000} s: ${record}`].join('\n')
     }
+  }
+
+  /** Plays random commands and faults, and leaves the model as they have left it. */
+  disturb(events: number): StandbyModel {
+    const { model } = this
+    model.deploy('good', { isWanted: model.random() < 0.8 }).pass(this.#pick([2, 8, 30, 30]))
+    // Most faults follow a command closely, so that they hit the steps of rollouts and moves.
+    for (let event = 0; event < events; event++) {
+      if (model.hasQuorum) this.#act((name) => this.#commands(name))
+      model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
+      if (model.random() < 0.6) this.#act((name) => this.#faults(name))
+      model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))
+      if (model.random() < 0.4) repair(model).pass(this.#pick([1, 5, 25, 25]))
+    }
+    return model
   }
 
   #pick<T>(items: readonly T[]): T {
