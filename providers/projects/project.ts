@@ -27,6 +27,7 @@
  * 3. Step `preparing`: the scheduler chooses hosts, which fetch the files and images while the old version runs.
  * 4. Step `updating`: the scheduler assigns the new version to one host at a time, and waits for that host to report `ready`.
  *    With `--canary` or `--keep-old`, the rollout then stays in the step `waiting` until a user promotes it or rolls it back.
+ *    With `--step`, the figures of Traefik decide that (`canary/step.ts`).
  * 5. The version becomes `current`. If a host reports a failure instead, the step `rolling-back` assigns the old version again.
  *
  * When a node dies during a rollout
@@ -118,8 +119,28 @@ export interface Assignment {
 /** How a new version gets its requests. */
 export type Strategy =
   | { readonly kind: 'rolling' }
-  | { readonly kind: 'canary'; readonly percent: number }
+  | { readonly kind: 'canary'; readonly percent: number; readonly steps?: CanarySteps }
   | { readonly kind: 'keep-old' }
+
+/** Makes a canary advance, and be promoted or rolled back, without a user. */
+export interface CanarySteps {
+  /** The percentages that follow the first. */
+  readonly later: readonly number[]
+  /** How long each percentage is watched at least. */
+  readonly stepMs: number
+}
+
+/** How far a canary with steps is. */
+export interface CanaryProgress {
+  /** The number of steps before the current one. */
+  readonly passed: number
+  /** The latest figures, or what the step waits for. */
+  readonly text: string
+  /** Since when the step waits for something other than its time, in milliseconds since 1970. */
+  readonly heldSinceMs?: number
+  /** The last step has passed too, with the figures in `text`. */
+  readonly isAccepted?: true
+}
 
 /** The change from one version to another. */
 export interface Rollout {
@@ -137,6 +158,8 @@ export interface Rollout {
   readonly updated?: readonly string[]
   /** `switched`: the new version receives the requests, and the old version is kept. `promoted`: the old version is being removed. */
   readonly phase?: 'switched' | 'promoted'
+  /** Absent until a canary with steps is first judged. */
+  readonly canary?: CanaryProgress
   /** The project was stopped, so the old version does not start, and a failure leaves it stopped. */
   readonly wasStopped?: true
   /** The new version is the first with local data, or the first without. Known once the hosts have prepared. */

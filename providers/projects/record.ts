@@ -1,4 +1,13 @@
-import type { Assignment, ChangeOutcome, Move, Placement, Project } from './project.ts'
+import type {
+  Assignment,
+  CanarySteps,
+  ChangeOutcome,
+  Move,
+  Placement,
+  Project,
+  Rollout,
+  Strategy,
+} from './project.ts'
 import type { Version } from './version.ts'
 
 /* Pure functions that read the record of a project or return a changed record. They need no knowledge of the cluster. */
@@ -7,6 +16,7 @@ const VERSIONS_KEPT = 10
 /** All records of a split project are written in one transaction, so a large one keeps fewer versions. */
 const SPLIT_HISTORY_BYTES = 512 << 10
 const OUTCOMES_KEPT = 10
+const CANARY_STALLED_MS = 15 * 60_000
 
 export function versionOf(project: Project, number: number | null): Version | undefined {
   return project.versions.find((version) => version.number === number)
@@ -100,4 +110,20 @@ export function without<T extends object>(value: T, ...fields: readonly (keyof T
 /** Returns the kind by which users know a move. The restore of a backup has no `kind` unless the data are in a pool. */
 export function kindOfMove({ kind, backup }: Move): Move['kind'] {
   return backup === undefined ? kind : 'restore'
+}
+
+/** Returns the steps of a canary that is judged by its figures; undefined for any other strategy. */
+export function stepsOf(strategy: Strategy): CanarySteps | undefined {
+  return strategy.kind === 'canary' ? strategy.steps : undefined
+}
+
+/** Returns the percentage of the requests that the canary of a rollout gets now; 0 without a canary. */
+export function canaryPercent({ strategy, canary }: Rollout): number {
+  if (strategy.kind !== 'canary') return 0
+  return strategy.steps?.later[(canary?.passed ?? 0) - 1] ?? strategy.percent
+}
+
+/** Tells whether a canary has been unable to advance for so long that a user should look at it. */
+export function isCanaryStalled({ step, canary }: Rollout, nowMs: number): boolean {
+  return step === 'waiting' && nowMs - (canary?.heldSinceMs ?? nowMs) >= CANARY_STALLED_MS
 }

@@ -17,7 +17,10 @@ export interface RouterCounts extends RequestCounts {
 
 /** What a service has sent to its servers. Each retry counts, and the 503 for lack of a server does not. */
 export interface ServiceCounts extends RequestCounts {
-  /** How many requests took at most so many seconds. The last bound is Infinity. */
+  /**
+   * How many requests took at most so many seconds. The last bound is Infinity. It leaves out 5xx, which would make a broken service
+   * look fast, and WebSockets and event streams, which last as long as their visitor stays.
+   */
   readonly buckets: Map<number, number>
 }
 
@@ -55,7 +58,7 @@ function* parse(text: string): Steps<TraefikMetrics> {
     const value = Number(digits)
     if (!Number.isFinite(value) || value < 0) continue
     const pairs = labels.matchAll(LABEL).map(([, name = '', quoted = '']) => [name, quoted] as const)
-    const { router = '', service = '', code = '', le } = Object.fromEntries(pairs)
+    const { router = '', service = '', code = '', protocol, le } = Object.fromEntries(pairs)
     const counts =
       metric === 'router_requests_total'
         ? // Without the copy, each name would keep the whole text in memory.
@@ -64,6 +67,7 @@ function* parse(text: string): Steps<TraefikMetrics> {
           )
         : services.getOrInsertComputed(service, () => ({ requests: 0, errors: 0, buckets: new Map() }))
     if (le !== undefined && 'buckets' in counts) {
+      if (code.startsWith('5') || protocol === 'websocket' || protocol === 'sse') continue
       const seconds = le === '+Inf' ? Number.POSITIVE_INFINITY : Number(le)
       counts.buckets.set(seconds, (counts.buckets.get(seconds) ?? 0) + value)
     } else {

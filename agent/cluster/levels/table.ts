@@ -22,6 +22,8 @@ export const LEVEL = {
   domains: 6,
   /** It knows built images. An older node would look their names up in a registry at the next deploy. */
   builds: 6,
+  /** It knows canaries with steps. An older scheduler would return to the first share, and never roll back. */
+  canarySteps: 6,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

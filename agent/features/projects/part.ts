@@ -22,6 +22,9 @@ import { setUpScheduling } from './wiring/scheduling.ts'
 const followModule = onFirstUse<typeof import('./following/follow.ts')>(import.meta, './following/follow.ts')
 const updatesModule = onFirstUse<typeof import('./updates/loops.ts')>(import.meta, './updates/loops.ts')
 const runningModule = onFirstUse<typeof import('./wiring/running.ts')>(import.meta, './wiring/running.ts')
+const canaryModule = onFirstUse<typeof import('./canary/loop.ts')>(import.meta, './canary/loop.ts')
+
+const CANARY_REPORT = 'project-canaries'
 
 /** Every node shows projects and takes commands. Only one with `providers.docker.projects` runs them. */
 export function setUp(host: Host<ProjectsOptions>): void {
@@ -37,6 +40,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
     ].sort()
   const scheduling = setUpScheduling(host, store, (lease, signal) => [
     followModule().followLoop(host, context, lease, signal),
+    canaryModule().canaryLoop(host, context, lease, CANARY_REPORT),
     ...updatesModule().updateLoops(host, { ...context, lookUp: images.lookUp }, lease),
   ])
   const images = setUpImages(host, store)
@@ -68,6 +72,9 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpJobs(host, context, runner)
   setUpExec(host, context, runner)
   setUpFigures(host, context, data.ownPools)
+  host.reports.offer(CANARY_REPORT, async (_question, _from, signal) =>
+    (await import('./canary/own-counters.ts')).ownCounters(host, signal),
+  )
   setUpFindings(host, store, scheduling.clusterOf)
   setUpUpdates(host, context)
   host.forecasts.set('project', async (signal) =>

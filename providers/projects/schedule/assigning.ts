@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isStoppingToRegroup } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
-import { copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
+import { canaryPercent, copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
 import { type Cluster, currentReport, hasDone } from './cluster.ts'
 import { whyUnreadable } from './unreadable.ts'
 
@@ -100,7 +100,7 @@ function inRollout(rollout: Rollout, node: string): Runs {
   if (phase === 'promoted' && hadTurn) return whole
   if (strategy.kind === 'keep-old' && phase !== undefined)
     return { version: to, beside: { version: from, percent: 0 } }
-  const percent = strategy.kind === 'canary' ? strategy.percent : 0
+  const percent = canaryPercent(rollout)
   return hadTurn || phase === 'promoted' ? { version: from, beside: { version: to, percent } } : old
 }
 

@@ -1,6 +1,6 @@
 import { isSplit, labelOf } from '../groups/records.ts'
 import type { Project } from '../project.ts'
-import { copiesOf, copiesWanted, kindOfMove, versionOf } from '../record.ts'
+import { canaryPercent, copiesOf, copiesWanted, kindOfMove, versionOf } from '../record.ts'
 import { POOL_MOVE_NAMES } from '../standby.ts'
 
 /** A change of a project, for the log and the event stream. `text` follows the project's name, as in "shop goes to n2". */
@@ -43,6 +43,12 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   }
   if (isMain && rollout !== null && rollout.to !== before?.rollout?.to)
     events.push(changed(`rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`))
+  if (isMain && rollout?.canary?.passed && rollout.canary.passed !== before?.rollout?.canary?.passed)
+    events.push(
+      changed(
+        `gives version ${rollout.to} ${canaryPercent(rollout)} % of the requests: ${rollout.canary.text}`,
+      ),
+    )
   if (move !== null && move.id !== before?.move?.id)
     events.push(
       changed(

@@ -197,6 +197,7 @@ function done(project: Project, rollout: Rollout, copies: readonly Assignment[],
       ? [`it stopped first, and was down for ${(downMs / 1000).toFixed(1)} s`]
       : []),
     ...(absent.length > 0 ? [`${namesOf(absent)} will follow when back`] : []),
+    ...(rollout.canary?.isAccepted && project.partOf === undefined ? [rollout.canary.text] : []),
   ].join('; ')
   const next = rollout.homes === 'released' ? homedAt(project, []) : project
   return withOutcome(

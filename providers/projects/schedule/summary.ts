@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { addressOf } from '../groups/records.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
-import { copiesOf, copiesWanted, isRemoved, kindOfMove } from '../record.ts'
+import { canaryPercent, copiesOf, copiesWanted, isRemoved, kindOfMove, stepsOf } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { POOL_MOVE_NAMES } from '../standby.ts'
 import { assign, awaitedBy } from './assigning.ts'
@@ -29,7 +29,7 @@ export interface CopySummary {
 export interface ProjectStatus {
   /**
    * `degraded`: some copies serve, and others have trouble or no host. `down`: none serves, and none is about to. `failed`: no version
-   * has ever got healthy. `waiting`: for `promote` or `rollback`.
+   * has ever got healthy. `waiting`: for `promote` or `rollback`, or for figures by which to judge a canary.
    */
   readonly state:
     | 'running'
@@ -186,12 +186,27 @@ function rolling(
     const detail = busy === undefined ? (own.length === 0 ? facts.missing : null) : lineOf(busy)
     return { state: 'deploying', text: `version ${to}: ${detail ?? step}` }
   }
+  const judged = canaryText(rollout)
+  if (judged !== null)
+    return {
+      state: rollout.canary?.heldSinceMs === undefined ? 'deploying' : 'waiting',
+      text: `version ${to} ${judged}${busy ? `; ${lineOf(busy)}` : ''}`,
+    }
   const share =
     strategy.kind === 'canary'
       ? `gets ${strategy.percent} % of the requests`
       : `serves, and version ${from} is kept`
   const rest = busy === undefined ? 'promote it or roll it back' : lineOf(busy)
   return { state: 'waiting', text: `version ${to} ${share}; ${rest}` }
+}
+
+/** Says how far a canary with steps is, in words that follow "version 2"; null unless one is being judged. */
+export function canaryText(rollout: Rollout): string | null {
+  const steps = stepsOf(rollout.strategy)
+  if (steps === undefined || rollout.step !== 'waiting') return null
+  const { passed = 0, text, heldSinceMs } = rollout.canary ?? {}
+  const share = `gets ${canaryPercent(rollout)} % of the requests (step ${passed + 1} of ${steps.later.length + 1})`
+  return `${share}${heldSinceMs === undefined ? '' : ' and waits'}${text ? `: ${text}` : ''}`
 }
 
 const RUNNING_NOTES: Readonly<Record<ModeKind, string>> = {

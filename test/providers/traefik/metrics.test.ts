@@ -15,6 +15,9 @@ traefik_service_request_duration_seconds_bucket{code="404",service="app@http",le
 traefik_service_request_duration_seconds_bucket{code="404",service="app@http",le="+Inf"} 5
 traefik_service_request_duration_seconds_bucket{code="502",service="app@http",le="0.1"} 1
 traefik_service_request_duration_seconds_bucket{code="502",service="app@http",le="+Inf"} 2
+traefik_service_request_duration_seconds_bucket{code="200",protocol="http",service="app@http",le="0.1"} 1
+traefik_service_request_duration_seconds_bucket{code="200",protocol="http",service="app@http",le="+Inf"} 2
+traefik_service_request_duration_seconds_bucket{code="200",protocol="sse",service="app@http",le="+Inf"} 9
 `
 
 t.test(

@@ -93,6 +93,16 @@ const RecordDetail = Type.Object({
       strategy: StrategySchema,
       step: Type.Enum(['preparing', 'updating', 'waiting', 'rolling-back']),
       reason: nullable(text('Why it rolls back')),
+      canary: Type.Optional(
+        Type.Object(
+          {
+            percent: Type.Integer({ description: 'Its share of the requests now' }),
+            text: text('Its step, with its figures or what it waits for'),
+            isStalled: flag('It has been unable to advance for 15 minutes'),
+          },
+          { description: 'While a canary with steps is being judged' },
+        ),
+      ),
       since: Time,
     }),
   ),

@@ -1,11 +1,12 @@
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
-import { liveVersions } from '../../../../providers/projects/record.ts'
+import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/record.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import {
   type CopySummary,
+  canaryText,
   isPlaced,
   type ProjectStatus,
   summaryOf,
@@ -68,6 +69,7 @@ export function projectDetail(
   const moving = cluster.moveOf(project.name)
   const progress = moving?.id === move?.id ? moving : null
   const services = liveVersions(project).at(-1)?.shape.services ?? []
+  const judged = rollout && canaryText(rollout)
   return {
     summary: projectSummary(project, summary),
     copies: [...summary.copies.map(copyOf), ...draining(project, cluster)].sort(
@@ -77,6 +79,13 @@ export function projectDetail(
     rollout: rollout && {
       ...{ from: rollout.from, to: rollout.to, strategy: rollout.strategy, step: rollout.step },
       reason: rollout.reason,
+      ...(judged && {
+        canary: {
+          percent: canaryPercent(rollout),
+          text: judged,
+          isStalled: isCanaryStalled(rollout, cluster.nowMs),
+        },
+      }),
       since: time(rollout.sinceMs),
     },
     move: move && {

@@ -35,11 +35,19 @@ export const PLACEMENT = {
   failsBack: flag('A copy goes back to a preferred host when that returns'),
 }
 export const PlacementSchema = typed<Placement>(Type.Object(PLACEMENT))
+const Percent = Type.Integer({ minimum: 1, maximum: 99 })
+const StepsSchema = Type.Object(
+  {
+    later: Type.Array(Percent, { maxItems: 98, description: 'The percentages that follow the first' }),
+    stepMs: Type.Integer({ minimum: 10_000, maximum: 86_400_000 }),
+  },
+  { ...exactly, description: 'The figures of Traefik advance the canary, and promote it or roll it back' },
+)
 export const StrategySchema = typed<Strategy>(
   Type.Union([
     Type.Object({ kind: Type.Enum(['rolling', 'keep-old']) }, exactly),
     Type.Object(
-      { kind: Type.Literal('canary'), percent: Type.Integer({ minimum: 1, maximum: 99 }) },
+      { kind: Type.Literal('canary'), percent: Percent, steps: Type.Optional(StepsSchema) },
       exactly,
     ),
   ]),

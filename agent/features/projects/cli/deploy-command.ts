@@ -3,6 +3,7 @@ import { HEALTHY_WITHIN_MS } from '../../../../providers/projects/health-limit.t
 import { duration, nonEmpty, repeated } from '../../../cli/argument-values.ts'
 import { clientCommand } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { canaryShares } from '../canary/options.ts'
 import type { DeployOptions } from './deploy.ts'
 import { absolutePaths, byService, copies, hosts, percent, projectName } from './values.ts'
 
@@ -28,6 +29,7 @@ export function deployCommand(io: CliIo): Command {
       'sudo constellation deploy ./miniflux --on db=n1 --copies miniflux=3',
       'sudo constellation deploy ./shop --dry-run',
       'sudo constellation deploy ./shop --canary 10',
+      'sudo constellation deploy ./shop --canary 10,50 --step 5m',
       'sudo constellation deploy ./worker --on meta.zone=attic --copies 2..5 --cpu 70',
       'sudo constellation deploy -f compose.yaml -f compose.prod.yaml --name shop',
       'sudo constellation deploy --from infra stacks/shop --copies 2',
@@ -114,10 +116,15 @@ export function deployCommand(io: CliIo): Command {
     .addOption(
       new Option(
         '--canary <percent>',
-        'give the new version this share of the requests, until `projects promote`',
+        'give the new version this share of the requests, until `projects promote`; with --step also a list, such as 10,50',
       )
-        .argParser(percent(99))
+        .argParser(canaryShares)
         .conflicts('keepOld'),
+    )
+    .option(
+      '--step <duration>',
+      'watch each share of --canary this long, then promote; roll back if 5xx or latency are clearly worse',
+      duration('10s', '24h'),
     )
     .option(
       '--keep-old',

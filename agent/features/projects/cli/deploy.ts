@@ -1,5 +1,5 @@
 import { loginsFor } from '../../../../providers/projects/images/logins.ts'
-import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
 import { analyse } from '../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../providers/projects/spec/collect.ts'
 import { OWN_DISK } from '../../../../providers/projects/spec/disk.ts'
@@ -12,6 +12,7 @@ import { connectPrivately } from '../../../cli/private-line.ts'
 import { section } from '../../../cli/table.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } from '../api/deploy/answers.ts'
+import { type StrategyOptions, strategyOf } from '../canary/options.ts'
 import type { ImageBuildOptions } from './builds/builds.ts'
 import { call, pathOf } from './calls.ts'
 import { askToUnpublish, checkDomains, type DomainOptions } from './domains/options.ts'
@@ -22,7 +23,11 @@ import { thenStandby } from './standby-goal.ts'
 import type { ByService } from './values.ts'
 import { type ProjectWatchOptions, watchChange } from './watch.ts'
 
-export interface DeployOptions extends ImageBuildOptions, DomainOptions, ProjectWatchOptions {
+export interface DeployOptions
+  extends ImageBuildOptions,
+    DomainOptions,
+    StrategyOptions,
+    ProjectWatchOptions {
   /** The name of a source. */
   readonly from?: string
   readonly file?: readonly string[]
@@ -39,8 +44,6 @@ export interface DeployOptions extends ImageBuildOptions, DomainOptions, Project
   readonly standbyOn?: ByService<string>
   readonly standbyInclude?: string[]
   readonly takeover?: 'auto' | 'manual'
-  readonly canary?: number
-  readonly keepOld?: boolean
   readonly autoUpdate?: string | false
   /** Milliseconds. */
   readonly healthyWithin?: number
@@ -184,11 +187,6 @@ function goalOf(plan: DeployPlan, project: ProjectDetail, isStandbyNamed: boolea
       goal = thenStandby(goal, group, survival.takeover !== 'none')
   }
   return goal
-}
-
-function strategyOf({ canary, keepOld }: DeployOptions): Strategy {
-  if (canary !== undefined) return { kind: 'canary', percent: canary }
-  return { kind: keepOld === true ? 'keep-old' : 'rolling' }
 }
 
 /** What comes from outside the files is easily missed, and `sudo` hides most of it. Only the names are shown. */

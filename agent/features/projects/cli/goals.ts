@@ -36,6 +36,7 @@ export function versionGoal(version: number, wanted: 'done' | 'given-up'): Watch
     if (rollout?.to === version) {
       // All its hosts are away, which may be for long.
       if (summary.state === 'down') return { result: 'open', text: summary.text, isDoubtful: true }
+      if (rollout.canary) return rollout.canary.isStalled ? { result: 'open', text: summary.text } : null
       return rollout.step === 'waiting' ? { result: 'waiting', text: summary.text } : null
     }
     const outcome = outcomes.findLast(({ of }) => of === version)
@@ -76,7 +77,7 @@ export function secretGoal(newest: number): WatchGoal {
     if (rollout?.step === 'waiting')
       return {
         result: 'open',
-        text: `${summary.name} gets the value after \`projects promote\` or \`projects rollback\``,
+        text: `${summary.name} gets the value after ${rollout.canary ? 'its canary' : '`projects promote` or `projects rollback`'}`,
       }
     if (summary.wanted !== 'running')
       return { result: 'open', text: `${summary.name} gets the value when it starts` }

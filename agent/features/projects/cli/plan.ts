@@ -99,6 +99,11 @@ function healthText({ healthyWithinMs, services }: DeployPlan): readonly string[
 }
 
 function strategyText(strategy: Strategy): readonly string[] {
+  if (strategy.kind === 'canary' && strategy.steps)
+    return [
+      `${[strategy.percent, ...strategy.steps.later].join('%, then ')}% of the requests go to the new version, for at least ${formatGoDuration(strategy.steps.stepMs)} a step`,
+      'it is rolled back if its 5xx or its latency are clearly worse, and otherwise promoted',
+    ]
   if (strategy.kind === 'canary')
     return [`${strategy.percent}% of the requests go to the new version, until you promote it`]
   return strategy.kind === 'keep-old'

@@ -95,7 +95,7 @@ function stepText({ rollout, move, standby }: RecordDetail): string {
   const steps = {
     preparing: `Preparing version ${to}`,
     updating: from === null ? `Starting version ${to}` : `Updating to version ${to}`,
-    waiting: '',
+    waiting: rollout.canary ? `Version ${to} ${rollout.canary.text}` : '',
     'rolling-back': `${from === null ? `Taking back version ${to}` : `Going back to version ${from}`}${reason ? `: ${reason}` : ''}`,
   }
   return steps[step]

@@ -1,5 +1,6 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
+import { stepsOf } from '../../../../providers/projects/record.ts'
 import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
@@ -32,6 +33,7 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 /** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
 function levelFor({ analysis, standby, groups, request, pinned }: DeployInquiry): Level {
   if (analysis.shape.services.some(({ schedule }) => schedule)) return LEVEL.schedules
+  if (request.strategy && stepsOf(request.strategy)) return LEVEL.canarySteps
   if (request.autoUpdate) return LEVEL.updates
   if (analysis.shape.routing) return LEVEL.domains
   if (Object.values(pinned.images).some(({ build }) => build)) return LEVEL.builds

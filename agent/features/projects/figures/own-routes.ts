@@ -41,10 +41,10 @@ export class RouteFigures {
   }
 
   async sample(signal: AbortSignal): Promise<void> {
-    const { views, clock, readiness } = this.#host
+    const { clock, readiness } = this.#host
     // Until the agent knows all routers, a reading would use up requests that it cannot assign to a project.
     if (!readiness.complete) return
-    const url = this.#host.options().traefikMetricsUrl ?? (views.traefik?.own.routes() ? METRICS_URL : null)
+    const url = metricsUrlOf(this.#host)
     try {
       if (url !== null) {
         const metrics = await readTraefikMetrics(url, signal)
@@ -62,13 +62,9 @@ export class RouteFigures {
   }
 
   notes(): readonly string[] {
-    const { views } = this.#host
-    if (this.#problem === null) return []
-    const isManaged = views.containers?.source
-      .fates()
-      .some(({ translation }) => translation.container.name === MANAGED_CONTAINER)
-    const remedy = isManaged && this.#host.options().traefikMetricsUrl === null ? MANAGED_REMEDY : OWN_REMEDY
-    return [`requests are not counted (${this.#problem}); ${remedy}`]
+    return this.#problem === null
+      ? []
+      : [`requests are not counted (${this.#problem}); ${metricsRemedy(this.#host)}`]
   }
 
   findings(): readonly Finding[] {
@@ -89,4 +85,17 @@ export class RouteFigures {
         this.meter.recent.delete(name)
     }
   }
+}
+
+/** Returns where the Traefik of this host should serve its metrics; null if the host has no Traefik. */
+export function metricsUrlOf(host: Host<ProjectsOptions>): string | null {
+  return host.options().traefikMetricsUrl ?? (host.views.traefik?.own.routes() ? METRICS_URL : null)
+}
+
+/** Says how to turn on the metrics of this host's Traefik. */
+export function metricsRemedy(host: Host<ProjectsOptions>): string {
+  const isManaged = host.views.containers?.source
+    .fates()
+    .some(({ translation }) => translation.container.name === MANAGED_CONTAINER)
+  return isManaged && host.options().traefikMetricsUrl === null ? MANAGED_REMEDY : OWN_REMEDY
 }

@@ -240,6 +240,14 @@ export const PROJECT_CODES = {
       'A deploy with `--canary` or `--keep-old` has waited for a day. Until it ends there is no other deploy, and no changed secret arrives.',
     remedy: 'Run `sudo constellation projects promote NAME` or `sudo constellation projects rollback NAME`.',
   },
+  'project-canary-stalled': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A deploy with `--canary` and `--step` has been unable to advance for 15 minutes, as with too few requests or without the metrics of a Traefik. Both versions keep their shares, and there is no other deploy.',
+    remedy:
+      'Provide what it waits for, or decide yourself: run `sudo constellation projects promote NAME` or `sudo constellation projects rollback NAME`.',
+  },
   'project-plain-compose': {
     check: 'projects',
     severity: 'warn',

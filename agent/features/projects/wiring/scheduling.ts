@@ -41,7 +41,7 @@ export interface Scheduling {
   clusterOf(): Cluster
 }
 
-/** Creates the loops that deploy new revisions of sources and newer images. The signal aborts when the lease is lost. */
+/** Creates the loops that deploy new revisions of sources and newer images, and that judge canaries. The signal aborts when the lease is lost. */
 type DeployLoopsFactory = (lease: HeldLease, signal: AbortSignal) => readonly Loop[]
 
 /** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */

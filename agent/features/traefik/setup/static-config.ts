@@ -17,6 +17,8 @@ export const METRICS_URL = `http://127.0.0.1:${PING_PORT}/metrics`
 export const ACCEPT_SECONDS = 5
 /** Then requests in flight get this long. */
 const FINISH_SECONDS = 10
+/** Traefik's four default bounds would hide a canary that is ten times slower. They are among these, so that both kinds can be summed. */
+const BUCKET_SECONDS = [0.05, 0.1, 0.175, 0.3, 0.5, 0.75, 1.2, 2, 3, 5, 10]
 
 /** How the container of Traefik runs, by the names of Compose. */
 export const CONTAINER = {
@@ -62,7 +64,7 @@ export function staticConfig(access: AgentAccess): Record<string, unknown> {
     },
     ping: { entryPoint: 'traefik' },
     // Only the metrics of routers count the 503 that Traefik answers for lack of a server.
-    metrics: { prometheus: { entryPoint: 'traefik', addRoutersLabels: true } },
+    metrics: { prometheus: { entryPoint: 'traefik', addRoutersLabels: true, buckets: BUCKET_SECONDS } },
     providers: {
       providersThrottleDuration: '50ms',
       http: {

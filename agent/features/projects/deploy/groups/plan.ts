@@ -16,6 +16,7 @@ import type { Cluster } from '../../../../../providers/projects/schedule/cluster
 import { place } from '../../../../../providers/projects/schedule/placing.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
+import { withCanaryNote } from '../../canary/plan.ts'
 import type { DeployInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
@@ -28,9 +29,10 @@ export function planOf(
   by: string,
 ): WriteDecision<DeployPlan> {
   const cluster = context.clusterOf()
-  const decision = inquiry.groups
+  const planned = inquiry.groups
     ? planOfGroups(context, inquiry, inquiry.groups, by)
     : planOfRecord(context, inquiry, by)
+  const decision = { ...planned, answer: withCanaryNote(planned.answer, inquiry.analysis.shape) }
   if (decision.answer.refusals.length > 0) return withRefusals(decision.answer, clashesOf(inquiry, cluster))
   const known = (inquiry.groups ?? [inquiry]).map(({ name }) => name)
   const isOutdated = groupsOf(inquiry.name, cluster.projects).some(

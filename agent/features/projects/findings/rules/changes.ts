@@ -1,7 +1,12 @@
 import { summaryOfGroups } from '../../../../../providers/projects/groups/summary.ts'
 import { isPooled } from '../../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions, versionOf } from '../../../../../providers/projects/record.ts'
+import {
+  isCanaryStalled,
+  isRemoved,
+  liveVersions,
+  versionOf,
+} from '../../../../../providers/projects/record.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
@@ -84,7 +89,16 @@ export function stuckRollout(facts: ProjectFacts): readonly Finding[] {
   const { project, cluster } = facts
   const { name, rollout } = project
   if (rollout === null) return []
-  const { to, step, sinceMs } = rollout
+  const { to, step, sinceMs, canary } = rollout
+  if (step === 'waiting' && canary !== undefined) {
+    const words = explained(
+      `the canary of version ${to} of the project "${name}" cannot advance`,
+      canary.text,
+    )
+    return isCanaryStalled(rollout, cluster.nowMs)
+      ? [finding('project-canary-stalled', { node: null, subject: name, ...words })]
+      : []
+  }
   const ms = cluster.nowMs - sinceMs
   const groups = [project, ...cluster.projects.filter(({ partOf }) => partOf === name)]
   const summary = summaryOfGroups(groups, (each) => summaryOf(each, cluster))

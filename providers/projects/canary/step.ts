@@ -1,0 +1,118 @@
+/*
+ * A canary with `--step` stays in the rollout's step `waiting`, where the scheduler's node does what a user would do: it raises the
+ * share, promotes or rolls back. The record says how many steps have passed. The counts and the time of the current step exist only in
+ * memory, so a new scheduler repeats that step, which can delay a promotion but never brings it forward.
+ */
+import { abridged } from '../../../runtime/text.ts'
+import type { CanaryProgress, Project } from '../project.ts'
+import { canaryPercent, copiesOf, stepsOf } from '../record.ts'
+import { assign } from '../schedule/assigning.ts'
+import { type Cluster, isLost, serves } from '../schedule/cluster.ts'
+import { promoted } from '../schedule/commands.ts'
+import { abortRollout } from '../schedule/rollout.ts'
+import { type Reading, Tally } from './counts.ts'
+import { type CanaryVerdict, verdictOf } from './rule.ts'
+
+/** The pause between two looks at the Traefiks. */
+export const LOOK_EVERY_MS = 5000
+/** A longer gap between two looks, as without a quorum, is not time for which the canary was watched. */
+const GAP_MS_MAX = 30_000
+/** Figures alone change the record at most this often. */
+const NOTE_EVERY_MS = 30_000
+const NAMED_MAX = 3
+const PRECEDENCE: readonly CanaryVerdict['result'][] = ['worse', 'held', 'open', 'passed']
+
+/** What the Traefiks say about a project at one time. */
+export interface Look {
+  /** By node. */
+  readonly readings: ReadonlyMap<string, Reading>
+  /** Why readings are missing, one line for each node. */
+  readonly problems: readonly string[]
+}
+
+/** Watches one step of one project's canary. */
+export class CanaryStep {
+  readonly #stepMs: number
+  readonly #tally = new Tally()
+  #watchedMs = 0
+  /** The time of the last look, if nothing was missing from it. */
+  #completeAtMs = Number.NEGATIVE_INFINITY
+  #notedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(stepMs: number) {
+    this.#stepMs = stepMs
+  }
+
+  /**
+   * Takes a look into account, and returns the next records; `groups` itself if there is nothing to write.
+   * @param groups the records of the project that take part in the rollout
+   * @param atMs monotonic
+   */
+  advance(groups: readonly Project[], look: Look, cluster: Cluster, atMs: number): readonly Project[] {
+    const verdict = this.#judge(look, hindranceOf(groups, look, cluster), atMs)
+    if (verdict.result === 'open' || verdict.result === 'held') {
+      const { text = '', heldSinceMs } = groups[0]?.rollout?.canary ?? {}
+      const wordsOf = (line: string): string => line.replace(/[\d.]+/g, '')
+      const isTold =
+        text === verdict.text ||
+        (wordsOf(text) === wordsOf(verdict.text) && atMs - this.#notedAtMs < NOTE_EVERY_MS)
+      if (isTold && (heldSinceMs !== undefined) === (verdict.result === 'held')) return groups
+      this.#notedAtMs = atMs
+    }
+    return groups.map((each) => assign(withVerdict(each, verdict, cluster), cluster))
+  }
+
+  /** The figures of some Traefiks are enough to roll back, but a step passes only with those of all. */
+  #judge({ readings }: Look, hindrance: string | null, atMs: number): CanaryVerdict {
+    for (const [node, reading] of readings) this.#tally.add(node, reading)
+    const gapMs = atMs - this.#completeAtMs
+    if (hindrance === null && gapMs <= GAP_MS_MAX) this.#watchedMs += gapMs
+    this.#completeAtMs = hindrance === null ? atMs : Number.NEGATIVE_INFINITY
+    const verdicts = this.#tally.sums.map((each) => verdictOf(each, this.#watchedMs, this.#stepMs))
+    const result = PRECEDENCE.find((each) => verdicts.some((verdict) => verdict.result === each)) ?? 'held'
+    if (hindrance !== null && result !== 'worse') return { result: 'held', text: hindrance }
+    return {
+      result,
+      text: abridged(
+        verdicts.filter((each) => each.result === result).map(({ text }) => text),
+        NAMED_MAX,
+      ),
+    }
+  }
+}
+
+function hindranceOf(
+  groups: readonly Project[],
+  { readings, problems }: Look,
+  cluster: Cluster,
+): string | null {
+  if (problems.length > 0) return abridged(problems.toSorted(), NAMED_MAX)
+  if (readings.size === 0)
+    return 'no host reads the metrics of a Traefik; set projects.traefik_metrics on the hosts that have one'
+  for (const record of groups) {
+    if (record.move !== null) return 'a move is under way'
+    const present = copiesOf(record).filter(({ node }) => !isLost(cluster, node))
+    if (present.length === 0) return `no host runs "${record.name}"`
+    const busy = present.find((copy) => !serves(record, copy, cluster))
+    if (busy !== undefined) return `the copy on ${busy.node} is not ready`
+  }
+  return readings.values().some(({ services }) => services.length > 0)
+    ? null
+    : 'no service with an HTTP route runs in both versions, so there is nothing to compare; promote it or roll it back'
+}
+
+function withVerdict(record: Project, { result, text }: CanaryVerdict, cluster: Cluster): Project {
+  const [{ rollout }, { nowMs }] = [record, cluster]
+  if (rollout === null) return record
+  const { passed = 0, heldSinceMs = nowMs } = rollout.canary ?? {}
+  const figures = `at ${canaryPercent(rollout)} %, ${text}`
+  const noting = (canary: CanaryProgress, sinceMs = rollout.sinceMs): Project => ({
+    ...record,
+    rollout: { ...rollout, canary, sinceMs },
+  })
+  if (result === 'worse') return abortRollout(record, rollout, figures, nowMs)
+  if (result !== 'passed') return noting({ passed, text, ...(result === 'held' && { heldSinceMs }) })
+  return passed < (stepsOf(rollout.strategy)?.later.length ?? 0)
+    ? noting({ passed: passed + 1, text: figures }, nowMs)
+    : promoted(noting({ passed, text: figures, isAccepted: true }), cluster)
+}
