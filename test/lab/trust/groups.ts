@@ -1,9 +1,11 @@
 import type { Group } from '../projects/groups.ts'
 import { ADMISSION } from './admission.ts'
+import { CANARY } from './canary.ts'
 
 /** For the command line, where it stands among the rows. */
 export const TRUST = { name: 'trust', what: 'all groups that begin with trust-' }
 
 export const TRUST_GROUPS: readonly Group[] = [
   { name: 'trust-admission', what: 'cosign and Trivy judge images', scenes: ADMISSION },
+  { name: 'trust-canary', what: 'failing, slow, unvisited and good canaries with steps', scenes: CANARY },
 ]

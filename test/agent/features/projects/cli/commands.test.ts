@@ -125,6 +125,12 @@ t.test('bad words are refused before anything is sent', async (t) => {
     '--on any,n1',
     '--on meta.a=1,meta.a=2',
     '--canary 100',
+    '--canary 10,50',
+    '--step 5m',
+    '--canary 50,10 --step 5m',
+    '--canary 10,100 --step 5m',
+    '--canary 10, --step 5m',
+    '--canary 10 --step 1s',
     '--canary 5 --keep-old',
     '--name ../x',
   ]
@@ -346,4 +352,24 @@ t.test('secrets set fails if a project fails with the new value', async (t) => {
     out: /It updates shop/,
     err: /Version 2 failed/,
   })
+})
+
+t.test('a canary with steps is watched to its end, or until it has stalled', async (t) => {
+  const waiting = rolling('waiting')
+  const judged = (isStalled: boolean) => ({
+    ...waiting,
+    rollout: waiting.rollout && {
+      ...waiting.rollout,
+      canary: { percent: 10, text: 'lacks requests', isStalled },
+    },
+  })
+  const line = 'deploy FOLDER --canary 10,50 --step 5m'
+  const { code, out, writes } = await run(line, deploying(judged(false), ended('given-up', 'given up')))
+  t.same(JSON.parse(String(writes[0]?.body)).strategy, {
+    kind: 'canary',
+    percent: 10,
+    steps: { later: [50], stepMs: 300_000 },
+  })
+  t.match({ code, out }, { code: 1, out: /Version 2 lacks requests/ })
+  t.equal((await run(line, deploying(judged(true)))).code, 75)
 })

@@ -448,3 +448,13 @@ t.test('a copy on a host that --on leaves out is not placed', async (t) => {
   t.equal((await put(requestOf(WEB))).json().project.isPlaced, true)
   t.equal((await put(requestOf(WEB, on('n2')))).json().project.isPlaced, false)
 })
+
+t.test('the plan of a canary with steps says when no routed service changes', async (t) => {
+  const { plan, run } = await projectServer(t)
+  const strategy = { kind: 'canary', percent: 10, steps: { later: [], stepMs: 60_000 } } as const
+  await run(requestOf(WEB))
+  t.match((await plan(`${WEB}  worker: { image: nginx }\n`, { strategy })).notes, [
+    { message: /nothing to compare/ },
+  ])
+  t.match(await plan(`${WEB}    environment: [A=1]\n`, { strategy }), { strategy, notes: [] })
+})
