@@ -18,6 +18,8 @@ interface DebugOptions extends ClientOptions {
   readonly output?: string
   /** Milliseconds. */
   readonly interval: number
+  /** Milliseconds. */
+  readonly profile?: number
 }
 
 /** `constellation debug`: one archive for a bug report. */
@@ -26,13 +28,22 @@ export function debugCommand(io: CliIo): Command {
     'debug',
     'Pack what a bug report needs, from all nodes that answer. That is their configuration, status, metrics and log, and the ' +
       'names and sizes of the keys, without values, cluster keys and tokens.',
-    ['constellation debug', 'constellation debug --interval 5s --output report.tar.gz'],
+    [
+      'constellation debug',
+      'constellation debug --interval 5s --output report.tar.gz',
+      'constellation debug --profile 10s',
+    ],
   )
     .option('-o, --output <file>', 'file to write (default: constellation-debug-TIME.tar.gz)', nonEmpty)
     .addOption(
       new Option('--interval <duration>', 'time between the two readings of the metrics')
         .argParser(duration('0s', '1h'))
         .default(30_000, '30s'),
+    )
+    .option(
+      '--profile <duration>',
+      'add a CPU profile of the agent that is asked, up to 1m',
+      duration('100ms', '1m'),
     )
     .action((options: DebugOptions) => untilSignal(({ signal }) => pack(io, options, signal)))
 }
@@ -50,7 +61,7 @@ async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Prom
   if (await exists(file).catch(refuse)) refuse({ message: 'it exists' })
   const archive = new DebugArchive()
   const collector = new DebugCollector({ api: await connect(options, io), archive, io, signal })
-  await collector.collect(options.interval)
+  await collector.collect(options.interval, options.profile)
   const contents = paragraphs([
     archive.contents(),
     collector.missing.map((line) => `missing from ${line}`),

@@ -9,6 +9,9 @@ import type { DebugArchive } from './archive.ts'
 /** How long a node has for each round of questions. */
 const NODE_MS = 5000
 const NODES_AT_ONCE = 8
+const PROFILE_FILE = 'agent.cpuprofile'
+/** An agent that is worth a profile may be slow to answer. */
+const PROFILE_GRACE_MS = 30_000
 
 /** Names of files, by the part of the report that they hold. */
 type Files = Readonly<Record<string, string>>
@@ -49,18 +52,45 @@ export class DebugCollector {
 
   /**
    * @param intervalMs between the two readings of the metrics
+   * @param profileMs if given, the agent that is asked records a CPU profile of this length between the readings
    * @throws CliError if the agent does not answer at first, or denies access
    */
-  async collect(intervalMs: number): Promise<void> {
+  async collect(intervalMs: number, profileMs?: number): Promise<void> {
     const { api, io, signal } = this.#with
     const get = (path: string): Promise<unknown> => api.expectJson(path, { signal, timeoutMs: NODE_MS })
     const own = String(record(await get('/api/v1/status')).node)
-    const answering = await this.#round(this.#targets(records(await get('/api/v1/nodes'))), FILES)
+    const targets = this.#targets(records(await get('/api/v1/nodes')))
+    const answering = await this.#round(targets, FILES)
     await this.#round([{ id: own, name: own, folder: '' }], { keys: 'keys.tsv' })
-    if (answering.length === 0) return
-    io.note(`reading the metrics again in ${intervalMs / 1000} s; Ctrl-C writes what is there`)
-    await pause(intervalMs, signal)
+    const profiling = profileMs === undefined ? undefined : this.#profile(own, targets, profileMs)
+    if (answering.length === 0) return profiling
+    io.note(
+      `reading the metrics again in ${Math.max(intervalMs, profileMs ?? 0) / 1000} s; Ctrl-C writes what is there`,
+    )
+    await Promise.all([pause(intervalMs, signal), profiling])
     await this.#round(answering, { metrics: 'metrics-2.txt' })
+  }
+
+  async #profile(own: string, targets: readonly Target[], durationMs: number): Promise<void> {
+    const { api, archive, io, signal } = this.#with
+    io.note(`recording a CPU profile of ${own} for ${durationMs / 1000} s`)
+    try {
+      const response = await api.send(`/api/v1/debug/profile?duration=${durationMs}ms`, {
+        method: 'PUT',
+        signal,
+        timeoutMs: Math.ceil(durationMs) + PROFILE_GRACE_MS,
+      })
+      if (response.status === 404) throw new CliError('CLI_FAILED', 'it runs an older release')
+      if (response.status !== 200) throw api.refusal(response)
+      // Through ssh, another host may have taken over since the first request.
+      const { node, pauseMs, profile } = record(api.parse(response.body))
+      const folder = targets.find(({ name }) => name === node)?.folder ?? ''
+      archive.add(folder + PROFILE_FILE, JSON.stringify(record(profile)))
+      io.note(`starting the profile paused ${node} for ${pauseMs} ms`)
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      this.missing.push(`${own}: ${PROFILE_FILE}: ${signal.aborted ? 'stopped' : error.message}`)
+    }
   }
 
   #targets(rows: readonly AnswerFields[]): readonly Target[] {

@@ -8,6 +8,7 @@ import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 import { DEBUG_PARTS } from './debug-parts.ts'
+import { addProfileRoute } from './debug-profile.ts'
 import { nodeId } from './node-names.ts'
 
 const PartSchema = Type.Object({
@@ -18,6 +19,7 @@ const PartSchema = Type.Object({
 
 /** The parts of a bug report. The node that is asked fetches them over the mesh, because the others may listen on loopback only. */
 export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
+  addProfileRoute(routes, context)
   const names = [...DEBUG_PARTS.keys()].join(', ')
   for (const [part, make] of DEBUG_PARTS) {
     context.reports.offer(`debug/${part}`, (page) => make(context, typeof page === 'number' ? page : null))

@@ -29,6 +29,7 @@ const PROVIDER_MODULES_MAX = 248
 const WORKERS = [
   'agent/core-commands.ts',
   'agent/features/queries/queries.ts',
+  'agent/telemetry/cpu-profile.ts',
   'agent/ui/bundle.ts',
   'consensus/etcd/etcd-node.ts',
   'providers/certificates/import/plan.ts',

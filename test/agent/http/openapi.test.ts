@@ -280,6 +280,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/engine',
     'PUT /api/v1/engine',
     'GET /api/v1/nodes/*/debug/*',
+    'PUT /api/v1/debug/profile',
     'GET /api/v1/reboot',
     'PUT /api/v1/reboot',
     'GET /api/v1/what-if',

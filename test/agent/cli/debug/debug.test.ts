@@ -64,6 +64,10 @@ t.test('a report of two nodes', { timeout: 90_000 }, async (t) => {
     runInProcess(['debug', ...args], { env: { ...n1.env, CONSTELLATION_HTTP_TOKEN: token } })
   const file = join(folder, 'all.tar.gz')
   t.equal((await fetch(`http://${n1.address}/api/v1/nodes/n2/debug/log?token=PLANTED-token`)).status, 403)
+  t.equal(
+    (await fetch(`http://${n1.address}/api/v1/debug/profile?duration=1s`, { method: 'PUT' })).status,
+    403,
+  )
   const { code, out } = await debug('--interval', '0s', '-o', file)
   t.equal(code, 0)
   t.notMatch(out, 'missing')
@@ -89,8 +93,15 @@ t.test('a report of two nodes', { timeout: 90_000 }, async (t) => {
   t.match(await n1.run('debug', '-o', join(folder, 'no/such')), { code: 1, err: 'cannot write' })
 
   await n2.stop()
+  // Other test files share this process and its heap.
+  const usage = { ...process.memoryUsage(), heapUsed: 0 }
+  t.capture(process, 'memoryUsage', () => usage)
   const rest = join(folder, 'rest.tar.gz')
-  t.match(await debug('--interval', '0s', '-o', rest), { code: 0, out: /^missing from n2: /m })
+  t.match(await debug('--interval', '0s', '--profile', '100ms', '-o', rest), {
+    code: 0,
+    out: /^missing from n2: /m,
+  })
+  t.match(JSON.parse(read(rest, 'n1/agent.cpuprofile')), { nodes: Array, samples: Array })
   t.match(read(rest, 'keys.tsv'), 'app/password', 'without a quorum too')
 })
 

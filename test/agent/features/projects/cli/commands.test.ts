@@ -329,6 +329,15 @@ t.test('a secret arrives byte for byte, and is neither taken from arguments nor 
   }
 })
 
+t.test('--generate sends an older agent nothing that would replace a secret', async (t) => {
+  const older = { ...SECRETS, 'POST secrets/pw': [new Reply(405, '')] }
+  t.match(await run('secrets set pw --generate', older), {
+    code: 1,
+    err: /too old for --generate/,
+    writes: [{ line: /^POST/ }],
+  })
+})
+
 t.test('a typed secret is not echoed, and must be typed twice', async (t) => {
   const typed = await typing('secrets set pw', SECRETS, 'oops\x15pä🔑x\x7f\rpä🔑\r')
   t.same([typed.code, String(typed.writes[0]?.body), typed.modes], [0, 'pä🔑', [true, false]])
