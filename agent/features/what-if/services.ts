@@ -53,7 +53,7 @@ function runOnce(claimants: ReadonlySet<string>, loss: Loss): Judgement {
   return {
     outcome: 'down',
     text: 'it runs once in the cluster, and no other host stands by',
-    remedy: 'create its container on another host, with `docker compose create`',
+    remedy: 'create its container on another host, with `docker compose up --no-start`',
   }
 }
 

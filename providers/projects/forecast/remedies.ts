@@ -17,7 +17,7 @@ const ADD_HOST: Remedy = {
   text: 'add a host that can run it, and run `sudo constellation setup --projects` there',
   command: 'sudo constellation invite',
 }
-const ADD_VOTER: Remedy = {
+export const ADD_VOTER: Remedy = {
   text: 'add agents, even without Docker, until a majority of at least three voters remains',
   command: 'sudo constellation invite',
 }

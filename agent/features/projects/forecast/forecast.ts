@@ -1,5 +1,6 @@
 import type { GroupForecast, Outcome } from '../../../../providers/projects/forecast/answers.ts'
 import { Forecaster } from '../../../../providers/projects/forecast/forecast.ts'
+import { ADD_VOTER } from '../../../../providers/projects/forecast/remedies.ts'
 import { addressOf } from '../../../../providers/projects/groups/records.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
@@ -18,12 +19,16 @@ const OUTCOMES: Readonly<Record<Outcome, Consequence['outcome']>> = {
   stopped: 'already-down',
 }
 
-/** Judges the projects, by running the scheduler on the cluster without the lost hosts. */
+/**
+ * Judges the projects, by running the scheduler on the cluster without the lost hosts.
+ * @throws Error until this node has caught up after its start, or has given up waiting for a leader
+ */
 export async function projectForecast(
-  { views }: Pick<Host, 'views'>,
+  { views, readiness }: Pick<Host, 'views' | 'readiness'>,
   context: ProjectsContext,
   signal: AbortSignal,
 ): Promise<Forecast> {
+  if (!readiness.complete) throw new Error('this node has just started, and may not know all projects yet')
   const cluster = context.clusterOf()
   const forecaster = new Forecaster(cluster, await forecastFactsOf(context, views, cluster, signal))
   const unreadable = [...context.store.projects.unreadable.keys()].map(
@@ -41,8 +46,8 @@ export async function projectForecast(
     )
     const affected = groups.flatMap((group): Consequence | [] => {
       if (group.outcome === 'unaffected' && unprotected.has(group.name))
-        return { ...consequenceOf(group), outcome: 'reduced' }
-      return isAffected(group) ? consequenceOf(group) : []
+        return { ...consequenceOf(group, loss.hasQuorum), outcome: 'reduced' }
+      return isAffected(group) ? consequenceOf(group, loss.hasQuorum) : []
     })
     return [...affected, ...unreadable]
   }
@@ -52,21 +57,14 @@ function isAffected({ outcome, data, doubt }: GroupForecast): boolean {
   return (outcome !== 'unaffected' && outcome !== 'stopped') || data !== null || doubt !== null
 }
 
-function consequenceOf({
-  name,
-  outcome,
-  before,
-  after,
-  text,
-  data,
-  remedies,
-  doubt,
-}: GroupForecast): Consequence {
+function consequenceOf(group: GroupForecast, hasQuorum: boolean): Consequence {
+  const { name, outcome, before, after, text, data, remedies, doubt } = group
   const to = after.filter((host) => !before.includes(host))
   const notes = [data?.text ?? [], doubt ?? []].flat()
-  const steps = remedies.map((each) =>
-    each.command === null ? each.text : `${each.text}: \`${each.command}\``,
-  )
+  // A lost quorum has its own remedy, which need not be repeated for each project.
+  const steps = remedies
+    .filter((each) => hasQuorum || each !== ADD_VOTER)
+    .map((each) => (each.command === null ? each.text : `${each.text}: \`${each.command}\``))
   return {
     kind: 'project',
     name,

@@ -11,14 +11,15 @@ import { Prose, State } from './text.tsx'
 
 /** Each read makes the agent ask all hosts. */
 const REST_MS = 15_000
-const TONES = {
-  down: 'bad',
-  unknown: 'warn',
-  'already-down': 'off',
-  reduced: 'warn',
-  moves: 'good',
-  holds: 'good',
-  'not-set-up': 'off',
+/** A red "down" on the page of a healthy host would look like an outage. */
+const LABELS = {
+  down: { tone: 'bad', word: 'would stop' },
+  unknown: { tone: 'warn', word: 'unknown' },
+  'already-down': { tone: 'off', word: 'already down' },
+  reduced: { tone: 'warn', word: 'reduced' },
+  moves: { tone: 'good', word: 'would move' },
+  holds: { tone: 'good', word: 'holds' },
+  'not-set-up': { tone: 'off', word: 'not set up' },
 } as const
 
 /** What would stop or move if a living host failed. */
@@ -64,7 +65,7 @@ function row(consequence: Consequence): VNode {
     <tr key={subject}>
       <th scope="row">{href === null ? subject : <a href={href}>{subject}</a>}</th>
       <td>
-        <State of={{ tone: TONES[outcome], word: outcome.replace('-', ' ') }} />
+        <State of={LABELS[outcome]} />
       </td>
       <td>
         <Prose text={text} />

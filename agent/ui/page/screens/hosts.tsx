@@ -86,13 +86,13 @@ export function HostScreen({
           <Outputs checks={host.checks} />
         </Section>
       )}
-      {host.status === 'alive' && <WhatIf node={name} />}
       <Section title="Facts">
         <Facts facts={factsOf(host, cluster.hosts)} />
       </Section>
       <Section title="Services" note={tally(services)}>
         <ServiceTable rows={services} first={20} empty="It runs no service." />
       </Section>
+      {host.status === 'alive' && <WhatIf node={name} />}
       <IdleContainers hosts={[host]} />
       <WhatMoved node={name} />
     </>

@@ -89,11 +89,11 @@ t.test('the pages of running projects', { timeout: 590_000 }, async (t) => {
     await visitor.go('hosts/n1')
     await shows(
       t,
-      /If this host fails.*quorum\s+down.*Traefik\s+down.*project shop\s+down.*no backup remains.*--standby.*project notes\s+reduced/,
+      /If this host fails.*quorum\s+would stop.*Traefik\s+would stop.*project shop\s+would stop.*no backup remains.*--standby.*project notes\s+reduced/,
     )
     await inspect(t, 'what-if')
     await visitor.go('hosts/n2')
-    await shows(t, /project notes\s+down.*loses (about )?the last [^\n]* of writes.*Traefik\s+holds/)
+    await shows(t, /project notes\s+would stop.*loses (about )?the last [^\n]* of writes.*Traefik\s+holds/)
   })
 
   await t.test('a job runs on request, and each run has its own log', SLOW, async (t) => {
