@@ -1,6 +1,7 @@
 import { lasting } from '../../../runtime/words.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
+import { nodeOf } from '../schedule/cluster.ts'
 import { poolReportOf } from '../schedule/standby/choosing.ts'
 import { LAG_MS } from '../standby.ts'
 import type { DataLoss } from './answers.ts'
@@ -55,14 +56,17 @@ function newestCopyOf(
   lost: ReadonlySet<string>,
   present: Present,
 ): RemainingCopy {
+  // A host that is down already may be gone for good too.
+  const remains = (node: string): boolean =>
+    !lost.has(node) && nodeOf(present.cluster, node)?.isAlive === true
   const backups = present.facts
     .backupsOf(record, home)
-    .filter(({ node }) => node === null || !lost.has(node))
+    .filter(({ node }) => node === null || remains(node))
     .map(({ atMs }): RemainingCopy => {
       const ms = present.cluster.nowMs - atMs
       return { remains: 'backup', ms, lacks: `${writesText(ms)}, which no remaining backup has` }
     })
-  const standby = lost.has(record.standby?.node ?? '') ? [] : standbyCopyOf(record, present)
+  const standby = remains(record.standby?.node ?? '') ? standbyCopyOf(record, present) : []
   const [newest] = [...standby, ...backups].sort((a, b) => a.ms - b.ms)
   return newest ?? { remains: 'nothing', ms: Infinity, lacks: 'all its data there, since no backup remains' }
 }

@@ -126,7 +126,7 @@ function deployCommand(record: Project, flags: readonly string[], cluster: Clust
   const groups = groupsOf(projectOf(record), cluster.projects)
   const follows = groups[0]?.follows
   const files = follows
-    ? ['--from', follows.source, follows.path || '.', ...follows.files.flatMap((file) => ['-f', file])]
+    ? ['--from', follows.source, follows.path, ...follows.files.flatMap((file) => ['-f', file])]
     : ['FOLDER']
   const words = [...files, '--name', projectOf(record), ...flags]
   return `sudo constellation deploy ${words.map(shellQuote).join(' ')}`

@@ -105,7 +105,7 @@ t.test('local data are as old as the newest backup that is not on a lost host', 
   const { cluster } = running({}, content('a', { data: [VOLUME, { ...VOLUME, key: 'path:/srv' }] }))
   const backup = (node: string | null, seconds: number) => ({ node, atMs: cluster.nowMs - seconds * 1000 })
   const standby = { command: `${DEPLOY} --standby --standby-include /srv` }
-  t.match(forecastsOf(cluster, ['n1'], { backupsOf: () => [backup('n1', 5)] }), [
+  t.match(forecastsOf(cluster, ['n1'], { backupsOf: () => [backup('n1', 5), backup('forgotten', 5)] }), [
     {
       cause: 'local-data',
       data: { remains: 'nothing', seconds: null },
@@ -154,7 +154,7 @@ t.test('a standby takes over unless it is manual, lagging or lost', async (t) =>
   ])
 })
 
-t.test('at each moment of a rollout or a move, the forecast comes true and admits its doubt', async (t) => {
+t.test('during a rollout or a move, the forecast comes true and admits its doubt', async (t) => {
   const changes = [
     () => running(copies(2)).deploy(content('b')),
     () =>
