@@ -157,9 +157,11 @@ export class Lab {
 }
 
 /** Runs a shell command as the user `admin`, in the home folder. @throws Error with its output if it fails */
-export function asAdmin(host: Host, command: string): Promise<string> {
+export function asAdmin(host: Host, command: string, timeoutMs?: number): Promise<string> {
   return host.must(
     `cd /home/admin; HOME=$PWD setpriv --reuid admin --regid admin --init-groups sh -ec ${quoted(command)}`,
+    '',
+    timeoutMs,
   )
 }
 

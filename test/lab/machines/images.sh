@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes images on one host from the programs of this machine, with the paths, users, volumes and variables of the official ones.
-#   images.sh 'NAME...' WORD...    The names are those of the functions below. The words run a program on the host.
+#   images.sh 'NAME...' WORD...    The names are those of the functions below and in application-images.sh. The words run a program on the host.
 set -eu
 names=$1
 shift
@@ -52,6 +52,7 @@ if [ "$(id -u)" = 0 ]; then
   exec start-stop-daemon -S -c postgres:postgres -n none -a /entrypoint.sh -- "$@"
 fi
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
+  if [ -n "${POSTGRES_PASSWORD_FILE-}" ]; then POSTGRES_PASSWORD=$(cat "$POSTGRES_PASSWORD_FILE"); fi
   echo "${POSTGRES_PASSWORD:-unused}" >/tmp/password
   initdb --no-sync ${POSTGRES_INITDB_ARGS-} --auth trust -E UTF8 -U "${POSTGRES_USER:-postgres}" --pwfile /tmp/password
   echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-scram-sha-256}" >>"$PGDATA/pg_hba.conf"
@@ -126,7 +127,7 @@ miniflux() {
   begin
   from_debian_13 usr/bin/miniflux
   tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/bin:/bin LISTEN_ADDR=0.0.0.0:8080' -c 'EXPOSE 8080' -c 'USER 65534' \
-    -c 'CMD ["/usr/bin/miniflux"]' - miniflux/miniflux:latest
+    -c 'CMD ["/usr/bin/miniflux"]' - miniflux/miniflux:2.2.6
 }
 
 rabbitmq() {
@@ -141,4 +142,5 @@ rabbitmq() {
       -c 'VOLUME /var/lib/rabbitmq' -c 'EXPOSE 4369 5672 15672 25672' -c 'CMD ["rabbitmq-server"]' - rabbitmq:4-management
 }
 
+. "$(dirname "$0")/application-images.sh"
 for name in $names; do "$name" "$@"; done

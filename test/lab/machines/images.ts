@@ -1,19 +1,47 @@
+import { execFile } from 'node:child_process'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { runCommand } from '../../real/command.ts'
-import { debianRoot } from '../../real/hosts/debian-root.ts'
+import { CACHE, debianRoot, madeOnce } from '../../real/hosts/debian-root.ts'
 import type { Host } from '../../real/hosts/host.ts'
 
 /** The images that are made from packages of Debian 13, and those packages. They are downloaded when one is first needed. */
 const FROM_DEBIAN_13 = { miniflux: 'miniflux', rabbitmq: 'rabbitmq-server' }
+/** The images that are made from their makers' packages on npm and PyPI. The folder to install into follows `install`. */
+const FROM_MAKERS = [
+  {
+    name: 'node_red',
+    release: 'node-red@5.0.7',
+    install: 'npm install --ignore-scripts --omit=optional --no-audit --prefix',
+  },
+  { name: 'radicale', release: 'radicale==3.9.4', install: 'pip install --target' },
+] as const
 
 /** Makes images of real applications on a host; `images.sh` has their names. @throws Error with the output of the script */
 export async function makeImages(host: Host, ...names: readonly string[]): Promise<void> {
   const script = [join(import.meta.dirname, 'images.sh'), names.join(' '), ...host.enter()]
   const isNewer = names.some((name) => name in FROM_DEBIAN_13)
   const DEBIAN_13 = isNewer ? await debianRoot(Object.values(FROM_DEBIAN_13), 'trixie') : ''
-  const { code, err } = await runCommand('sh', script, {
-    env: { DEBIAN_13 },
-    timeoutMs: 300_000,
-  })
+  const env: Record<string, string> = { DEBIAN_13, NODE: process.execPath }
+  for (const { name, release, install } of FROM_MAKERS)
+    if (names.includes(name)) env[name.toUpperCase()] = await installed(release, install)
+  const { code, err } = await runCommand('sh', script, { env, timeoutMs: 300_000 })
   if (code !== 0) throw new Error(`the images could not be made on ${host.name}: ${err}`)
+}
+
+/** Returns the folder of a package, which is downloaded once and kept. @throws Error with the output of the installer */
+function installed(release: string, install: string): Promise<string> {
+  const folder = join(CACHE, release.replace(/[@=]+/, '-'))
+  return madeOnce(folder, async () => {
+    const partial = `${folder}.partial`
+    rmSync(partial, { recursive: true, force: true })
+    // The installer inherits the user's variables, which tell it where its registry and its proxy are.
+    const [program = '', ...words] = install.split(' ')
+    await promisify(execFile)(program, [...words, partial, release], {
+      timeout: 300_000,
+      killSignal: 'SIGKILL',
+    })
+    renameSync(partial, folder)
+  })
 }

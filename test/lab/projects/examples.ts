@@ -10,6 +10,8 @@ import { eventually, type Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
 
 const EXAMPLES_FOLDER = join(import.meta.dirname, '../../../examples')
+/** A deploy with a standby, or a first backup, also copies the images. */
+export const COMMAND_MS = 300_000
 
 export const EXAMPLES: readonly Scene<ProjectSite>[] = [
   {
@@ -109,17 +111,26 @@ export async function copyExamples(host: Host): Promise<void> {
   if (code !== 0) throw new Error(err)
 }
 
-/** Types the commands that the Compose file of an example names. @throws Error with the output of one that fails */
-export async function typeExample(
-  { lab }: ProjectSite,
-  example: string,
-  edit = (command: string) => command,
-): Promise<void> {
+/** The commands that the Compose file of an example names: those that deploy it, and those that back it up. @throws Error if there is none */
+export function commandsOf(example: string): { deploy: string[]; backup: string[] } {
   const commands = readFileSync(join(EXAMPLES_FOLDER, example, 'compose.yaml'), 'utf8').match(
     /(?<=^# +\$ ).+/gm,
   )
   if (commands === null) throw new Error(`${example} names no command`)
-  for (const command of commands) await asAdmin(lab.hosts[0], edit(command))
+  const backup = commands.filter((command) => command.includes(' projects backup '))
+  return { deploy: commands.filter((command) => !backup.includes(command)), backup }
+}
+
+/** Types the commands that deploy an example, and returns what each has printed. @throws Error with the output of one that fails */
+export async function typeExample(
+  { lab }: ProjectSite,
+  example: string,
+  edit = (command: string) => command,
+): Promise<string[]> {
+  const printed: string[] = []
+  for (const command of commandsOf(example).deploy)
+    printed.push(await asAdmin(lab.hosts[0], edit(command), COMMAND_MS))
+  return printed
 }
 
 /** The hosts that run containers of a project. @throws Error unless they are so many */

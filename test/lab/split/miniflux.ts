@@ -94,13 +94,14 @@ export class MinifluxVisitor extends Visitor {
  */
 export async function commitThroughKill(from: Host, dbHost: Host): Promise<number> {
   const title = randomUUID()
-  const { id } = await containerOf([from], WEB)
+  const copy = await containerOf([from], WEB)
+  const password = await inside(copy, 'cat /run/secrets/miniflux_db_password')
   const script = `{ echo "BEGIN; INSERT INTO categories (user_id, title) SELECT id, '${title}' FROM users;"
     until [ -e /tmp/commit ]; do sleep 0.1; done; echo 'COMMIT;'; } |
-    psql -v ON_ERROR_STOP=1 postgres://miniflux:example-only@db/miniflux`
+    psql -v ON_ERROR_STOP=1 postgres://miniflux:${password}@db/miniflux`
   await makeImages(from, 'postgres')
   await from.must(
-    `docker run -d --name psql --network container:${id} postgres:15-alpine sh -c ${quoted(script)}`,
+    `docker run -d --name psql --network container:${copy.id} postgres:15-alpine sh -c ${quoted(script)}`,
   )
   try {
     const open = `SELECT count(*) FROM pg_stat_activity WHERE state = 'idle in transaction' AND query LIKE '%${title}%'`

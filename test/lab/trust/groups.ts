@@ -1,5 +1,6 @@
 import type { Group } from '../projects/groups.ts'
 import { ADMISSION } from './admission.ts'
+import { APPS } from './apps/scenes.ts'
 import { CANARY } from './canary.ts'
 import { WHAT_IF } from './what-if.ts'
 import { WORKFLOWS } from './workflows.ts'
@@ -12,4 +13,9 @@ export const TRUST_GROUPS: readonly Group[] = [
   { name: 'trust-admission', what: 'cosign and Trivy judge images', scenes: ADMISSION },
   { name: 'trust-canary', what: 'failing, slow, unvisited and good canaries with steps', scenes: CANARY },
   { name: 'trust-workflows', what: 'the CI workflows and a CPU profile, through ssh', scenes: WORKFLOWS },
+  {
+    name: 'trust-apps',
+    what: 'the applications of examples/, through a power cut and a restore',
+    scenes: APPS,
+  },
 ]
