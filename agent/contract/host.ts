@@ -85,9 +85,9 @@ export interface Host<Options = unknown> {
   /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
   run(name: string, part: Part, schedule?: Schedule): void
   readonly routes: Routes
-  readonly findings: Pick<Findings, 'add' | 'excuse' | 'subscribe'>
   /** What `constellation what-if` asks about the loss of hosts. Each feature sets the kinds that it knows. */
   readonly forecasts: Map<Consequence['kind'], ForecastSource>
+  readonly findings: Pick<Findings, 'add' | 'examine' | 'excuse' | 'subscribe'>
   readonly leases: ClusterLeases
   /** Adds a field to /api/v1/status. */
   readonly status: { add(field: StatusField): void }

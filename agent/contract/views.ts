@@ -101,6 +101,10 @@ interface ProjectViews {
   projectSecrets?: SecretsOf
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
   leavingProjects?: (node: string) => readonly string[]
+  /** Where each project, or each group of a split project, serves. */
+  hostsOfProjects?: () => readonly ProjectHosts[]
+  /** All rollouts and moves, and the running jobs and backups that a drain of the node would cut short, as sentences. */
+  projectWork?: (node: string) => readonly string[]
   /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */
   projectsUsing?: (source: string) => string[]
   /**
@@ -117,6 +121,17 @@ interface ProjectViews {
   sealedHistory?: () => ReadonlySet<string>
   /** Calls `listener` when `clusterSecret` may answer something else. Returns the function that ends this. */
   onClusterSecrets?: (listener: () => void) => () => void
+}
+
+/** Where a project, or a group of a split project, serves. */
+export interface ProjectHosts {
+  /** `PROJECT/SERVICE` for a group. */
+  readonly name: string
+  readonly project: string
+  readonly hosts: readonly string[]
+  /** Another host would take the copy of a drained one. */
+  readonly canMove: boolean
+  readonly failsBack: boolean
 }
 
 /** Set by `features/sources`. */

@@ -10,17 +10,18 @@ export interface EntryPorts {
 export const DEFAULT_ENTRY_PORTS: EntryPorts = { http: 80, https: 443 }
 
 /**
- * Returns the options that send an `httpRequest` for a URL to the Traefik of this host, whatever DNS says. The certificate is not
+ * Returns the options that send an `httpRequest` for a URL to the Traefik of this host or of `address`, whatever DNS says. The certificate is not
  * verified, because that of a new name may still be on order, so the request must carry nothing secret.
  */
 export function viaLocalTraefik(
   url: string,
   ports: EntryPorts = DEFAULT_ENTRY_PORTS,
+  address = '127.0.0.1',
 ): { headers: { host: string }; connection: { createConnection: () => Socket } } {
   const { protocol, hostname, host } = new URL(url)
   const tls = { rejectUnauthorized: false, ...(/[a-z]/.test(hostname) && { servername: hostname }) }
   const createConnection = () =>
-    protocol === 'https:' ? connectTls(ports.https, '127.0.0.1', tls) : connect(ports.http, '127.0.0.1')
+    protocol === 'https:' ? connectTls(ports.https, address, tls) : connect(ports.http, address)
   return { headers: { host }, connection: { createConnection } }
 }
 

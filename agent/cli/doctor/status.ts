@@ -51,10 +51,19 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
     ),
   ])
   io.exitCode = exitCodeOf(findings)
-  const { cluster, leader } = self
+  const { cluster, leader, drill } = self
   const status = verdict(findings)
   if (options.json === true)
-    return io.writeJson({ status, cluster, node, leader, hosts: hosts.map(hostOf), services, findings })
+    return io.writeJson({
+      status,
+      cluster,
+      node,
+      leader,
+      drill,
+      hosts: hosts.map(hostOf),
+      services,
+      findings,
+    })
   // Without a majority no lease is renewed, and the agent knows only who held it last.
   const isLed = leader !== null && !findings.some(({ code }) => code === 'no-quorum')
   const present = hosts.filter((host) => host.status !== 'left' || host.role !== 'none')
@@ -65,12 +74,17 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
         `hosts     ${present.filter(isAlive).length} of ${present.length} alive`,
         `leader    ${cell(leader ?? 'none')}`,
         `services  ${services === null ? 'not known' : servicesLine(services)}`,
+        ...(drill === undefined ? [] : [drillLine(record(drill))]),
       ],
       hostLines(isLed ? present : present.map((host) => ({ ...host, leases: 'unknown' }))),
       findingLines(findings),
       [`status: ${status}`],
     ]),
   )
+}
+
+function drillLine({ node, since, seconds }: AnswerFields): string {
+  return `drill     of ${cell(node)} for ${cell(seconds)} s, begun at ${cell(since)}; \`constellation uncordon ${cell(node)}\` ends it early`
 }
 
 function findingLines(findings: readonly Finding[]): readonly string[] {

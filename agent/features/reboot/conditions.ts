@@ -1,7 +1,7 @@
 import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { CheckRunner } from '../../../discovery/health/runner.ts'
-import type { Membership } from '../../../discovery/membership/types.ts'
+import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import type { FeatureViews } from '../../contract/views.ts'
 import { obstacles, VOTERS_MIN } from './obstacles.ts'
@@ -29,18 +29,21 @@ export class RebootConditions {
   }
 
   /**
-   * Why the cluster cannot do without this node.
+   * Why the cluster cannot do without a node, by default this one.
    * @param absent ids of the nodes that have not finished their reboot
    * @param ignored names of the nodes that need not be well
    * @throws ConsensusError without a leader
    */
-  async toLeave(absent: readonly string[], ignored: readonly string[]): Promise<readonly string[]> {
+  async toLeave(
+    absent: readonly string[],
+    ignored: readonly string[],
+    self: Member = this.#with.membership.local(),
+  ): Promise<readonly string[]> {
     const { client, membership, peerNames, catalog, readiness } = this.#with
     const report = await client.report()
     const { draining, etcd } = client.status()
     // On etcd no majority of the agents is needed.
     const servers = report.servers.map((server) => ({ ...server, voter: server.voter && etcd === undefined }))
-    const self = membership.local()
     const members = membership.members()
     const forgotten = servers
       .filter(({ id }) => !members.some((member) => member.id === id))
@@ -51,11 +54,10 @@ export class RebootConditions {
     return [...readiness.reasons(), ...obstacles({ self, others, servers, absent, draining, catalog })]
   }
 
-  /** What this node still holds for the cluster. It may keep the lead if nobody can take it. */
-  toBeDrained(): readonly string[] {
-    const { client, membership, leases, views } = this.#with
-    const { name } = membership.local()
-    const { role, peers } = client.status()
+  /** What a node, by default this one, still holds for the cluster. It may keep the lead if nobody can take it. */
+  toBeDrained({ id, name }: Member = this.#with.membership.local()): readonly string[] {
+    const { client, leases, views } = this.#with
+    const { leader: leaderId, peers } = client.status()
     // A project that has no other host keeps its lease.
     const held = leases
       .list()
@@ -64,7 +66,7 @@ export class RebootConditions {
     return [
       ...held.map((lease) => `${name} holds ${lease.name}`),
       ...(views?.leavingProjects?.(name) ?? []).map((project) => `${name} still runs the project ${project}`),
-      ...(role === 'leader' && hasSuccessor ? [`${name} leads`] : []),
+      ...(leaderId === id && hasSuccessor ? [`${name} leads`] : []),
     ]
   }
 

@@ -1,13 +1,15 @@
 import type { Feature } from '../../contract/feature.ts'
 import { REBOOT_CODES } from './codes.ts'
 import { rebootCommand } from './command.ts'
+import { drillCommand } from './drill/command.ts'
 
-/** The reboot lock, which lets one host at a time go out of service. */
+/** The reboot lock, which lets one host at a time go out of service, for a reboot or a drill. */
 export const REBOOT: Feature = {
   name: 'reboot',
   codes: REBOOT_CODES,
   commands: [
     { group: 'Nodes', summary: 'Reboot this host, one host of the cluster at a time', build: rebootCommand },
+    { group: 'Nodes', summary: 'Take a host out for a while, and probe every route', build: drillCommand },
   ],
   load: () => import('./part.ts'),
 }

@@ -16,7 +16,7 @@ import {
 import type { Member } from '../../../discovery/membership/types.ts'
 import type { ServiceCount } from './own-services.ts'
 
-const LOCK_KEY = `${REBOOT_PREFIX}turn`
+export const LOCK_KEY = `${REBOOT_PREFIX}turn`
 const ABSENCE_PREFIX = `${REBOOT_PREFIX}node/`
 /** The flags of a cordon that a reboot has set. An operator who cordons or drains the node overwrites them. */
 const BY_REBOOT = 1n

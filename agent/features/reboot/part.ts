@@ -5,6 +5,7 @@ import { explained } from '../../findings/finding.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
 import { finding } from './codes.ts'
 import { RebootConditions } from './conditions.ts'
+import { setUpDrills } from './drill/part.ts'
 import { RebootLock } from './reboot-lock.ts'
 import { addRebootRoutes } from './routes.ts'
 
@@ -36,4 +37,5 @@ export function setUp(host: Host): void {
     },
   })
   host.run('the reboot lock', lock)
+  setUpDrills(host, conditions)
 }

@@ -27,6 +27,7 @@ const COMMANDS = [
   ['engine', 'migrate'],
   ['reboot'],
   ['what-if'],
+  ['drill'],
   ['notify'],
   ['notify', 'test'],
   ['notify', 'queue'],

@@ -214,6 +214,8 @@ function featuresOver(
   addOverrideRoute(routes, new CheckOverride(systemClock.now))
   addPollersRoute(routes, { ask: async () => ({ pollers: [], missing: [] }) })
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
+  const noDrill = () => Promise.reject(notFound('no such host or drill'))
+  addDrillRoutes(routes, () => ({ plan: noDrill, begin: noDrill, follow: noDrill }))
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
   addWhatIfRoute(routes, async () => ({ mayBeStale: false, alreadyDown: [], scenarios: [] }))
   addRolesRoutes(routes, {

@@ -20,6 +20,7 @@ const changesModule = onFirstUse<typeof import('../../../../providers/projects/s
   import.meta,
   '../../../../providers/projects/schedule/changes.ts',
 )
+const drillModule = onFirstUse<typeof import('../drill/view.ts')>(import.meta, '../drill/view.ts')
 const placingModule = onFirstUse<typeof import('../../../../providers/projects/schedule/placing.ts')>(
   import.meta,
   '../../../../providers/projects/schedule/placing.ts',
@@ -54,6 +55,8 @@ export function setUpScheduling(
   host.run('the view of projects', view)
   offerCpu(host, store)
   announceChanges(host, store)
+  host.views.hostsOfProjects = () => drillModule().hostsOfProjects(view.now())
+  host.views.projectWork = (node) => drillModule().workUnderWay(node, view.now(), store)
   host.views.leavingProjects = (node) => {
     if (store.projects.values.size === 0) return []
     const cluster = view.now()

@@ -1,0 +1,55 @@
+import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import { addressOf, projectOf } from '../../../../providers/projects/groups/records.ts'
+import { type JobHistory, runningIn } from '../../../../providers/projects/jobs/history.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { type Cluster, serves } from '../../../../providers/projects/schedule/cluster.ts'
+import { candidates } from '../../../../providers/projects/schedule/eligibility.ts'
+import type { JobState } from '../../../../providers/schedules/job.ts'
+import type { ProjectHosts } from '../../../contract/views.ts'
+
+interface RunningWork {
+  readonly runs: { readonly values: ReadonlyMap<string, JobHistory> }
+  readonly jobs: { readonly values: ReadonlyMap<string, JobState> }
+}
+
+/** Tells a drill where each project, or each group of a split project, serves. */
+export function hostsOfProjects(cluster: Cluster): readonly ProjectHosts[] {
+  return cluster.projects.map((record) => ({
+    name: addressOf(record),
+    project: projectOf(record),
+    hosts: hostsOf(record, cluster),
+    canMove: canMove(record, cluster),
+    failsBack: record.placement.failsBack && modeOf(record).isRelocatable,
+  }))
+}
+
+/** Lists all rollouts and moves, and the running jobs and backups that a drain of `node` would cut short, as sentences. */
+export function workUnderWay(node: string, cluster: Cluster, { runs, jobs }: RunningWork): readonly string[] {
+  const sentences = cluster.projects.flatMap((record) => {
+    const project = projectOf(record)
+    if (record.rollout !== null) return `"${project}" is rolling out version ${record.rollout.to}`
+    if (record.move !== null || record.assignments.some(({ role }) => role === 'leaving'))
+      return `"${project}" is moving`
+    if (!hostsOf(record, cluster).includes(node) || !canMove(record, cluster)) return []
+    // Work on other hosts counts too, because it may use the database that would move.
+    const running = [...runs.values].filter(
+      ([key, history]) => key.startsWith(`${project}/`) && runningIn(history),
+    )
+    return [
+      ...running.map(([key]) => `the job "${key}" is running`),
+      ...(jobs.values.get(backupJobOf(project))?.running ? [`a backup of "${project}" is running`] : []),
+    ]
+  })
+  return [...new Set(sentences)]
+}
+
+function hostsOf(record: Project, cluster: Cluster): readonly string[] {
+  return record.assignments.flatMap((each) => (serves(record, each, cluster) ? each.node : [])).sort()
+}
+
+function canMove(record: Project, cluster: Cluster): boolean {
+  if (isPooled(record)) return record.standby.node !== null
+  return modeOf(record).isRelocatable && candidates(record, cluster).length > 0
+}

@@ -1,0 +1,94 @@
+import type { Member } from '../../../../discovery/membership/types.ts'
+import { counted, listed } from '../../../../runtime/words.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectHosts } from '../../../contract/views.ts'
+import type { RebootConditions } from '../conditions.ts'
+import { LockKeys } from '../lock-keys.ts'
+import { onlyCopies } from '../own-services.ts'
+import type { Dependent, RouteReport } from './answers.ts'
+import type { Probe } from './probes.ts'
+import { projectIn } from './targets.ts'
+
+/** The host that a drill takes out, as the agent that runs the drill sees it. */
+export class DrilledHost {
+  readonly member: Member
+  readonly #host: Host
+  readonly #conditions: RebootConditions
+
+  constructor(member: Member, host: Host, conditions: RebootConditions) {
+    this.member = member
+    this.#host = host
+    this.#conditions = conditions
+  }
+
+  /** Says why it must not be taken out now. @throws ConsensusError without a leader */
+  async obstacles({ holdsLock }: { readonly holdsLock: boolean }): Promise<readonly string[]> {
+    const { client, findings, views } = this.#host
+    const { name, status } = this.member
+    const keys = new LockKeys((await client.read('consistent')).view, this.member)
+    if (keys.holder !== null && !holdsLock) return [`${keys.holder.name} holds the reboot lock`]
+    if (status !== 'alive') return [`${name} is away`]
+    if (keys.isCordoned) return [`${name} is cordoned; \`constellation uncordon ${name}\` ends that`]
+    // The texts of findings may need rights that a drill does not.
+    const codes = (await findings.examine({ probe: false })).findings.map(({ code }) => code)
+    return [
+      ...(codes.length > 0
+        ? [
+            `\`constellation status\` shows ${counted(codes.length, 'finding')}: ${listed([...new Set(codes)])}`,
+          ]
+        : []),
+      ...(await this.#conditions.toLeave(keys.absent, [], this.member)),
+      ...(views.projectWork?.(name) ?? []),
+    ]
+  }
+
+  /** Says what it has yet to hand over. */
+  toBeDrained(): readonly string[] {
+    return this.#conditions.toBeDrained(this.member)
+  }
+
+  /** The projects and groups that serve on it. */
+  projects(): readonly ProjectHosts[] {
+    return this.#host.views.hostsOfProjects?.().filter(({ hosts }) => hosts.includes(this.member.name)) ?? []
+  }
+
+  /** The names of the services that no other host serves. */
+  onlyCopies(): readonly string[] {
+    return onlyCopies(this.#host.catalog.store, this.member.name)
+  }
+
+  /** What no other host serves. A project stands for its services. */
+  dependents(): readonly Dependent[] {
+    const groups = this.#onlyGroups()
+    const isOfGroup = (name: string): boolean =>
+      this.#host.catalog.store
+        .instances(name)
+        .some(({ service }) => groups.some(({ project }) => project === projectIn(service.labels)))
+    return [
+      ...groups.map(({ name }): Dependent => ({ kind: 'project', name })),
+      ...this.onlyCopies()
+        .filter((name) => !isOfGroup(name))
+        .map((name): Dependent => ({ kind: 'service', name })),
+    ]
+  }
+
+  /** Judges the routes. Call it while the host is out. */
+  resultsOf(probes: readonly Probe[]): ReadonlyMap<Probe, RouteReport['result']> {
+    const ownServices = new Set(this.onlyCopies())
+    const ownProjects = new Set(this.#onlyGroups().map(({ project }) => project))
+    const isServed = (name: string): boolean =>
+      this.#host.catalog.store.instances(name).some(({ status }) => status !== 'critical')
+    const resultOf = ({ target: { services, projects }, tally }: Probe): RouteReport['result'] => {
+      // Traefik answers with a login or a redirect even if nothing is left behind it.
+      if (tally.isDown || (services.length > 0 && !services.some(isServed))) return 'down'
+      if (services.some((name) => ownServices.has(name)) || projects.some((name) => ownProjects.has(name)))
+        return 'depends'
+      return tally.figures.requests > tally.figures.failures ? 'up' : 'unknown'
+    }
+    return new Map(probes.map((probe) => [probe, resultOf(probe)]))
+  }
+
+  #onlyGroups(): readonly ProjectHosts[] {
+    return this.projects().filter(({ hosts }) => hosts.length === 1)
+  }
+}

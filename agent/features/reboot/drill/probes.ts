@@ -1,0 +1,92 @@
+import { pause } from '../../../../runtime/wait.ts'
+import { Tally } from './tally.ts'
+import type { Target } from './targets.ts'
+import { type Entry, faultOf, visit } from './visit.ts'
+
+const REQUESTS_PER_S_MAX = 25
+const INTERVAL_MS_MIN = 500
+const BASELINE_ROUNDS = 3
+
+/** A route, and what its requests have met. */
+export interface Probe {
+  readonly target: Target
+  readonly tally: Tally
+  url: string
+  baseline: number | null
+  whyNotProbed: string | null
+}
+
+/** Returns the time between two requests for one route, in milliseconds. */
+export function intervalMsOf(targets: readonly Target[]): number {
+  const probed = targets.filter(({ whyNotProbed }) => whyNotProbed === null)
+  return Math.max(INTERVAL_MS_MIN, (probed.length * 1000) / REQUESTS_PER_S_MAX)
+}
+
+/** Requests all routes in turn, at an even pace that slow answers do not change. */
+export class Probes {
+  readonly all: readonly Probe[]
+  readonly intervalMs: number
+  readonly #entry: Entry
+
+  constructor(targets: readonly Target[], entry: Entry) {
+    this.all = targets.map((target) => ({
+      target,
+      tally: new Tally(),
+      url: target.name,
+      baseline: null,
+      whyNotProbed: target.whyNotProbed,
+    }))
+    this.intervalMs = intervalMsOf(targets)
+    this.#entry = entry
+  }
+
+  /** The routes that get requests. */
+  get active(): readonly Probe[] {
+    return this.all.filter(({ whyNotProbed }) => whyNotProbed === null)
+  }
+
+  /** Notes how each route answers while all hosts serve, and leaves out those that never do. */
+  async takeBaseline(signal: AbortSignal): Promise<void> {
+    const faults = new Map<Probe, string>()
+    for (let round = 0; round < BASELINE_ROUNDS; round++) {
+      const visits: Promise<void>[] = []
+      // An entry point may redirect to HTTPS, or add TLS to routers that say nothing of it. So the last round tries that.
+      const look = async (probe: Probe): Promise<void> => {
+        const isUnproven = probe.baseline === null || (probe.baseline >= 300 && probe.baseline < 400)
+        const url =
+          round === BASELINE_ROUNDS - 1 && isUnproven ? probe.url.replace(/^http:/, 'https:') : probe.url
+        const answer = await visit(url, this.#entry)
+        const fault = faultOf(answer)
+        if (fault !== null) faults.getOrInsert(probe, fault)
+        else if (typeof answer !== 'string') Object.assign(probe, { url, baseline: answer.status })
+      }
+      await this.#round((probe) => visits.push(look(probe)), signal)
+      await Promise.all(visits)
+    }
+    for (const [probe, fault] of faults)
+      if (probe.baseline === null) probe.whyNotProbed = `it failed before the drill: ${fault}`
+  }
+
+  /** Counts requests until the signal aborts, and then waits for those under way. */
+  async run(signal: AbortSignal): Promise<void> {
+    const counting = new Map<Probe, Promise<void>>()
+    const count = async (probe: Probe): Promise<void> => {
+      const sentMs = performance.now()
+      const [answer] = await Promise.all([visit(probe.url, this.#entry), counting.get(probe)])
+      const isGone = typeof answer !== 'string' && answer.status === 404 && probe.baseline !== 404
+      probe.tally.add(sentMs, isGone ? 'status 404' : faultOf(answer))
+    }
+    while (!signal.aborted && this.active.length > 0)
+      await this.#round((probe) => counting.set(probe, count(probe)), signal)
+    await Promise.all(counting.values())
+  }
+
+  async #round(send: (probe: Probe) => void, signal: AbortSignal): Promise<void> {
+    const { active } = this
+    for (const probe of active) {
+      if (signal.aborted) return
+      send(probe)
+      await pause(this.intervalMs / active.length, signal)
+    }
+  }
+}

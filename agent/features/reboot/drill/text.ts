@@ -1,0 +1,121 @@
+import { counted, lasting, listed } from '../../../../runtime/words.ts'
+import { paragraphs, renderTable } from '../../../cli/table.ts'
+import type { Consequence } from '../../../contract/consequence.ts'
+import type { Dependent, DrillPlan, DrillReport } from './answers.ts'
+
+type Verdict = 'passed' | 'down' | 'depends' | 'incomplete'
+
+/** A drained host still votes, relays, takes visitors at its own address and runs a database's primary, so only the forecast tells about these. */
+const UNTRIED: readonly Consequence['kind'][] = ['quorum', 'host', 'address', 'primary']
+
+/** Sums a drill up. Only `passed` is an all-clear. */
+export function verdictOf(
+  { interruption, routes, dependents }: DrillReport,
+  forecast: readonly Consequence[],
+): Verdict {
+  if (interruption !== null) return 'incomplete'
+  if (routes.some(({ result }) => result === 'down')) return 'down'
+  const isNeeded = forecast.some(({ kind, outcome }) => outcome === 'down' && UNTRIED.includes(kind))
+  return isNeeded || dependents.length > 0 ? 'depends' : 'passed'
+}
+
+/** What the user reads before the question. */
+export function planLines(
+  plan: DrillPlan,
+  forecast: readonly Consequence[],
+  seconds: number,
+): readonly string[] {
+  const { node, from, address, leases, moving, dependents, routes } = plan
+  const probed = counted(routes.filter(({ whyNotProbed }) => whyNotProbed === null).length, 'route')
+  const item = (what: string, names: readonly string[]) =>
+    names.length > 0 ? [`${what}: ${names.join(', ')}`] : []
+  return paragraphs([
+    section(
+      `If ${node} failed without warning:`,
+      forecast.filter(({ outcome }) => outcome !== 'not-set-up').map(consequenceLine),
+    ),
+    section(`The drill drains ${node} for ${seconds} s, and loses no data:`, [
+      ...item('leases that it gives up', leases),
+      ...item('projects that move (one with a standby or --once is down meanwhile)', moving),
+      ...item(`not taken out, because only ${node} runs them`, dependents.map(nameOf)),
+      `${from} probes ${probed} ${address === null ? 'through its own Traefik' : `at ${address}`}`,
+    ]),
+    unprobedLines(routes),
+  ])
+}
+
+/** The report for people. Its last line is the verdict. */
+export function reportLines(
+  node: string,
+  report: DrillReport,
+  forecast: readonly Consequence[],
+): readonly string[] {
+  const { routes, dependents, moved } = report
+  const rows = routes.map(({ name, result, baseline, requests, failures, longestGapMs, lastFailure }) => [
+    name,
+    result === 'depends' ? `depends on ${node}` : result,
+    String(baseline ?? '-'),
+    String(requests),
+    failures === 0 ? '0' : `${failures} (${lastFailure})`,
+    failures === 0 ? '-' : lasting(longestGapMs),
+  ])
+  const host = {
+    'in-service': `${node} is in service. Leases and addresses return only if the cluster prefers it.`,
+    cordoned: `${node} stays cordoned, as an operator has decided.`,
+    expiring: `${node} is still drained. That ends by itself once the cluster has a leader.`,
+  }[report.host]
+  return paragraphs([
+    renderTable(['ROUTE', 'RESULT', 'BASELINE', 'REQUESTS', 'FAILED', 'LONGEST GAP'], rows, 'no routes'),
+    unprobedLines(routes),
+    section(
+      `These kept serving on ${node}. Without it they fail, and so does any route that uses them:`,
+      dependents.map(nameOf),
+    ),
+    section(
+      `If ${node} failed without warning:`,
+      forecast.filter(({ outcome }) => outcome === 'down' || outcome === 'unknown').map(consequenceLine),
+    ),
+    [host, ...moved.map((each) => `  ${movedLine(node, each)}`)],
+    [verdictLine(node, report, verdictOf(report, forecast))],
+  ])
+}
+
+function verdictLine(node: string, { routes, interruption }: DrillReport, verdict: Verdict): string {
+  const count = (wanted: string): number => routes.filter(({ result }) => result === wanted).length
+  switch (verdict) {
+    case 'incomplete':
+      return `incomplete: ${interruption}`
+    case 'down':
+      return `failed: ${counted(count('down'), 'route')} stayed down`
+    case 'depends':
+      return `failed: the cluster depends on ${node}; \`constellation what-if ${node}\` says what would help`
+    case 'passed':
+      return `passed: ${counted(count('up'), 'route')} answered without ${node}${count('unknown') > 0 ? `; ${count('unknown')} could not be probed` : ''}`
+  }
+}
+
+function movedLine(node: string, { name, hosts, failsBack }: DrillReport['moved'][number]): string {
+  if (hosts.length === 0) return `"${name}" does not serve yet; see \`constellation projects\``
+  if (failsBack) return `"${name}" runs on ${listed(hosts)}, and may fail back after a minute`
+  const from = hosts.length > 1 ? ' --from HOST' : ''
+  return `"${name}" stays on ${listed(hosts)}; \`constellation projects move ${name} ${node}${from}\` brings it back`
+}
+
+function unprobedLines(routes: DrillPlan['routes']): readonly string[] {
+  return section(
+    'Not probed:',
+    routes.flatMap(({ name, whyNotProbed }) => (whyNotProbed === null ? [] : `${name}: ${whyNotProbed}`)),
+  )
+}
+
+function consequenceLine({ kind, name, outcome, text }: Consequence): string {
+  return `${kind}${name === undefined ? '' : ` ${name}`} (${outcome}): ${text}`
+}
+
+function nameOf({ kind, name }: Dependent): string {
+  return `${kind} "${name}"`
+}
+
+function section(heading: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [heading, ...lines.map((line) => `  ${line}`)]
+}
