@@ -4,6 +4,7 @@ import { APPS } from './apps/scenes.ts'
 import { CANARY } from './canary.ts'
 import { WHAT_IF } from './what-if.ts'
 import { WORKFLOWS } from './workflows.ts'
+import { DRILLS } from './drill.ts'
 
 /** For the command line, where it stands among the rows. */
 export const TRUST = { name: 'trust', what: 'all groups that begin with trust-' }
@@ -18,4 +19,5 @@ export const TRUST_GROUPS: readonly Group[] = [
     what: 'the applications of examples/, through a power cut and a restore',
     scenes: APPS,
   },
+  { name: 'trust-drill', what: 'drills under a writer, and with kill -9', scenes: DRILLS },
 ]

@@ -2,14 +2,16 @@ import { PROJECT_LEASES } from '../../../../providers/guard/fence.ts'
 import { DEFAULT_ENTRY_PORTS } from '../../../../providers/traefik/local-request.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
+import { TRAEFIK_SETTINGS } from '../../traefik/settings.ts'
 import type { RebootConditions } from '../conditions.ts'
 import type { DrillPlan, DrillState } from './answers.ts'
 import { Drill } from './drill.ts'
 import { DrilledHost } from './drilled-host.ts'
 import { DrillKeys } from './keys.ts'
 import { intervalMsOf, Probes } from './probes.ts'
-import { targetsOf } from './targets.ts'
+import { type Target, targetsOf } from './targets.ts'
 import { DURATION_S } from './timing.ts'
 import { entryOf } from './visit.ts'
 
@@ -66,8 +68,7 @@ export class OwnDrills {
     const host = this.#host
     const node = drilled.member.name
     const entry = await entryOf(host, node)
-    const document = await host.views.traefik?.latest()
-    const targets = document ? await inTurns(targetsOf(document, node, entry?.address ?? '127.0.0.1')) : []
+    const targets = await this.#targets(node, entry?.address ?? '127.0.0.1')
     const secondsMin = Math.ceil((ROUNDS_MIN * intervalMsOf(targets)) / 1000)
     const obstacles = [...(await drilled.obstacles({ holdsLock: false }))]
     if (entry === null && targets.length > 0)
@@ -91,6 +92,17 @@ export class OwnDrills {
       routes: targets.map(({ name, whyNotProbed }) => ({ name, whyNotProbed })),
     }
     return { plan, probes: new Probes(targets, entry ?? { address: null, ports: DEFAULT_ENTRY_PORTS }) }
+  }
+
+  async #targets(node: string, anyHost: string): Promise<readonly Target[]> {
+    const document = await this.#host.views.traefik?.latest()
+    if (document === undefined) return []
+    const targets = await inTurns(targetsOf(document, node, anyHost))
+    // The route of the web UI is added to each poll, and is not in the document.
+    const uiHost = optionsOf(this.#host.config(), TRAEFIK_SETTINGS)?.uiHost
+    return uiHost
+      ? [...targets, { name: `https://${uiHost}/`, whyNotProbed: null, services: [], projects: [] }]
+      : targets
   }
 
   async #begin(drilled: DrilledHost, probes: Probes, seconds: number): Promise<DrillAnswers['begin']> {

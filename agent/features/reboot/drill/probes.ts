@@ -47,14 +47,15 @@ export class Probes {
 
   /** Notes how each route answers while all hosts serve, and leaves out those that never do. */
   async takeBaseline(signal: AbortSignal): Promise<void> {
+    const urls = new Set(this.all.map(({ url }) => url))
     const faults = new Map<Probe, string>()
     for (let round = 0; round < BASELINE_ROUNDS; round++) {
       const visits: Promise<void>[] = []
       // An entry point may redirect to HTTPS, or add TLS to routers that say nothing of it. So the last round tries that.
       const look = async (probe: Probe): Promise<void> => {
         const isUnproven = probe.baseline === null || (probe.baseline >= 300 && probe.baseline < 400)
-        const url =
-          round === BASELINE_ROUNDS - 1 && isUnproven ? probe.url.replace(/^http:/, 'https:') : probe.url
+        const secure = probe.url.replace(/^http:/, 'https:')
+        const url = round === BASELINE_ROUNDS - 1 && isUnproven && !urls.has(secure) ? secure : probe.url
         const answer = await visit(url, this.#entry)
         const fault = faultOf(answer)
         if (fault !== null) faults.getOrInsert(probe, fault)

@@ -6,7 +6,7 @@ import type { Dependent, DrillPlan, DrillReport } from './answers.ts'
 type Verdict = 'passed' | 'down' | 'depends' | 'incomplete'
 
 /** A drained host still votes, relays, takes visitors at its own address and runs a database's primary, so only the forecast tells about these. */
-const UNTRIED: readonly Consequence['kind'][] = ['quorum', 'host', 'address', 'primary']
+const UNTRIED: readonly Consequence['kind'][] = ['quorum', 'host', 'address', 'public-dns', 'primary']
 
 /** Sums a drill up. Only `passed` is an all-clear. */
 export function verdictOf(
@@ -38,7 +38,7 @@ export function planLines(
       ...item('leases that it gives up', leases),
       ...item('projects that move (one with a standby or --once is down meanwhile)', moving),
       ...item(`not taken out, because only ${node} runs them`, dependents.map(nameOf)),
-      `${from} probes ${probed} ${address === null ? 'through its own Traefik' : `at ${address}`}`,
+      `${from} probes ${probed} ${address === null ? `through its own Traefik; visitors who come to the address of ${node} are not tested` : `at ${address}`}`,
     ]),
     unprobedLines(routes),
   ])

@@ -1,0 +1,81 @@
+import t from 'tap'
+import { workUnderWay } from '../../../../agent/features/projects/drill/view.ts'
+import type { DrillReport } from '../../../../agent/features/reboot/drill/answers.ts'
+import { intervalMsOf } from '../../../../agent/features/reboot/drill/probes.ts'
+import { Tally } from '../../../../agent/features/reboot/drill/tally.ts'
+import { placesOf } from '../../../../agent/features/reboot/drill/targets.ts'
+import { verdictOf } from '../../../../agent/features/reboot/drill/text.ts'
+import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import { NO_HISTORY, withRun } from '../../../../providers/projects/jobs/history.ts'
+import { NEW_JOB, withRunBegun } from '../../../../providers/schedules/job.ts'
+import { content, Model } from '../../../providers/projects/schedule/model.ts'
+
+t.test('a route is probed only with a request that its rule matches', async (t) => {
+  const cases = {
+    'Host(`a`) || Host(`B`)': ['a/', 'b/'],
+    'Host(`a`) && (PathPrefix(`/api`) || Path(`/b`))': ['a/api'],
+    '(Host(`a`) && Path(`/x`)) || (Host(`b`) && Path(`/y`))': ['a/x', 'b/y'],
+    'Host(`a`) && !PathPrefix(`/admin`) && Method(`GET`)': ['a/'],
+    'PathPrefix(`/api`)': ['any/api'],
+    'Host(`a`) && Method(`POST`)': [],
+    'Host(`a`) && Header(`x`, `y`)': [],
+    'HostRegexp(`.+`)': [],
+    'Host(`a b`)': [],
+    'Host(': [],
+  }
+  for (const [rule, places] of Object.entries(cases)) t.strictSame(placesOf(rule, 'any'), places, rule)
+})
+
+t.test('many routes share 25 requests a second', async (t) => {
+  const routes = (count: number) => Array(count).fill({ whyNotProbed: null })
+  t.strictSame([intervalMsOf(routes(1)), intervalMsOf(routes(250))], [500, 10_000])
+})
+
+t.test('a gap lasts from a failed request to the next good one', async (t) => {
+  const tally = new Tally()
+  for (const [at, fault] of [null, 'a', 'b', 'c', null, 'd'].entries()) tally.add(at * 500, fault)
+  t.strictSame(tally.figures, { requests: 6, failures: 4, longestGapMs: 1500, lastFailure: 'd' })
+  t.notOk(tally.isDown)
+  tally.add(9000, 'e')
+  t.strictSame([tally.isDown, tally.figures.longestGapMs], [true, 6500])
+})
+
+t.test('a host that the quorum needs does not pass', async (t) => {
+  const report: DrillReport = {
+    interruption: null,
+    host: 'in-service',
+    intervalMs: 500,
+    routes: [],
+    dependents: [],
+    moved: [],
+  }
+  t.equal(verdictOf(report, [{ kind: 'quorum', outcome: 'holds', text: '' }]), 'passed')
+  t.equal(verdictOf(report, [{ kind: 'quorum', outcome: 'down', text: '' }]), 'depends')
+})
+
+t.test(
+  'rollouts and moves always stand in the way, jobs and backups only if their project would move',
+  async (t) => {
+    const model = new Model().deploy(content('a'))
+    const { name } = model.record
+    const run = { id: 'a', node: 'n1', version: 1, tasks: [], startedMs: 1, text: '' }
+    const history = withRun({ ...NO_HISTORY, times: { cron: '* * * * *', timeZone: 'UTC' } }, run, 1)
+    const work = {
+      runs: {
+        values: new Map([
+          [`${name}/mail`, history],
+          [`${name}/idle`, NO_HISTORY],
+        ]),
+      },
+      jobs: { values: new Map([[backupJobOf(name), withRunBegun(NEW_JOB, run)]]) },
+    }
+    t.match(workUnderWay('n2', model.cluster, work), [/is rolling out version 1/])
+    t.strictSame(workUnderWay('n2', model.pass(20).cluster, work), [])
+    t.match(workUnderWay('n1', model.cluster, work), [/job .*mail" is running/, /a backup of/])
+    model.host('n1').isCordoned = true
+    model.until(() => model.record.assignments.some(({ role }) => role === 'leaving'))
+    t.match(workUnderWay('n3', model.cluster, work), [/is moving/])
+    const pinned = new Model().deploy(content('a'), { placement: { on: { kind: 'nodes', nodes: ['n1'] } } })
+    t.strictSame(workUnderWay('n1', pinned.pass(20).cluster, work), [])
+  },
+)
