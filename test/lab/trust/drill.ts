@@ -86,7 +86,9 @@ const LOSSLESS: Scene<ProjectSite> = {
     const { code, out, err } = await drill
     assert.equal(code, 0, err + out)
     assert.match(err, /gives up: .*lb_leader/)
-    const { routes, moved }: DrillReport = JSON.parse(out)
+    const { routes: all, moved }: DrillReport = JSON.parse(out)
+    // The quick start also gives each copy a route of its own.
+    const routes = all.filter(({ name }) => /\/\w+\.example\.com/.test(name))
     const [written, secure] = routes
     site.options.tell(
       `${saved.length} writes, with a gap of ${seconds(gapMs)}; the drill says ${JSON.stringify(routes)}`,

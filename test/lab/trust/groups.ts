@@ -2,9 +2,9 @@ import type { Group } from '../projects/groups.ts'
 import { ADMISSION } from './admission.ts'
 import { APPS } from './apps/scenes.ts'
 import { CANARY } from './canary.ts'
+import { DRILLS } from './drill.ts'
 import { WHAT_IF } from './what-if.ts'
 import { WORKFLOWS } from './workflows.ts'
-import { DRILLS } from './drill.ts'
 
 /** For the command line, where it stands among the rows. */
 export const TRUST = { name: 'trust', what: 'all groups that begin with trust-' }

@@ -24,16 +24,21 @@ export function* targetsOf(
   node: string,
   anyHost: string,
 ): Steps<readonly Target[]> {
-  const found: Target[] = []
+  const shared: Target[] = []
+  const ofNodes: Target[] = []
   for (const [service, part] of document.parts) {
     if (part.services[0] !== service) continue
     for (const section of ['http', 'tcp', 'udp'])
-      for (const name of Object.keys(objectAt(part.document, section, 'routers')))
-        found.push(...targetsOfRouter(part, section, name, { node, anyHost }))
+      for (const name of Object.keys(objectAt(part.document, section, 'routers'))) {
+        const list = name.includes('.on.') ? ofNodes : shared
+        list.push(...targetsOfRouter(part, section, name, { node, anyHost }))
+      }
     yield
   }
+  // In a large cluster, the routes to single nodes must not crowd out those that visitors use.
+  const found = [...shared.sort(byName), ...ofNodes.sort(byName)]
   let probed = 0
-  return [...Map.groupBy(found.sort(byName), ({ name }) => name)].map(([name, same]) => ({
+  return [...Map.groupBy(found, ({ name }) => name)].map(([name, same]) => ({
     name,
     whyNotProbed:
       same[0]?.whyNotProbed ?? (++probed > PROBED_MAX ? `a drill probes at most ${PROBED_MAX} routes` : null),

@@ -6,7 +6,14 @@ import type { Dependent, DrillPlan, DrillReport } from './answers.ts'
 type Verdict = 'passed' | 'down' | 'depends' | 'incomplete'
 
 /** A drained host still votes, relays, takes visitors at its own address and runs a database's primary, so only the forecast tells about these. */
-const UNTRIED: readonly Consequence['kind'][] = ['quorum', 'host', 'address', 'public-dns', 'primary']
+const UNTRIED: readonly Consequence['kind'][] = [
+  'quorum',
+  'host',
+  'address',
+  'traefik',
+  'public-dns',
+  'primary',
+]
 
 /** Sums a drill up. Only `passed` is an all-clear. */
 export function verdictOf(
