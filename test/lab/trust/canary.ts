@@ -6,12 +6,17 @@ import { SITE } from '../lab.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 
-const NAMES = ['plain', 'split', 'domain', 'followed', 'sticky', 'checked', 'quiet']
+/** The first deploys name their hosts, or each would change the plans of the others. */
 const FLAGS: Readonly<Record<string, string>> = {
-  plain: '--copies 2',
+  plain: '--on n1,n3',
   split: '--on web=n2 --on side=n3',
-  domain: `--domain domain.${SITE}=web:80`,
+  domain: `--domain domain.${SITE}=web:80 --on n3`,
+  followed: '--on n2',
+  sticky: '--on n1',
+  checked: '--on n2',
+  quiet: '--on n1',
 }
+const NAMES = Object.keys(FLAGS)
 const BALANCER: Readonly<Record<string, string>> = {
   sticky: 'sticky.cookie.name',
   checked: 'healthcheck.path',

@@ -34,6 +34,6 @@ export async function ownCounters(host: Host<ProjectsOptions>, signal: AbortSign
       ),
     }
   } catch (error) {
-    return `${messageOf(error)}; if it runs, ${metricsRemedy(host)}`
+    return `${messageOf(error)}; if Traefik is up, ${metricsRemedy(host)}`
   }
 }
