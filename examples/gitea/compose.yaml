@@ -9,6 +9,7 @@ services:
   gitea:
     image: gitea/gitea:1.25.5-rootless
     # This replaces the installer page, which would let the first visitor become the administrator.
+    # Gitea takes a password only as an argument, so the host's process list shows it for a moment at the first start.
     command:
       - sh
       - -ec
