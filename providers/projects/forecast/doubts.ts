@@ -20,14 +20,15 @@ export function* doubtsAbout(
   { cluster }: Present,
 ): Steps<ReadonlyMap<string, string>> {
   const doubts = new Map<string, string>()
-  const moving = cluster.projects.filter((record) => occasionsOf(record, run).length > 0)
-  // Copies that move on the same occasion are placed in one round, in the order of their names.
-  const isOrderOpen = new Set(moving.flatMap((record) => occasionsOf(record, run))).size > 1
-  for (const record of isOrderOpen ? moving : []) {
+  const occasions = new Set<string>()
+  for (const record of cluster.projects.filter((each) => occasionsOf(each, run).length > 0)) {
     const choices = candidates(record, { ...cluster, nodes: run.cluster.nodes }).length
+    if (choices > 0) for (const each of occasionsOf(record, run)) occasions.add(each)
     if (choices > (needsRoom(record) ? 0 : 1)) doubts.set(record.name, COMPETING)
     yield
   }
+  // Copies that move on the same occasion are placed in one round, in the order of their names.
+  if (occasions.size <= 1) doubts.clear()
   for (const record of cluster.projects)
     if (changing.has(projectOf(record))) doubts.set(record.name, CHANGING)
   return doubts

@@ -205,3 +205,14 @@ t.test('a group is down with the group that it needs, until the remedy is applie
   await model.pass(90)
   t.match(byName(), { 'shop/db': { outcome: 'takeover' }, 'shop/web': { outcome: 'unaffected' } })
 })
+
+t.test('the host of a guarded copy is in doubt only if another copy can move too', async (t) => {
+  const guarded = running({ isOnce: true })
+  const doubtBeside = ({ record, reports }: Model): string | null => {
+    const projects = [guarded.record, { ...record, name: 'wiki' }]
+    const reportsOf = (name: string) => (name === 'wiki' ? reports : guarded.reports)
+    return forecastsOf({ ...guarded.cluster, projects, reportsOf }, ['n1'])[0].doubt
+  }
+  t.match(doubtBeside(running(copies(2))), /their order decides/)
+  t.equal(doubtBeside(running(copies(3))), null)
+})
