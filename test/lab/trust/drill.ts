@@ -50,8 +50,6 @@ const LOSSLESS: Scene<ProjectSite> = {
   async play(site) {
     const [n1, n2, n3] = site.lab.hosts
     using notes = new Application(site, 'notes')
-    // The routes of the quick start's site would otherwise be a finding for ten minutes.
-    await site.command('settings set providers.traefik.grace 15s')
     const server = { ...routed('notes'), command: ['sh', '-c', NOTES_SERVER], volumes: ['data:/data'] }
     await deploy(site, 'notes', { services: { server }, volumes: { data: {} } }, '--on n2 --standby-on n3')
     await deploy(
@@ -145,7 +143,6 @@ const KILLED: Scene<ProjectSite> = {
       site.options.tell(`kill -9 of ${units}: n2 is back after ${seconds(nowMs() - killedAtMs)}`)
     }
     await untilPossible(n3, 'n2')
-    await site.command('settings unset providers.traefik.grace')
   },
 }
 

@@ -23,14 +23,18 @@ export class DrilledHost {
 
   /** Says why it must not be taken out now. @throws ConsensusError without a leader */
   async obstacles({ holdsLock }: { readonly holdsLock: boolean }): Promise<readonly string[]> {
-    const { client, findings, views } = this.#host
+    const { catalog, client, findings, views } = this.#host
     const { name, status } = this.member
     const keys = new LockKeys((await client.read('consistent')).view, this.member)
     if (keys.holder !== null && !holdsLock) return [`${keys.holder.name} holds the reboot lock`]
     if (status !== 'alive') return [`${name} is away`]
     if (keys.isCordoned) return [`${name} is cordoned; \`constellation uncordon ${name}\` ends that`]
+    // The routes of a removed service are a finding until they end by themselves, and are not probed.
+    const found = (await findings.examine({ probe: false })).findings.filter(
+      ({ code, service }) => code !== 'no-server' || catalog.store.instances(service ?? '').length > 0,
+    )
     // The texts of findings may need rights that a drill does not.
-    const codes = (await findings.examine({ probe: false })).findings.map(({ code }) => code)
+    const codes = found.map(({ code }) => code)
     return [
       ...(codes.length > 0
         ? [
