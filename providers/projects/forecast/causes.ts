@@ -3,7 +3,7 @@ import { modeOf } from '../mode.ts'
 import { dataHolderOf } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { copiesOf } from '../record.ts'
-import { statusOf } from '../schedule/cluster.ts'
+import { statusOf, troubleOf } from '../schedule/cluster.ts'
 import { candidates, isAmong } from '../schedule/eligibility.ts'
 import { isEveryHostEligible, whyNoHost } from '../schedule/placement-change.ts'
 import { standbyStatusOf } from '../schedule/standby/status.ts'
@@ -78,6 +78,11 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
 
 function reasonOfCluster(record: Project, { cluster, outage }: DryRun): Reason {
   if (!outage.hasQuorum) return { cause: 'no-quorum', text: 'no other host can take over without a quorum' }
+  const [trouble] = copiesOf(record).flatMap((copy) =>
+    outage.lost.has(copy.node) ? [] : (troubleOf(record, copy, cluster) ?? []),
+  )
+  if (trouble !== undefined)
+    return { cause: 'other', text: `it fails on ${trouble.node}: ${trouble.text.split('\n', 1)[0]}` }
   if (!modeOf(record).isRelocatable || candidates(record, cluster).length > 0)
     return { cause: 'other', text: summaryOf(record, cluster).text }
   const nodes = cluster.nodes.filter(

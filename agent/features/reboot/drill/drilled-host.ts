@@ -2,6 +2,7 @@ import type { Member } from '../../../../discovery/membership/types.ts'
 import { counted, listed } from '../../../../runtime/words.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectHosts } from '../../../contract/views.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import type { RebootConditions } from '../conditions.ts'
 import { LockKeys } from '../lock-keys.ts'
 import { onlyCopies } from '../own-services.ts'
@@ -29,9 +30,8 @@ export class DrilledHost {
     if (keys.holder !== null && !holdsLock) return [`${keys.holder.name} holds the reboot lock`]
     if (status !== 'alive') return [`${name} is away`]
     if (keys.isCordoned) return [`${name} is cordoned; \`constellation uncordon ${name}\` ends that`]
-    // The routes of a removed service are a finding until they end by themselves, and are not probed.
     const found = (await findings.examine({ probe: false })).findings.filter(
-      ({ code, service }) => code !== 'no-server' || catalog.store.instances(service ?? '').length > 0,
+      (each) => !isHistory(each, catalog.store),
     )
     // The texts of findings may need rights that a drill does not.
     const codes = found.map(({ code }) => code)
@@ -95,4 +95,13 @@ export class DrilledHost {
   #onlyGroups(): readonly ProjectHosts[] {
     return this.projects().filter(({ hosts }) => hosts.length === 1)
   }
+}
+
+/** Tells whether a finding is about a version that was rolled back or a service that was removed. Neither stands in the way of a drill. */
+export function isHistory(
+  { code, severity, service }: Pick<Finding, 'code' | 'severity' | 'service'>,
+  catalog: Pick<Host['catalog']['store'], 'instances'>,
+): boolean {
+  if (code === 'project-version-failed') return severity === 'warn'
+  return code === 'no-server' && catalog.instances(service ?? '').length === 0
 }

@@ -63,8 +63,8 @@ function targetsOfRouter(
   const behind = contributionsBehind(part, key, `${section}.services.${service}`)
   // The routers of a removed service stay for a while.
   if (behind.length > 0 && behind.every(({ gone }) => gone)) return []
-  if (name.endsWith(`.on.${node}`))
-    return [{ name: key, whyNotProbed: `it is meant to lead only to ${node}`, services: [], projects: [] }]
+  // A route that is meant to lead only to the drilled host says nothing about the others.
+  if (name.endsWith(`.on.${node}`)) return []
   const owners = {
     services: behind.map(({ instance }) => instance.service.name),
     projects: behind.flatMap(({ instance }) => projectIn(instance.service.labels) ?? []),

@@ -1,6 +1,7 @@
 import { counted, lasting, listed } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable } from '../../../cli/table.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
+import { subjectText } from '../../../ui/consequence-texts.ts'
 import type { Dependent, DrillPlan, DrillReport } from './answers.ts'
 
 type Verdict = 'passed' | 'down' | 'depends' | 'incomplete'
@@ -97,6 +98,7 @@ function verdictLine(node: string, { routes, interruption }: DrillReport, verdic
     case 'depends':
       return `failed: the cluster depends on ${node}; \`constellation what-if ${node}\` says what would help`
     case 'passed':
+      if (count('up') === 0) return `passed: ${node} has handed over its work, but no route was probed`
       return `passed: ${counted(count('up'), 'route')} answered without ${node}${count('unknown') > 0 ? `; ${count('unknown')} could not be probed` : ''}`
   }
 }
@@ -115,8 +117,8 @@ function unprobedLines(routes: DrillPlan['routes']): readonly string[] {
   )
 }
 
-function consequenceLine({ kind, name, outcome, text }: Consequence): string {
-  return `${kind}${name === undefined ? '' : ` ${name}`} (${outcome}): ${text}`
+function consequenceLine(consequence: Consequence): string {
+  return `${subjectText(consequence)} (${consequence.outcome}): ${consequence.text}`
 }
 
 function nameOf({ kind, name }: Dependent): string {

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { workUnderWay } from '../../../../agent/features/projects/drill/view.ts'
 import type { DrillReport } from '../../../../agent/features/reboot/drill/answers.ts'
+import { isHistory } from '../../../../agent/features/reboot/drill/drilled-host.ts'
 import { intervalMsOf } from '../../../../agent/features/reboot/drill/probes.ts'
 import { Tally } from '../../../../agent/features/reboot/drill/tally.ts'
 import { placesOf } from '../../../../agent/features/reboot/drill/targets.ts'
@@ -38,6 +39,13 @@ t.test('a gap lasts from a failed request to the next good one', async (t) => {
   t.notOk(tally.isDown)
   tally.add(9000, 'e')
   t.strictSame([tally.isDown, tally.figures.longestGapMs], [true, 6500])
+})
+
+t.test('a version that was rolled back does not stand in the way, unless nothing runs', async (t) => {
+  const catalog = { instances: () => [] }
+  t.ok(isHistory({ code: 'project-version-failed', severity: 'warn' }, catalog))
+  t.notOk(isHistory({ code: 'project-version-failed', severity: 'fail' }, catalog))
+  t.notOk(isHistory({ code: 'project-standby-lagging', severity: 'warn' }, catalog))
 })
 
 t.test('a host that the quorum needs does not pass', async (t) => {

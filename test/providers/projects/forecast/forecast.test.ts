@@ -216,3 +216,11 @@ t.test('the host of a guarded copy is in doubt only if another copy can move too
   t.match(doubtBeside(running(copies(2))), /their order decides/)
   t.equal(doubtBeside(running(copies(3))), null)
 })
+
+t.test('a remaining host on which the project fails is named as the reason', async (t) => {
+  const model = running(copies(3))
+  model.host('n3').fault = 'sick'
+  t.match(forecastsOf(model.pass(20).cluster, ['n1']), [
+    { outcome: 'fewer-copies', text: /it fails on n3: ./ },
+  ])
+})

@@ -56,7 +56,8 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
     return [finding('project-standby-missing', { node: node && ifCordoned(cluster, node), subject, seen })]
   }
   if (isTroubled(facts, node) || poolReportOf(project, holder, cluster)?.problem) return []
-  const what = `${node} has no current copy of the project "${subject}"`
+  const isCurrent = (poolReportOf(project, node, cluster)?.currentEpoch ?? null) !== null
+  const what = `${node} ${isCurrent ? 'is not ready to take over' : 'has no current copy of'} the project "${subject}"`
   return [finding('project-standby-lagging', { node, subject, ...explained(what, text) })]
 }
 
