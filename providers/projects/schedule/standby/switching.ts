@@ -56,9 +56,11 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   const to = successorOfCordoned(project, cluster)
   const last = project.outcomes.at(-1)
   if (to === null) return project
+  // The stopwatch bounds the pause if the clock of a former scheduler was ahead.
   if (
     typeof last?.of === 'string' &&
     last.result !== 'done' &&
+    cluster.nowMs - last.atMs < SWITCHOVER_RETRY_MS &&
     cluster.lasted(`cordoned ${last.of}`) < SWITCHOVER_RETRY_MS
   )
     return project

@@ -94,3 +94,16 @@ t.test('a record from a backup follows the host with the newer data', async (t) 
   t.match(lineOf(model), /^alone: n2 has newer data than the holder/)
   t.has(takeOver(model).record.move, { kind: 'forced-takeover', to: 'n2', step: 'stopping' })
 })
+
+t.test('a cordon waits for the pause after a failed move only while that failure is recent', async (t) => {
+  for (const [seconds, holder] of [
+    [20, 'n1'],
+    [70, 'n2'],
+  ] as const) {
+    const model = running()
+    model.command((project, cluster) => moved(project, { id: 'm', to: 'n2' }, cluster)).set('n2', 'off')
+    t.ok(model.reaches(() => model.record.outcomes.at(-1)?.result === 'failed', 300))
+    model.set('n2', 'up').pass(seconds).host('n1').isCordoned = true
+    t.equal(model.pass(20).running, `${holder}:1`)
+  }
+})
