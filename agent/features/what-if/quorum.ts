@@ -1,5 +1,6 @@
 import type { ConsensusStatus, EtcdStatus } from '../../../consensus/client.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { isUnknownReport, type NodeReports } from '../../../discovery/mesh/reports.ts'
 import { counted, listed } from '../../../runtime/words.ts'
 import type { Consequence, Judgement } from '../../contract/consequence.ts'
 import { majorityOf, votersOf } from '../../findings/rules/raft.ts'
@@ -10,12 +11,31 @@ export interface QuorumFacts {
   readonly status: Pick<ConsensusStatus, 'leader' | 'peers' | 'joint' | 'etcd' | 'moving'>
   readonly living: readonly Member[]
   readonly alreadyDown: readonly string[]
+  /** The living voters that have not answered just now. Gossip takes some seconds to notice a failure. */
+  readonly silent: readonly Member[]
   readonly etcdHosts: EtcdHosts
 }
 
+const ASK_MS = 2000
 const EFFECT = 'nothing can be written, and nothing moves'
 const ADD_HOSTS =
   'grow the cluster to three hosts with `sudo constellation invite`; the third needs no Docker'
+
+/** Asks the living voters for the report `name`, and returns those that do not answer. Never rejects. */
+export async function silentVoters(
+  reports: Pick<NodeReports, 'askAll'>,
+  name: string,
+  { status, living }: Pick<QuorumFacts, 'status' | 'living'>,
+  signal: AbortSignal,
+): Promise<readonly Member[]> {
+  const ids = new Set(votersOf(status).flat())
+  const request = { name, question: () => null, read: () => null, timeoutMs: ASK_MS, signal }
+  const { missing } = await reports.askAll(
+    living.filter(({ id }) => ids.has(id)),
+    request,
+  )
+  return [...missing].flatMap(([member, error]) => (isUnknownReport(error) ? [] : member))
+}
 
 /** Tells whether these members could commit without all others. */
 export function quorumOf(left: readonly Member[], facts: QuorumFacts): Consequence {
@@ -28,6 +48,13 @@ export function quorumOf(left: readonly Member[], facts: QuorumFacts): Consequen
   // Such a node may lack voters and whole projects, so it must not say that all is well.
   if (found.outcome === 'holds' && leader === null)
     return { kind, outcome: 'unknown', text: `${found.text}, but this node has no leader even now` }
+  const answering = left.filter((member) => !facts.silent.includes(member))
+  if (found.outcome === 'holds' && etcd === undefined && raftQuorum(answering, facts).outcome === 'down')
+    return {
+      kind,
+      outcome: 'unknown',
+      text: `${found.text}, but ${listed(facts.silent.map(({ name }) => name))} did not answer`,
+    }
   return { kind, ...found }
 }
 

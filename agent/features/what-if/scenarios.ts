@@ -9,7 +9,7 @@ import type { Forecast, Loss } from '../../contract/forecast.ts'
 import type { Host } from '../../contract/host.ts'
 import type { Scenario, WhatIfAnswer } from './answers.ts'
 import { etcdHostsOf } from './etcd-hosts.ts'
-import { quorumOf } from './quorum.ts'
+import { quorumOf, silentVoters } from './quorum.ts'
 import { askLinks, relayOutlook } from './relays.ts'
 import type { Target } from './routes.ts'
 import { failuresOf } from './targets.ts'
@@ -31,13 +31,14 @@ export async function whatIf(
   const alreadyDown = downHostsOf(host, status, living)
   const zoneOf = (name: string): string => zoneIn(host.catalog.store.node(name)?.record.meta)
   const failures = failuresOf(target, { living: living.map(({ name }) => name), alreadyDown, zoneOf })
-  const [forecasts, links, etcdHosts] = await Promise.all([
+  const [forecasts, links, silent, etcdHosts] = await Promise.all([
     gather(host, signal),
     askLinks(host.reports, linksReport, living, signal),
+    silentVoters(host.reports, linksReport, { status, living }, signal),
     etcdHostsOf(status.etcd?.endpoints ?? [], host.catalog.store.nodes()),
   ])
   const quorumAmong = (left: readonly Member[]): Consequence =>
-    quorumOf(left, { status, living, alreadyDown, etcdHosts })
+    quorumOf(left, { status, living, alreadyDown, silent, etcdHosts })
   const scenarios: Scenario[] = []
   for (const failure of failures) {
     await ownTurn()

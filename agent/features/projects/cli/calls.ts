@@ -4,6 +4,7 @@ import { CliError } from '../../../cli/errors.ts'
 import { noLeaderForChange, saysNoLeader } from '../../../cli/no-leader.ts'
 
 export const PROJECTS_PATH = '/api/v1/projects'
+export const SECRETS_PATH = '/api/v1/secrets'
 /** A change may ask registries and all hosts first. */
 export const CHANGE_TIMEOUT_MS = 120_000
 
@@ -15,14 +16,19 @@ export function pathOf(project: string, verb?: string): string {
 export async function call<Answer>(api: ApiClient, path: string, request: ApiRequest = {}): Promise<Answer> {
   const patience = request.method === undefined ? {} : { timeoutMs: CHANGE_TIMEOUT_MS }
   const response = await api.send(path, { ...patience, ...request })
-  if (response.status !== 200) throw refusalOf(api, response)
+  if (response.status !== 200)
+    throw refusalOf(api, response, path.startsWith(SECRETS_PATH) ? 'secrets list' : 'projects')
   return (response.body.length === 0 ? null : api.parse(response.body)) as Answer
 }
 
 /** What the agent says about a project is a whole sentence, and needs no status in front. `CLI_BUSY` if it may work later. */
-export function refusalOf(api: ApiClient, response: Pick<ApiResponse, 'status' | 'body'>): CliError {
+export function refusalOf(
+  api: ApiClient,
+  response: Pick<ApiResponse, 'status' | 'body'>,
+  listCommand = 'projects',
+): CliError {
   const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
-  if (response.status === 500 && saysNoLeader(response)) return noLeaderForChange('projects')
+  if (response.status === 500 && saysNoLeader(response)) return noLeaderForChange(listCommand)
   if (typeof message !== 'string' || ![400, 404, 409, 422].includes(response.status))
     return api.refusal(response)
   return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message)

@@ -8,7 +8,7 @@ import { connectPrivately } from '../../../cli/private-line.ts'
 import { cell, localTime, renderTable } from '../../../cli/table.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail, SecretAnswer, SecretList } from '../api/answers.ts'
-import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf } from './calls.ts'
+import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf, SECRETS_PATH } from './calls.ts'
 import type { WatchResult } from './ending.ts'
 import { secretGoal } from './goals.ts'
 import { readSecretValue } from './secret-value.ts'
@@ -21,7 +21,6 @@ export interface SetOptions extends ProjectWatchOptions {
   readonly show?: boolean
 }
 
-const SECRETS_PATH = '/api/v1/secrets'
 const HEADERS = { 'content-type': 'application/octet-stream' }
 const GENERATED_BYTES = 16
 const LOCKED =
@@ -117,7 +116,7 @@ async function generate(io: CliIo, api: ApiClient, name: string, options: SetOpt
       'CLI_FAILED',
       `the agent at ${api.address} is too old for --generate; upgrade and restart it`,
     )
-  if (response.status !== 200) throw refusalOf(api, response)
+  if (response.status !== 200) throw refusalOf(api, response, 'secrets list')
   const answer = api.parse(response.body) as SecretAnswer
   const isShown = options.show === true && answer.isChanged
   const outcome = answer.isChanged

@@ -97,11 +97,12 @@ export class DrilledHost {
   }
 }
 
-/** Tells whether a finding is about a version that was rolled back or a service that was removed. Neither stands in the way of a drill. */
+/** Tells whether a finding only recalls a rollback, a takeover or a removed service, and so does not stand in the way of a drill. */
 export function isHistory(
   { code, severity, service }: Pick<Finding, 'code' | 'severity' | 'service'>,
   catalog: Pick<Host['catalog']['store'], 'instances'>,
 ): boolean {
+  if (code === 'project-unsent-writes') return true
   if (code === 'project-version-failed') return severity === 'warn'
   return code === 'no-server' && catalog.instances(service ?? '').length === 0
 }

@@ -2,7 +2,7 @@ import type { Member } from '../../../../discovery/membership/types.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { byName } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
-import { HttpError, notFound, refused } from '../../../http/base/errors.ts'
+import { HttpError, notFound } from '../../../http/base/errors.ts'
 import type { DrillPlan, DrillState } from './answers.ts'
 import type { DrillAnswers } from './own-drills.ts'
 
@@ -28,7 +28,8 @@ export class DrillRelay {
   async begin(node: string, seconds: number): Promise<DrillState> {
     const { id, from } = await this.#choose(node)
     const answer = await this.#ask(from, { kind: 'begin', id, seconds }, PLAN_MS)
-    if ('obstacles' in answer) throw refused(`nothing has changed: ${answer.obstacles.join('; ')}`)
+    if ('obstacles' in answer)
+      throw new HttpError('HTTP_REFUSED', 409, `nothing has changed: ${answer.obstacles.join('; ')}`)
     return answer
   }
 
@@ -59,7 +60,12 @@ export class DrillRelay {
     })
     const able = [...answers.keys()]
     const from = able.find((each) => answers.get(each)) ?? able[0]
-    if (from === undefined) throw refused('a drill needs another host that answers and runs 0.6.0 or later')
+    if (from === undefined)
+      throw new HttpError(
+        'HTTP_REFUSED',
+        409,
+        'a drill needs another host that answers and runs 0.6.0 or later; see `constellation status`',
+      )
     return { id, from }
   }
 

@@ -41,10 +41,11 @@ t.test('a gap lasts from a failed request to the next good one', async (t) => {
   t.strictSame([tally.isDown, tally.figures.longestGapMs], [true, 6500])
 })
 
-t.test('a version that was rolled back does not stand in the way, unless nothing runs', async (t) => {
+t.test('a past rollback or takeover does not stand in the way, unless nothing runs', async (t) => {
   const catalog = { instances: () => [] }
   t.ok(isHistory({ code: 'project-version-failed', severity: 'warn' }, catalog))
   t.notOk(isHistory({ code: 'project-version-failed', severity: 'fail' }, catalog))
+  t.ok(isHistory({ code: 'project-unsent-writes', severity: 'warn' }, catalog))
   t.notOk(isHistory({ code: 'project-standby-lagging', severity: 'warn' }, catalog))
 })
 

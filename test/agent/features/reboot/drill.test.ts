@@ -54,7 +54,8 @@ const SCENARIOS: Record<string, (t: Test, nodes: Nodes) => Promise<void>> = {
   async 'a finding and a reboot stand in its way'(t, { n1 }) {
     await n1.put('/v1/agent/service/register', { Name: 'sick', Check: { TTL: '1h' } })
     await until(async () => /shows 1 finding/.test((await n1.run('drill', 'n2')).err))
-    await t.rejects(n1.put('/api/v1/drill?node=n2'), /nothing has changed/)
+    const refusal = await fetch(`http://${n1.address}/api/v1/drill?node=n2`, { method: 'PUT' })
+    t.match([refusal.status, await refusal.text()], [409, /nothing has changed/])
     await n1.put('/v1/agent/service/deregister/sick')
     await n1.put('/api/v1/reboot?ticket=a&timeout=30&phase=draining')
     t.match(await drill(n1, '10s'), { code: 1, err: /n1 holds the reboot lock/ })

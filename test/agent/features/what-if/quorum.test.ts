@@ -1,9 +1,10 @@
 import t from 'tap'
 import { etcdHostsOf } from '../../../../agent/features/what-if/etcd-hosts.ts'
-import { type QuorumFacts, quorumOf } from '../../../../agent/features/what-if/quorum.ts'
+import { type QuorumFacts, quorumOf, silentVoters } from '../../../../agent/features/what-if/quorum.ts'
 import { relayOutlook } from '../../../../agent/features/what-if/relays.ts'
 import { NAT_META } from '../../../../discovery/membership/nat.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
+import { askEach } from '../../../../discovery/mesh/reports.ts'
 import { instance } from '../../../providers/traefik/fixtures.ts'
 import { hosts } from './fixtures.ts'
 
@@ -12,7 +13,7 @@ const FOUR = hosts({}, {}, {}, {})
 function factsOf(voters: string, changes: object = {}): QuorumFacts {
   const peers = FOUR.map(({ id }) => ({ id, voter: voters.includes(id) }))
   const status = { leader: 'n1', joint: null, peers, ...changes } as unknown as QuorumFacts['status']
-  return { status, living: FOUR, alreadyDown: [], etcdHosts: new Map() }
+  return { status, living: FOUR, alreadyDown: [], silent: [], etcdHosts: new Map() }
 }
 const among = (names: string, facts: QuorumFacts) =>
   quorumOf(
@@ -31,6 +32,25 @@ t.test('only voters count, in both halves of a joint configuration', async (t) =
   t.equal(among('n2 n3', factsOf('')), 'unknown')
   t.equal(among('n2 n3', factsOf('n1 n2 n3', { leader: null })), 'unknown')
 })
+
+t.test(
+  'a voter that gossip still calls alive counts only if it answers, as an older release does',
+  async (t) => {
+    const errors = { n2: 'timed out', n3: 'this node makes no such report', n4: 'timed out' }
+    const askAll = (nodes) =>
+      askEach(nodes, 1, async ({ id }) => {
+        if (id in errors) throw new Error(errors[id])
+      })
+    const facts = factsOf('n1 n2 n3')
+    const silent = await silentVoters({ askAll }, 'links', facts, AbortSignal.timeout(1000))
+    t.same(
+      silent.map(({ name }) => name),
+      ['n2'],
+    )
+    t.equal(among('n2 n3', { ...facts, silent }), 'unknown')
+    t.equal(among('n1 n3', { ...facts, silent }), 'holds')
+  },
+)
 
 t.test('on etcd, its endpoints count instead of the agents', async (t) => {
   const nodes = [1, 2, 3].map((n) => instance({ node: `n${n}`, nodeAddress: `192.0.2.${n}` }).node)
