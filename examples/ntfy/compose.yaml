@@ -17,7 +17,8 @@ services:
         exec ntfy serve
     environment:
       NTFY_AUTH_FILE: /var/lib/ntfy/users.db
-      NTFY_CACHE_FILE: /var/lib/ntfy/messages.db
+      # Without this option of SQLite, a power cut can undo the last message that ntfy has acknowledged.
+      NTFY_CACHE_FILE: /var/lib/ntfy/messages.db?_sync=EXTRA
       NTFY_AUTH_DEFAULT_ACCESS: deny-all
       NTFY_ENABLE_LOGIN: "true"
       NTFY_BEHIND_PROXY: "true"
