@@ -15,8 +15,12 @@ function enterFolder(t: Test): void {
   t.teardown(() => process.chdir(before))
 }
 
-/** These also take a word or an address, which a relative path could be mistaken for. */
-const ABSOLUTE_ONLY: readonly string[] = ['http.socket', 'providers.docker.socket']
+/** These also take a word or an address, which a relative path could be mistaken for, or are a command line. */
+const ABSOLUTE_ONLY: readonly string[] = [
+  'http.socket',
+  'providers.docker.socket',
+  'projects.admission.command',
+]
 /** Their names only end like those of paths. */
 const NO_PATHS = ['certificates.directory', 'certificates.staging_directory', 'certificates.profile']
 const PATHS = SETTING_PATHS.filter(
