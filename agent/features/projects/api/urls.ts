@@ -3,7 +3,6 @@ import { explainService } from '../../../../providers/traefik/explain.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { objectAt } from '../../../../providers/traefik/syntax/json.ts'
-import { DOMAIN_ROUTERS } from '../../../../providers/traefik/targets/own-objects.ts'
 import { Collector } from '../../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -11,8 +10,8 @@ import type { Host } from '../../../contract/host.ts'
 const URLS_MAX = 10
 const SERVICES = new Collector(
   perPart(({ contributions }) => {
-    // The routers of a removed domain answer 503 for a while, which must not fail the deploy that has removed it.
-    const present = contributions.filter(({ gone, labels }) => !(gone && labels.has(DOMAIN_ROUTERS)))
+    // The routers of a removed service or domain answer 503 for a while, which must not fail the deploy that has removed it.
+    const present = contributions.filter(({ gone }) => !gone)
     const all = present.map(({ instance: { service } }) => ({
       service: service.name,
       project: service.labels?.[LABELS.partOf] ?? service.labels?.[LABELS.project],
