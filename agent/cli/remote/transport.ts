@@ -22,7 +22,7 @@ interface HostLogin {
   hasServed: boolean
 }
 
-/** Connects a command to the first of several hosts whose agent answers. It logs in at first use, and stays with a host until that fails. */
+/** Connects a command to the first of several hosts whose agent is ready. It logs in at first use, and stays with a host until that fails. */
 export class SshTransport implements AgentTransport {
   readonly #io: Pick<CliIo, 'env' | 'note'>
   readonly #sshOptions: readonly string[]
@@ -61,7 +61,7 @@ export class SshTransport implements AgentTransport {
     }
   }
 
-  /** Returns the first host whose agent answers. @throws CliError `CLI_FAILED` if there is none */
+  /** Returns the first host whose agent is ready, or else answers at all. @throws CliError `CLI_FAILED` if there is none */
   async findHost(): Promise<SshHost> {
     return (await this.#find()).host
   }
@@ -102,26 +102,37 @@ export class SshTransport implements AgentTransport {
 
   async #tryHosts(): Promise<HostLogin> {
     const failures: string[] = []
+    let fallback: { readonly found: HostLogin; readonly skipped: readonly string[] } | undefined
     for (const host of this.#hosts) {
       const found = await this.#loginTo(host)
       try {
-        await expectAnswer(await found.login.open())
+        // A command that has lost its host may have lost the leader with it, and then no agent is ready for a moment.
+        if ((await isReady(await found.login.open())) || this.#current !== null)
+          return this.#use(found, failures)
+        fallback ??= { found, skipped: [...failures] }
+        failures.push(`${formatSshHost(host)}: its agent is not ready`)
       } catch (error) {
         failures.push(`${formatSshHost(host)}: ${messageOf(error)}`)
-        continue
       }
-      const before = this.#current?.host
-      if (host !== before && (before !== undefined || failures.length > 0)) {
-        const why =
-          before === undefined ? failures.join('; ') : `lost the connection to ${formatSshHost(before)}`
-        this.#io.note(`warning: ${why}; using ${formatSshHost(host)}`)
-      }
-      found.hasServed = true
-      this.#current = found
-      this.#hosts = [host, ...this.#hosts.filter((each) => each !== host)]
-      return found
     }
+    // An agent without a quorum can still tell what is wrong.
+    if (fallback !== undefined) return this.#use(fallback.found, fallback.skipped)
     throw new CliError('CLI_FAILED', `no agent answers through ssh. ${failures.join('; ')}`)
+  }
+
+  /** @param skipped says for each earlier host why it is not used */
+  #use(found: HostLogin, skipped: readonly string[]): HostLogin {
+    const { host } = found
+    const before = this.#current?.host
+    if (host !== before && (before !== undefined || skipped.length > 0)) {
+      const why =
+        before === undefined ? skipped.join('; ') : `lost the connection to ${formatSshHost(before)}`
+      this.#io.note(`warning: ${why}; using ${formatSshHost(host)}`)
+    }
+    found.hasServed = true
+    this.#current = found
+    this.#hosts = [host, ...this.#hosts.filter((each) => each !== host)]
+    return found
   }
 
   /** A login that has just failed is returned again, and fails again with the same reason. */
@@ -149,16 +160,16 @@ export class SshTransport implements AgentTransport {
   }
 }
 
-/** The kernel also accepts connections for an agent that hangs, so only an answer proves that it runs. */
-function expectAnswer(socket: Duplex): Promise<unknown> {
+/** @throws Error without an answer, because the kernel also accepts connections for an agent that hangs */
+function isReady(socket: Duplex): Promise<boolean> {
   const options = {
-    path: '/healthz',
+    path: '/readyz',
     headers: { host: '127.0.0.1' },
     createConnection: () => socket,
     signal: AbortSignal.timeout(ANSWER_MS),
   }
   return new Promise((resolve, reject) => {
-    get(options, (answer) => resolve(answer.resume())).on('error', () =>
+    get(options, (answer) => resolve(answer.resume().statusCode === 200)).on('error', () =>
       reject(new Error('its agent does not answer')),
     )
   })

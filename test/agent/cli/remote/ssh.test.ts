@@ -19,10 +19,17 @@ import { LACKS_SSHD, SshHosts } from './ssh-hosts.ts'
 const options = { skip: LACKS_SSHD, timeout: 120_000 }
 
 /** Starts a server in the place of the agent of each host, and returns a client for all of them. */
-async function clientOf(t: Test, hosts: SshHosts, agents: Readonly<Record<string, RequestListener>>) {
+async function clientOf(
+  t: Test,
+  hosts: SshHosts,
+  agents: Readonly<Record<string, RequestListener>>,
+  unready: string[] = [],
+) {
   const servers = Object.entries(agents).map(([name, answer]) =>
     createServer((request, response) =>
-      request.url === '/healthz' ? response.end() : answer(request, response),
+      request.url === '/readyz'
+        ? response.writeHead(unready.includes(name) ? 503 : 200).end()
+        : answer(request, response),
     ).listen(hosts.socketOf(name)),
   )
   const ssh = new SshTransport(parseSshHosts(Object.keys(agents).join(), 'test'), {
@@ -123,6 +130,21 @@ t.test(
     t.same(seen, ['n1 /read', 'n2 /read', 'n3 /unsent', 'n3 /sent'])
   },
 )
+
+for (const [unready, expected] of [
+  [['n1'], 'n2'],
+  [['n1', 'n2'], 'n1'],
+])
+  t.test(`${expected} is asked while the agents of ${unready} are not ready`, options, async (t) => {
+    const agent = (name) => (_, response) => response.end(name)
+    const { api } = await clientOf(
+      t,
+      new SshHosts(t),
+      { n1: agent('n1'), n2: agent('n2'), off: agent('off') },
+      unready,
+    )
+    t.equal(String(await api.expect('/name')), expected)
+  })
 
 t.test('a command about a host runs there, with its words intact', options, async (t) => {
   const { env, folder } = new SshHosts(t)
