@@ -97,7 +97,7 @@ const LOSSLESS: Scene<ProjectSite> = {
     )
     assert.equal(secure?.name, 'https://shop.example.com/')
     assert.ok(written && written.failures > 0 && Math.abs(written.longestGapMs - gapMs) < 4000)
-    assert.deepEqual(moved, [{ name: 'notes', hosts: ['n3'], failsBack: false }])
+    assert.deepEqual(moved, [{ name: 'notes', hosts: ['n3'], newHosts: ['n3'], failsBack: false }])
     assert.deepEqual(await cordonedHosts(n1), [])
     assert.equal((await notes.armed()).holder, n3)
     const kept = (await notes.exec('server', 'cat /data/notes')).split('\n')

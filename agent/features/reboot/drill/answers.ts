@@ -53,6 +53,8 @@ export interface DrillReport {
   readonly moved: readonly {
     readonly name: string
     readonly hosts: readonly string[]
+    /** Those of `hosts` that did not serve it before the drill. */
+    readonly newHosts: readonly string[]
     readonly failsBack: boolean
   }[]
 }

@@ -58,7 +58,7 @@ export class Drill {
     const { host, drilled, keys, probes } = this.#with
     const { signal } = this.#interrupted
     const { name } = drilled.member
-    const before = new Set(drilled.projects().map((each) => each.name))
+    const before = new Map(drilled.projects().map((each) => [each.name, each.hosts]))
     const over = new AbortController()
     const background = [this.#watch(over.signal)]
     host.log.info({ drilled: name }, 'a drill begins')
@@ -86,7 +86,12 @@ export class Drill {
       dependents: this.#dependents,
       moved: (host.views.hostsOfProjects?.() ?? [])
         .filter((each) => before.has(each.name) && !each.hosts.includes(name))
-        .map(({ name, hosts, failsBack }) => ({ name, hosts, failsBack })),
+        .map(({ name, hosts, failsBack }) => ({
+          name,
+          hosts,
+          newHosts: hosts.filter((each) => !before.get(name)?.includes(each)),
+          failsBack,
+        })),
     }
   }
 

@@ -103,10 +103,12 @@ function verdictLine(node: string, { routes, interruption }: DrillReport, verdic
   }
 }
 
-function movedLine(node: string, { name, hosts, failsBack }: DrillReport['moved'][number]): string {
+function movedLine(node: string, { name, hosts, newHosts, failsBack }: DrillReport['moved'][number]): string {
   if (hosts.length === 0) return `"${name}" does not serve yet; see \`constellation projects\``
   if (failsBack) return `"${name}" runs on ${listed(hosts)}, and may fail back after a minute`
-  const from = hosts.length > 1 ? ' --from HOST' : ''
+  if (newHosts.length === 0)
+    return `"${name}" serves only on ${listed(hosts)} so far; see \`constellation projects\``
+  const from = hosts.length > 1 ? ` --from ${newHosts[0]}` : ''
   return `"${name}" stays on ${listed(hosts)}; \`constellation projects move ${name} ${node}${from}\` brings it back`
 }
 

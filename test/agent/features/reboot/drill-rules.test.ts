@@ -5,7 +5,7 @@ import { isHistory } from '../../../../agent/features/reboot/drill/drilled-host.
 import { intervalMsOf } from '../../../../agent/features/reboot/drill/probes.ts'
 import { Tally } from '../../../../agent/features/reboot/drill/tally.ts'
 import { placesOf } from '../../../../agent/features/reboot/drill/targets.ts'
-import { verdictOf } from '../../../../agent/features/reboot/drill/text.ts'
+import { reportLines, verdictOf } from '../../../../agent/features/reboot/drill/text.ts'
 import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
 import { NO_HISTORY, withRun } from '../../../../providers/projects/jobs/history.ts'
 import { NEW_JOB, withRunBegun } from '../../../../providers/schedules/job.ts'
@@ -47,6 +47,12 @@ t.test('a past rollback or takeover does not stand in the way, unless nothing ru
   t.notOk(isHistory({ code: 'project-version-failed', severity: 'fail' }, catalog))
   t.ok(isHistory({ code: 'project-unsent-writes', severity: 'warn' }, catalog))
   t.notOk(isHistory({ code: 'project-standby-lagging', severity: 'warn' }, catalog))
+})
+
+t.test('the way back names the host that has taken the copy', async (t) => {
+  const moved = [{ name: 'web', hosts: ['n1', 'n3'], newHosts: ['n3'], failsBack: false }]
+  const report = { interruption: null, host: 'in-service', routes: [], dependents: [], moved }
+  t.match(reportLines('n2', report, []).join(), 'projects move web n2 --from n3`')
 })
 
 t.test('a host that the quorum needs does not pass', async (t) => {
