@@ -13,6 +13,8 @@ export const NOTHING_CHANGED = 'nothing has changed'
 /** `Version.by` of an automatic update. */
 export const AUTO_UPDATE = 'auto-update'
 const NOT_ADMITTED = '" is not admitted: '
+/** An admission command that ends in any other way, such as by a timeout, has not judged the image. */
+export const EXITED_WITH = 'has ended with exit code'
 const SECRET_CAUSE = 'the secret'
 
 /** Tells from `Rollout.reason` whether a user has ended the rollout, as opposed to a failure. */
@@ -67,10 +69,10 @@ export function isNotAdmittedText(text: string): boolean {
 
 /**
  * Tells whether an `unsuccessfulText` is of a rollout that failed before any container started, or that a stop or a deploy cut short.
- * An image that was not admitted counts as tried, because each further attempt would cost a backup.
+ * An image that the admission command has judged and refused counts as tried, because each further attempt would cost a backup.
  */
 export function isUntriedText(text: string): boolean {
-  if (isNotAdmittedText(text)) return false
+  if (isNotAdmittedText(text)) return !text.includes(EXITED_WITH)
   if (isFailureText(text)) return text.endsWith(`; ${NOTHING_CHANGED}`)
   return text.includes(` was ${GIVEN_UP}; `) || text.endsWith(`${FOR_NEWER}; ${NOTHING_CHANGED}`)
 }

@@ -9,6 +9,7 @@ import { abortable, deadline } from '../../../runtime/wait.ts'
 import { dockerConfigOf } from '../images/logins.ts'
 import { digestOf } from '../runner/folders.ts'
 import type { RegistryLogin } from '../version.ts'
+import { EXITED_WITH } from '../wording.ts'
 import type { Subject } from './subject.ts'
 
 /** How the admission command of this host is run. */
@@ -98,7 +99,7 @@ async function run(
       resolve(`cannot be started (${error.message}); check projects.admission.command`),
     )
     child.once('close', (code, killer) =>
-      resolve(code === 0 ? null : `has ended with ${killer ?? `exit code ${code}`}`),
+      resolve(code === 0 ? null : killer === null ? `${EXITED_WITH} ${code}` : `has ended with ${killer}`),
     )
   })
   let output = ''

@@ -146,6 +146,14 @@ t.test('a command that hangs or is missing refuses, and leaves no process', asyn
   t.match(await answer(admission, 2), /cannot be started .*ENOENT/)
 })
 
+t.test('an update counts as tried only if the command has given an answer', async (t) => {
+  const isTried = async ({ start }) =>
+    !isUntriedText(unsuccessfulText(1, await answer(await start(), 1), NOTHING_CHANGED))
+  t.ok(await isTried(hostWith(t, 'exit 1')))
+  for (const script of ['exec sleep 60', 'kill -9 $$'])
+    t.notOk(await isTried(hostWith(t, script, 1000)), script)
+})
+
 for (const isReplaced of [false, true])
   t.test(
     isReplaced ? 'an image that changes during the run is refused' : 'a run outlasts its task',
