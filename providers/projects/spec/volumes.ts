@@ -82,6 +82,11 @@ function readVolume(service: string, item: Tree, variables: Variables, remarks: 
   if (!TYPES.has(type)) return refuse('has no type that projects know', 'write "type: bind", volume or tmpfs')
   if (!posix.isAbsolute(target))
     return refuse('has no absolute path in the container', 'begin its target with /')
+  if (item.kind !== 'map' && /^[a-z]$/i.test(read.source))
+    return refuse(
+      'begins with one letter, which Compose takes for a Windows drive',
+      'give the volume a longer name',
+    )
   const mustExist = scalarText(fieldOf(item, 'bind', 'create_host_path')) === 'false'
   const common = { service, type, target: tidy(target), isReadOnly, mustExist, where, shown }
   if (type !== 'bind') return { ...common, source: read.source, isFolder: true }

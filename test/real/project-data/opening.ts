@@ -77,7 +77,7 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
   t.test('external volumes, absolute paths and shared paths must be there', async (t) => {
     const path = join(n1.folder('given'), 'media')
     const shape = await shapeOf(
-      { web: ['ext:/ext', `${path}:/media`, 'z:/z'] },
+      { web: ['ext:/ext', `${path}:/media`, 'zone:/z'] },
       { volumes: { ext: { external: true } } },
     )
     const project = projectOf('given', shape)

@@ -51,7 +51,7 @@ t.test('data that go on are not refused', async (t) => {
   t.same(await plan(before, [{ pg: ['db:/data', './files:/files'] }]), [])
   t.same(await plan([{ db: ['./files:/files'] }], [{ db: ['./files/a:/a'] }]), [])
   t.same(
-    await plan([{ db: ['db:/data'] }], [{ db: ['x:/data'] }, { volumes: { x: { name: 'shop_db' } } }]),
+    await plan([{ db: ['db:/data'] }], [{ db: ['new:/data'] }, { volumes: { new: { name: 'shop_db' } } }]),
     [],
   )
 })

@@ -84,9 +84,10 @@ t.test('refusals about the whole file', async (t) => {
     [web(['secrets: [a]'], 'secrets: { a: { file: /etc/a } }'), /:5: .*relative path/],
     [web(['secrets: [a]'], 'secrets: { a: { environment: A } }'), /"A" of the secret "a" is not set/],
     [
-      web(['volumes: ["v:/v"]'], 'volumes: { v: { driver_opts: { o: bind, device: ./v } } }'),
+      web(['volumes: ["vol:/v"]'], 'volumes: { vol: { driver_opts: { o: bind, device: ./v } } }'),
       /device .* is a relative path/,
     ],
+    [web(['volumes: ["d:/d"]'], 'volumes: { d: {} }'), /takes for a Windows drive/],
     [web([], 'include: [compose.yaml]'), /circle/],
     [data('x-constellation: { disposable: [cahce] }'), /:6: "cahce" names no data.*did you mean "cache"/],
     [data('x-constellation: { disposable: ["web:/t"] }'), /names no data/],

@@ -11,13 +11,13 @@ async function accepted(yaml: string, files: Files = {}, variables = {}) {
 }
 
 t.test('why a service stops first', async (t) => {
-  const other = '  vpn: { image: x }\nvolumes: { v: }\nnetworks: { n: }'
+  const other = '  vpn: { image: x }\nvolumes: { vol: }\nnetworks: { n: }'
   const cases: readonly (readonly [string, string | null])[] = [
     ['ports: ["8080:80"]', 'it publishes port 8080'],
     ['ports: [{ target: 53, published: "53", protocol: udp }]', 'it publishes port 53/udp'],
     ['ports: ["49152-65535:49152-65535/udp"]', 'it publishes port 49152-65535/udp'],
     ['container_name: web', 'it has a container_name'],
-    ['volumes: ["v:/data"]', 'it keeps data in /data'],
+    ['volumes: ["vol:/data"]', 'it keeps data in /data'],
     ['volumes: [/data]', 'it keeps data in /data'],
     ['volumes: ["/srv/x:/data:ro,rw"]', 'it keeps data in /data'],
     ['network_mode: host', 'it uses the network of the host'],
@@ -28,8 +28,8 @@ t.test('why a service stops first', async (t) => {
     ['pid: service:vpn', 'it shares a namespace or the volumes of another container'],
     ['volumes_from: ["vpn:ro"]', 'it shares a namespace or the volumes of another container'],
     ['ports: ["80", "127.0.0.1::81", "8000-8010:82"]', null],
-    ['volumes: ["v:/data:ro,z", "/run/x.sock:/x.sock", { type: tmpfs, target: /t }]', null],
-    ['volumes: [{ type: volume, source: v, target: /d, read_only: true }]', null],
+    ['volumes: ["vol:/data:ro,z", "/run/x.sock:/x.sock", { type: tmpfs, target: /t }]', null],
+    ['volumes: [{ type: volume, source: vol, target: /d, read_only: true }]', null],
   ]
   for (const [line, reason] of cases)
     t.equal((await accepted(web([line], other))).services[0]?.stopsFirst, reason, line)
