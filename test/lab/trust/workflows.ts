@@ -91,7 +91,8 @@ async function profileOf({ options }: ProjectSite, host: Host): Promise<void> {
   const names = nodes.flatMap(({ callFrame }) =>
     callFrame.url.startsWith('constellation/') ? callFrame.functionName : [],
   )
-  assert.match(names.join(), /[a-z]{3}[A-Z][a-z]{3}/)
+  // Which other functions an idle agent is sampled in is a matter of chance.
+  assert.ok(names.includes('recordCpuProfile'), names.join())
   options.tell(`functions: ${[...new Set(names)].slice(0, 12).join(' ')}`)
 }
 
