@@ -70,10 +70,9 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
       text: `the copy on its standby ${node} is too old for an automatic takeover`,
     }
   const cause = cluster.survivesVoterLoss ? 'standby-not-ready' : 'standby-manual'
-  return {
-    cause,
-    text: `its standby would not take over by itself: ${standbyStatusOf(record, present.cluster)?.text}`,
-  }
+  // The dry run has retried a failed standby, so today's reports no longer answer the orders in its record.
+  const status = standbyStatusOf(present.records.get(record.name) ?? record, present.cluster)
+  return { cause, text: `its standby would not take over by itself: ${status?.text}` }
 }
 
 function reasonOfCluster(record: Project, { cluster, outage }: DryRun): Reason {

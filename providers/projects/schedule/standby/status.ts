@@ -54,8 +54,9 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
       `${node} has newer data than the holder; go on with them by \`constellation projects takeover ${name}\``,
     ]
   if (!isStandbyReady(project, cluster)) {
-    const problem = report?.problem ?? (spare && troubleOf(project, spare, cluster))?.text
-    if (problem !== undefined) return ['alone', `${copyText(project, cluster)}: ${problem}`]
+    if (report?.problem) return ['alone', `${copyText(project, cluster)}: ${report.problem}`]
+    const trouble = spare && troubleOf(project, spare, cluster)
+    if (trouble) return ['alone', `${node} cannot run it: ${trouble.text}`]
     if (hasCurrentCopy(project, node, cluster)) return ['filling', `${node} fetches the files and images`]
     return report?.newestEpoch === epochOf(project)
       ? ['alone', `${copyText(project, cluster)}, and lags`]

@@ -224,3 +224,11 @@ t.test('a remaining host on which the project fails is named as the reason', asy
     { outcome: 'fewer-copies', text: /it fails on n3: ./ },
   ])
 })
+
+t.test('a standby that cannot prepare the project is named with its own reason', async (t) => {
+  const model = new StandbyModel(3)
+  for (const name of ['n2', 'n3']) model.host(name).fault = 'offline'
+  t.match(forecastsOf(model.deploy('good', { isWanted: true }).pass(30).cluster, ['n1']), [
+    { outcome: 'down', text: /by itself: n\d cannot run it: failed/ },
+  ])
+})
