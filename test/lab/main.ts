@@ -18,7 +18,7 @@ import { CONTENDERS } from './contenders/all.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { DATA_DIRS, Lab, PROJECTS_DIR } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
-import { bootLaptop } from './machines/laptop.ts'
+import { laptopOf } from './machines/laptop.ts'
 import { messageOf, play } from './play.ts'
 import { GROUPS } from './projects/groups.ts'
 import { PROJECTS, playProjects } from './projects/play.ts'
@@ -222,7 +222,7 @@ async function keep(contender: Contender, shared: string, folder: string, option
 
 /** Boots the laptop. Unless the hosts are bare, they then run projects, and have a name server and a CA, which the laptop uses too. */
 async function addLaptop(lab: Lab, options: Options): Promise<Host> {
-  const laptop = await bootLaptop(lab)
+  const laptop = await laptopOf(lab)
   if (options.bare) return laptop
   await new ProjectSite(lab, { ...options, isShort: false, tell }).start()
   const secure = new SecureSite(lab, { renewals: 0, tell })

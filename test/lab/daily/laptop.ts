@@ -4,7 +4,7 @@ import type { Host } from '../../real/hosts/host.ts'
 import { outsideUnavailable } from '../certificates/outside.ts'
 import { SecureSite } from '../certificates/site.ts'
 import { SITE } from '../lab.ts'
-import { asLaptopUser, bootLaptop } from '../machines/laptop.ts'
+import { asLaptopUser, laptopOf } from '../machines/laptop.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
@@ -73,7 +73,7 @@ export const LAPTOP: readonly Scene<ProjectSite>[] = [
   {
     what: 'a context reaches the cluster through sudo, and a user without sudo is told the remedy',
     async play({ lab }) {
-      laptop = await bootLaptop(lab)
+      laptop = await laptopOf(lab)
       await type('constellation context add home ssh://admin@n1,n2,n3; constellation kv put from laptop')
       assert.match(await type('constellation audit --who ssh:admin'), /PUT \/v1\/kv\/from/)
       // ufw drops the packets for n2, and n1 refuses them.
@@ -145,6 +145,7 @@ export const LAPTOP: readonly Scene<ProjectSite>[] = [
       assert.match(await type('cat output'), /lost the connection to admin@n1; using admin@n2/)
       assert.match(await type('constellation kv put after cut'), /using admin@n2\nwritten/)
       assert.match(await type('! constellation reload --ssh admin@n1'), /no agent answers through ssh/)
+      await type('constellation context remove home')
     },
   },
 ]

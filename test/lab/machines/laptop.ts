@@ -34,8 +34,14 @@ export const AS_LAPTOP_USER = [
   'USER=me',
 ]
 
-/** Boots a fourth machine without Docker, with the npm package of this checkout. Its user can log in to each host as `admin`. It ends with the lab. */
-export async function bootLaptop(lab: Lab): Promise<Host> {
+const laptops = new WeakMap<Lab, Promise<Host>>()
+
+/** Returns a fourth machine without Docker, with the npm package of this checkout. Its user can log in to each host as `admin`. It boots at first use, and ends with the lab. */
+export function laptopOf(lab: Lab): Promise<Host> {
+  return laptops.getOrInsertComputed(lab, bootLaptop)
+}
+
+async function bootLaptop(lab: Lab): Promise<Host> {
   // This is the system of the NAS, which saves making another.
   const model = { layers: [await debianRoot(['openssh-server', 'restic'])] }
   const laptop = await lab.network.boot('laptop', { address: ADDRESS, gateway: '' }, model)

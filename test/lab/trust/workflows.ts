@@ -8,7 +8,7 @@ import { ROOT } from '../../../scripts/package/files.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { api } from '../contenders/constellation.ts'
 import { quoted } from '../lab.ts'
-import { asLaptopUser, bootLaptop } from '../machines/laptop.ts'
+import { asLaptopUser, laptopOf } from '../machines/laptop.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 
@@ -100,7 +100,7 @@ export const WORKFLOWS: readonly Scene<ProjectSite>[] = [
   {
     what: '`debug --profile` names the functions of each agent through ssh, and costs no election and no lease',
     async play(site) {
-      laptop = await bootLaptop(site.lab)
+      laptop = await laptopOf(site.lab)
       const termAndLeases = async () => ({
         term: (await api<{ term: number }>(site.lab.hosts[0], 'status')).term,
         leases: await site.command('leases'),
