@@ -166,7 +166,7 @@ function install(host: Host, name: string): void {
 /** Replaces what the last call has added to the configuration, and restarts the agents. */
 async function configure(site: ProjectSite, hosts: readonly Host[], yaml: string): Promise<void> {
   const edit = `cd /etc/constellation; [ -e before ] || cp constellation.yaml before
-    cat before - >constellation.yaml; systemctl restart constellation`
+    cat before >constellation.yaml; ${yaml && 'constellation config merge -;'} systemctl restart constellation`
   await Promise.all(hosts.map((host) => host.must(edit, yaml)))
   await site.voters()
   await eventually('the projects run', async () => {
