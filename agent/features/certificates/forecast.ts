@@ -4,7 +4,7 @@ import { preferredHolder } from '../../cluster/lease-eligibility/eligibility.ts'
 import type { Consequence, Judgement } from '../../contract/consequence.ts'
 import type { Forecast, Loss } from '../../contract/forecast.ts'
 import type { HealthAnswer } from './health/model.ts'
-import { canOrder, orderingPolicy } from './ordering/eligibility.ts'
+import { canOrder, hasOrderingOn, orderingPolicy } from './ordering/eligibility.ts'
 
 /** How the cluster orders its certificates now. */
 interface RenewalFacts {
@@ -51,7 +51,8 @@ function serving({ hosts, certificates }: HealthAnswer, { remaining }: Loss): Ju
 }
 
 function renewal({ holder, orders }: RenewalFacts, loss: Loss, earlier: readonly Consequence[]): Judgement {
-  if (holder !== null && loss.membership.local().meta.acme === undefined)
+  const isOrdering = loss.membership.members().some((each) => each.name === holder && hasOrderingOn(each))
+  if (isOrdering && !hasOrderingOn(loss.membership.local()))
     return { outcome: 'unknown', text: `this node has no certificates.email; ask ${holder}` }
   if (orders.length === 0) return { outcome: 'not-set-up', text: 'the cluster orders no certificates' }
   if (!loss.hasQuorum) return { outcome: 'reduced', text: 'nothing is renewed without a quorum' }

@@ -12,6 +12,9 @@ interface Fitness {
   readonly seesRouters: boolean
 }
 
+/** The score of a node on which ordering was turned off. The node stays a candidate for the lease, but yields to any other. */
+export const TURNED_OFF_META = { acme: '-1' } as const
+
 /** Encodes this node's fitness as a score for its gossip metadata; higher is better. Releases without ordering publish no score. */
 export function fitnessMeta({ settings, hasLocked, seesRouters }: Fitness): { readonly acme: string } {
   return {
@@ -35,6 +38,11 @@ export function orderingPolicy({ membership, status }: EligibilityCollaborators)
     return new Set(told.filter(({ meta }) => Number(meta.acme) >= best).map(({ id }) => id))
   }
   return { among: { ids, otherwise: 'lacks a file, a key or a release that ordering needs' } }
+}
+
+/** Tells by its score whether a member has `certificates.email`. */
+export function hasOrderingOn({ meta }: Member): boolean {
+  return Number(meta.acme) >= 0
 }
 
 /** Tells by its score whether a member has usable settings and can decrypt all certificates. */

@@ -7,7 +7,7 @@ import type { CertificateStore } from '../../../../providers/certificates/store.
 import { Loop } from '../../../../runtime/loop.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { CertificatesOptions } from '../settings.ts'
-import { fitnessMeta, orderingPolicy } from './eligibility.ts'
+import { fitnessMeta, orderingPolicy, TURNED_OFF_META } from './eligibility.ts'
 import { readOrderSettings } from './own-settings.ts'
 import { wishesOf } from './wishes.ts'
 
@@ -75,7 +75,10 @@ export class WishWatcher {
     const settings = await readOrderSettings(read, { node, store: this.#store })
     this.#own = { options: read, settings }
     if (!isDeepStrictEqual(before, this.#own)) this.#onChange()
-    if (settings === null) return Number.POSITIVE_INFINITY
+    if (settings === null) {
+      if (this.#isCandidate) this.#host.meta.set(TURNED_OFF_META)
+      return Number.POSITIVE_INFINITY
+    }
     this.#announceCandidacy(settings)
     if (!this.#isOrdering()) return POLL_MS
     if (!isDeepStrictEqual(await this.#wishes(signal), this.#given)) this.#onChange()

@@ -94,3 +94,30 @@ t.test('public DNS counts once its first plan is confirmed', async (t) => {
   await until(async () => (await n1.run('dns', 'apply')).code === 0)
   t.match((await n1.run('what-if')).out, /down +public DNS .* would still lead to a lost host/)
 })
+
+t.test(
+  'after ordering is turned off, a restarted node does not take the idle lease for a renewal',
+  async (t) => {
+    const { n1, n2 } = await localCluster(t, ['n1', 'n2', 'n3'])
+    const settings = async (...words) => t.match(await n1.run('settings', ...words), { code: 0 })
+    const leaseSeenBy = (node) =>
+      until(async () => /^certificates +n[13]/m.test((await node.run('leases')).out), {
+        why: () => [node.run('leases')],
+      })
+    await settings(
+      'set',
+      'certificates.directory',
+      'https://127.0.0.1:1/',
+      'certificates.email',
+      'ops@example.com',
+    )
+    await until(async () => /^certificates +n/m.test((await n1.run('leases')).out))
+    await settings('unset', 'certificates.email')
+    await n2.stop()
+    await n2.start()
+    await leaseSeenBy(n2)
+    await until(async () => /Not set up: .*renewal/.test((await n2.run('what-if', 'n1')).out), {
+      why: () => [n2.run('what-if', 'n1')],
+    })
+  },
+)

@@ -135,5 +135,9 @@ t.test('renewal needs a quorum, a host that can order, and its challenge', async
   t.match(await told(by('http-01'), loss, { kind: 'address', outcome: 'down' }), /^reduced: .*HTTP-01/)
   t.match(await told(by('http-01'), losing('n1 n3', members)), /^reduced: .*files and keys/)
   t.match(await told(by('http-01'), losing('n1', members, NO_QUORUM)), /^reduced: .*quorum/)
+  t.match(
+    await told(renewalForecast({ holder: 'n2', orders: [] }), losing('n3', hosts({}, { acme: '7' }, {}))),
+    /^unknown: .*ask n2/,
+  )
   t.match(await told(by('http-01', 'failing'), loss), /^already-down/)
 })
