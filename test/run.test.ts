@@ -240,3 +240,14 @@ t.test('a pattern means what it seems to say', async (t) => {
   t.match(output, /^ok .* right\.mjs$/m)
   t.equal(output.split('\n').at(-2), `${right.length} passed, ${wrong.length} failed`)
 })
+
+t.test('the folder of a test is removed after its teardowns', async (t) => {
+  const body = "const folder = t.testdir(); t.teardown(() => writeFileSync(folder + '/last', '')); t.pass()"
+  const { status, output } = runTests(t, {
+    'test/a/root.test.ts': body,
+    'test/a/nested.test.ts': `let kept
+      t.test('x', async (t) => t.test('y', async (t) => { ${body}; kept = folder }))
+      t.test('z', async (t) => t.notOk(existsSync(kept)))`,
+  })
+  t.equal(status, 0, 'the teardowns could write', { output })
+})

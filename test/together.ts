@@ -12,6 +12,9 @@ import './strict-patterns.ts'
 const root = process.cwd()
 // After `teardown`, tap ends the root test whenever it is idle, which it is between two files. `after` lacks only that.
 t.teardown = t.after
+// tap removes a test's folder before its teardowns, unless a teardown was registered first. The teardowns stop what writes there.
+t.after(() => {})
+t.beforeEach((test) => test.after(() => {}))
 
 let current = ''
 const withProcesses = new Set<string>()
