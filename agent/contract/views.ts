@@ -9,7 +9,6 @@ import type { DockerEngine } from '../../providers/docker/engine/docker-engine.t
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
-import type { NewsSource } from '../../providers/notify/news.ts'
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
@@ -21,6 +20,7 @@ import type { Additions } from '../../providers/traefik/view/additions.ts'
 import type { TraefikDocument } from '../../providers/traefik/view/served.ts'
 import type { HttpError } from '../http/base/errors.ts'
 import type { IngressHolder, Loss } from './forecast.ts'
+import type { NewsSource } from './news.ts'
 
 /**
  * What features show to the core and to each other, grouped by the feature that sets the fields in its `setUp`. A field is absent

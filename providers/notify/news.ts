@@ -4,17 +4,11 @@ import { entriesFor } from './incidents/alerter.ts'
 import { cut, idOf, type Notice } from './message.ts'
 import type { OutboxStore } from './outbox/store.ts'
 
-/** Something that people are told once, and that is no problem. */
-export interface FeatureNews {
-  readonly title: string
-  readonly lines: readonly string[]
-  /** Notes it as told, and fails if it has been. It commits together with the notifications. */
-  readonly noting: KvOperation
-}
-
+/** What the notifier needs of a feature with news. `agent/contract/news.ts` gives the rules. */
 export interface NewsSource {
-  /** Returns what is untold, or in how many milliseconds to ask again unless something changes. */
-  next(signal: AbortSignal): Promise<FeatureNews | number>
+  next(
+    signal: AbortSignal,
+  ): Promise<Readonly<{ title: string; lines: readonly string[]; noting: KvOperation }> | number>
   onChange(listener: () => void): () => void
 }
 

@@ -1,5 +1,5 @@
-import { localTime } from '../../../providers/notify/incidents/local-time.ts'
 import { matches } from '../../../providers/notify/options.ts'
+import { localTime } from '../../../runtime/local-time.ts'
 import { suggest } from '../../../runtime/suggest.ts'
 import { type ScalarKind, shaped, text } from '../../config/values.ts'
 import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'

@@ -1,7 +1,7 @@
+import { localTime } from '../../../runtime/local-time.ts'
 import { cut, idOf, type Notice, type NotifyMessage, worst } from '../message.ts'
 import type { NotifyPolicy } from '../options.ts'
 import type { Incident, Told } from '../outbox/records.ts'
-import { localTime } from './local-time.ts'
 import type { Cause } from './situation.ts'
 
 const LINES_MAX = 10

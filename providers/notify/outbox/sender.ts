@@ -1,6 +1,6 @@
 import { IDLE_MS, type NotifyContext } from '../context.ts'
 import type { DeliveryError } from '../errors.ts'
-import { isQuiet } from '../incidents/local-time.ts'
+import { isQuiet } from '../incidents/quiet-hours.ts'
 import { summaryOf } from '../incidents/wording.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { afterAttempt, pauseAfter, pausedMs } from './breaker.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { isQuiet } from '../../../providers/notify/incidents/local-time.ts'
+import { isQuiet } from '../../../providers/notify/incidents/quiet-hours.ts'
 import { Bench, cause } from './fixtures.ts'
 
 const web = cause('web')

@@ -1,4 +1,3 @@
-import { localTime } from '../../../../providers/notify/incidents/local-time.ts'
 import { projectOf } from '../../../../providers/projects/groups/records.ts'
 import {
   type HistoryEntry,
@@ -14,6 +13,7 @@ import {
   scheduledJobsOf,
 } from '../../../../providers/projects/jobs/jobs.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { localTime } from '../../../../runtime/local-time.ts'
 import { counted, lasting } from '../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import { finding } from '../findings/codes.ts'

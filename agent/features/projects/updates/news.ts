@@ -1,9 +1,9 @@
 import { parseLike } from '../../../../consensus/records/json.ts'
-import type { FeatureNews } from '../../../../providers/notify/news.ts'
 import { plannedChecks } from '../../../../providers/projects/updates/checks.ts'
 import { watchedImages, watchedProjects } from '../../../../providers/projects/updates/images.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { counted } from '../../../../runtime/words.ts'
+import type { FeatureNews } from '../../../contract/news.ts'
 import type { ProjectsContext } from '../api/context.ts'
 
 /** Tags that are checked within this time of each other share a notification. */
