@@ -77,6 +77,8 @@ await t.test('a kill for memory is counted and found, and a restart by a user is
   const { total } = await figuresWith(({ services }) => services[1]?.restarts)
   t.match(total, { restarts: 1, memoryKills: 1 })
   t.strictSame(await kills(), ['project-out-of-memory:n1:work:greedy'])
+  // A sample that was taken while the container was down has no limit.
+  await figuresWith(({ services }) => services[1]?.memoryLimitBytes)
   t.match(await top(), /greedy +n1 .* 32\.0 MiB +1 \(1 OOM\)/)
 })
 

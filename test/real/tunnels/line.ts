@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
-import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../../until.ts'
 import type { Host } from './host.ts'
 import type { Scene } from './scene.ts'
@@ -47,18 +46,16 @@ export async function measureLine(from: Host, to: Host): Promise<Quality> {
   await using sender = await from.udp()
   await using receiver = await to.udp()
   const times: number[] = []
-  let isOver = false
+  let lastMark = ''
   receiver.on('message', (sentAt) => {
-    if (sentAt.length === 0) isOver = true
+    if (sentAt.includes('after')) lastMark = String(sentAt)
     else times.push(performance.now() - Number(sentAt))
   })
   const send = (text: string) => sender.send(text, receiver.address().port, to.site.host)
   for (let i = 1; i <= count; i++) {
     send(String(performance.now()))
-    // A burst would overflow the buffer of the receiver, and count as loss.
-    if (i % 20 === 0) await delay(1)
+    // More datagrams under way could overflow the buffer of the receiver, and count as loss. The line keeps the order.
+    if (i % 100 === 0) await until(() => lastMark === `after ${i}` || void send(`after ${i}`))
   }
-  // The line keeps the order, so an empty datagram that arrives was the last.
-  await until(() => isOver || void send(''))
   return { delayMs: Math.min(...times), loss: 1 - times.length / count }
 }
