@@ -102,5 +102,8 @@ if saw["created"]:
     until("nobody is left", lambda: coordinator.get_members(b"g").get() == set())
     saw["deleted"] = coordinator.delete_group(b"g").get()
     saw["groups after"] = names(coordinator.get_groups().get())
+else:
+    # A member that stops leaves "done", where the other may not have seen it yet.
+    until("the group is deleted", lambda: "g" not in names(coordinator.get_groups().get()))
 coordinator.stop()
 print(json.dumps(saw))
