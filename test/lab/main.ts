@@ -27,6 +27,7 @@ import { playRented, RENTED } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, plays, runAll } from './run.ts'
 import { type Outcome, scenesText } from './scenes.ts'
+import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
 import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
 import { DATABASES } from './standby/compose.ts'
 import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
@@ -61,6 +62,8 @@ const PLAYS = [
   ...DAILY_GROUPS,
   TRUST,
   ...TRUST_GROUPS,
+  SPEED,
+  ...SPEED_GROUPS,
 ]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
@@ -107,6 +110,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (lack !== null && !isShort) throw new Error(lack)
   if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
   const withDisks = [
+    ...SPEED_GROUPS.filter((group) => has(SPEED) || has(group)),
     ...STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group)),
     ...SPLIT_GROUPS.filter((group) => has(SPLIT) || has(group)),
     ...DAILY_GROUPS.filter((group) => has(DAILY) || has(group)),
