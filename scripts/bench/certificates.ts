@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { loadavg, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -108,7 +108,6 @@ async function main(): Promise<number> {
       print(`| ${[routes, title, size, ...figures.map((ms) => `${Math.round(ms)} ms`), ratio].join(' | ')} |`)
     }
   }
-  print(`\nLoad average of the machine: ${loadavg()[0]?.toFixed(1)}`)
   return 0
 }
 

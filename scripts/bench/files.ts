@@ -1,5 +1,5 @@
 // Sources of files beside rsync, and the cost of one large file. `npm run bench:files -- --help` lists the options.
-import { availableParallelism, constants, cpus, loadavg } from 'node:os'
+import { constants } from 'node:os'
 import { resolve } from 'node:path'
 import { Argument, Command } from 'commander'
 import { executable } from '../../test/real/executable.ts'
@@ -43,8 +43,7 @@ const peers = isChosen('changes')
   ? ['rsync', 'ssh', 'git'].map((peer) => `${peer} ${versionOf(peer, 'install it')}`)
   : []
 const versions = [`constellation ${versionOf(program, 'check --executable')}`, ...peers].join(', ')
-const machine = `${availableParallelism()} cores (${cpus()[0]?.model}), load average ${loadavg()[0]?.toFixed(1)} before`
-process.stdout.write(`${versions}; ${machine}.\n\n`)
+process.stdout.write(`${versions}.\n\n`)
 for (const files of isChosen('changes') ? options.files : [])
   await measure(async (scene) =>
     measureChanges(scene, { files, rounds: options.rounds, ssh: await startSshd(scene) }),

@@ -15,6 +15,7 @@ import { services } from './parts/services.ts'
 import { start } from './parts/start.ts'
 import { reads, txn, writes } from './parts/throughput.ts'
 import { watch } from './parts/watch.ts'
+import { THIS_MACHINE } from './quiet/machine.ts'
 import { runSuite } from './suite.ts'
 
 const PARTS = {
@@ -47,7 +48,13 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 const command = commandLine(Object.keys(PARTS)).parse()
 const given = command.opts<Omit<Options, 'executable'> & { executable?: string }>()
 const options: Options = { ...given, executable: given.executable ?? (await executable()) }
-const failed = await runSuite(PARTS, command.args, options, (text) => process.stdout.write(`${text}\n\n`))
+const failed = await runSuite(
+  PARTS,
+  command.args,
+  options,
+  (text) => process.stdout.write(`${text}\n\n`),
+  THIS_MACHINE,
+)
 if (failed.length > 0) {
   process.stderr.write(`These parts failed and keep their old sections: ${failed.join(' ')}\n`)
   process.exitCode = 1

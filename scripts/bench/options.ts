@@ -89,5 +89,5 @@ export function commandLine(parts: readonly string[]): Command {
       resolve(file),
     )
     .option('--page <file>', 'the page to write', 'docs/internals/benchmarks.md')
-    .option('--no-page', 'only print')
+    .option('--no-page', 'only print, even on a busy machine')
 }

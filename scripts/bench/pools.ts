@@ -1,5 +1,3 @@
-// What a pool costs PostgreSQL. `npm run bench:pools -- --help` lists the options.
-import { availableParallelism, cpus, loadavg } from 'node:os'
 import { Command } from 'commander'
 import { BUSYBOX } from '../../test/real/docker/image.ts'
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from '../../test/real/docker/own-namespace.ts'
@@ -16,9 +14,5 @@ const command = new Command('npm run bench:pools --')
   .parse()
 const lack = unavailable(['dockerd', 'btrfs', 'rsync', BUSYBOX, `${POSTGRES_PROGRAMS}/pgbench`])
 if (lack !== null) command.error(`The benchmark ${lack}.`)
-if (isInOwnNamespace()) {
-  process.stdout.write(
-    `${availableParallelism()} cores (${cpus()[0]?.model}), load average ${loadavg()[0]?.toFixed(1)} before.\n\n`,
-  )
-  process.exitCode = (await measurePools(command.opts<PoolBenchOptions>())) ? 0 : 1
-} else process.exitCode = await enterOwnNamespace()
+if (isInOwnNamespace()) process.exitCode = (await measurePools(command.opts<PoolBenchOptions>())) ? 0 : 1
+else process.exitCode = await enterOwnNamespace()

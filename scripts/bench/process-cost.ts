@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 
 /** Unit of the times in /proc, which is fixed in Linux. */
-const TICKS_PER_SECOND = 100
+export const TICKS_PER_SECOND = 100
 
 /** User and system time of a process, in seconds (proc(5), fields 14 and 15). */
 export function cpuSeconds(pid: number): number {

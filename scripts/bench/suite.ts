@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { availableParallelism, cpus, loadavg } from 'node:os'
 import type { Options, Part } from './options.ts'
+import { busyText, type Machine, type OtherWork } from './quiet/machine.ts'
 import { withSection } from './report/page.ts'
 
 const PACKAGES = {
@@ -25,36 +25,42 @@ export function versionOf(program: string, advice: string): string {
   return /\d+\.\d+([.p]\d+)?/.exec(stdout + stderr)?.[0] ?? 'of unknown version'
 }
 
-async function section(name: string, part: Part, options: Options): Promise<string> {
+async function section(name: string, part: Part, options: Options, machine: Machine): Promise<string> {
   const versions = [
     `constellation ${versionOf(options.executable, 'check --executable')}`,
     ...part.needs.map((need) => `${need} ${versionOf(need, `install Debian's package ${PACKAGES[need]}`)}`),
   ]
   const flags = part.uses.map((key) => ` --${key.replace(/[A-Z]/g, '-$&').toLowerCase()} ${options[key]}`)
-  const machine = `${availableParallelism()} cores (${cpus()[0]?.model}), load average ${loadavg()[0]?.toFixed(1)} before`
+  const accept = (work: OtherWork): string => {
+    if (work.isQuiet || options.page === false) return work.text
+    throw new Error(`${busyText(work)}, or give --no-page for rough figures`)
+  }
+  if (options.page !== false) accept(await machine.awaitQuiet())
+  const otherWork = machine.watch()
   const from = performance.now()
   const blocks = await part.run(options)
   const took = Math.round((performance.now() - from) / 1000)
-  const how = `\`npm run bench -- ${name}${flags.join('')}\` took ${took} s.\n${versions.join(', ')}; ${machine}.`
+  const how = `\`npm run bench -- ${name}${flags.join('')}\` took ${took} s.\n${versions.join(', ')}; ${accept(otherWork())}.`
   return [how, ...blocks].join('\n\n')
 }
 
 /**
  * Runs the chosen parts, and writes the section of each as soon as it ends. A part that fails keeps its old section and does not
- * stop the others. Answers the names of those that failed.
+ * stop the others. A part also fails if the machine is busy before or during it. Answers the names of those that failed.
  */
 export async function runSuite(
   parts: Readonly<Record<string, Part>>,
   chosen: readonly string[],
   options: Options,
   print: (text: string) => void,
+  machine: Machine,
 ): Promise<readonly string[]> {
   const failed: string[] = []
   for (const [name, part] of Object.entries(parts)) {
     if (chosen.length > 0 && !chosen.includes(name)) continue
     print(`## ${name}`)
     try {
-      const text = await section(name, part, options)
+      const text = await section(name, part, options, machine)
       print(text)
       if (options.page === false) continue
       const old = existsSync(options.page) ? readFileSync(options.page, 'utf8') : ''

@@ -5,6 +5,8 @@ section of it; \`--help\` lists the options. It needs Linux and Debian's \`etcd-
 \`openssh-server\` and \`haproxy\`.
 [Measurements](measurements.md) says what these costs consist of, and has all other figures.
 
+A section is written only on a quiet machine: other processes and the hypervisor may take at most a tenth of one core, before and during it.
+
 **Method.** Each store has three nodes on loopback with default settings, and its data in \`TMPDIR\`. The nodes and the load share
 the cores, so a rate says what these cores pay for, and CPU time per request is the steadier figure. The sides take turns, each
 round begins with another side, and the cluster that waits is idle. A figure is the median of the rounds. A ratio is our figure

@@ -15,15 +15,41 @@ function parse(...args: string[]): Options {
 
 const says = (text: string): Part => ({ needs: [], uses: ['rounds', 'keyCounts'], run: async () => [text] })
 
+const machine = (isQuietBefore: boolean, isQuietDuring: boolean) => ({
+  awaitQuiet: async () => ({ isQuiet: isQuietBefore, text: 'work before' }),
+  watch: () => () => ({ isQuiet: isQuietDuring, text: 'work during' }),
+})
+
+t.test('a busy machine writes no section, and prints one only without a page', async (t) => {
+  const page = join(t.testdir({ 'page.md': 'old' }), 'page.md')
+  const run = async (on: ReturnType<typeof machine>, ...flags: string[]) => {
+    const printed: string[] = []
+    const failed = await runSuite(
+      { a: says('figures') },
+      [],
+      parse(...flags),
+      (text) => printed.push(text),
+      on,
+    )
+    return { failed, text: printed.at(-1) }
+  }
+  t.match(await run(machine(false, true), '--page', page), { failed: ['a'], text: /busy: work before/ })
+  t.match(await run(machine(true, false), '--page', page), { failed: ['a'], text: /busy: work during/ })
+  t.equal(readFileSync(page, 'utf8'), 'old')
+  t.match(await run(machine(false, false), '--no-page'), { failed: [], text: /work during\.\n\nfigures$/ })
+})
+
 t.test('a part rewrites only its own section, and one that fails loses nothing', async (t) => {
   const page = join(t.testdir(), 'page.md')
   const old = { a: says('old a'), b: says('old b'), c: says('old c'), d: says('old d') }
-  await runSuite(old, ['b', 'c', 'd'], parse('--page', page), () => {})
+  await runSuite(old, ['b', 'c', 'd'], parse('--page', page), () => {}, machine(true, true))
   const broken: Part = { ...says(''), run: () => Promise.reject(new Error('no leader')) }
   const next = { a: says('new a'), b: broken, c: says('new c'), d: says('new d') }
   const printed: string[] = []
   const options = parse('--page', page, '--rounds', '2', '--key-counts', '10,9')
-  t.same(await runSuite(next, ['a', 'b', 'c'], options, (text) => printed.push(text)), ['b'])
+  t.same(await runSuite(next, ['a', 'b', 'c'], options, (text) => printed.push(text), machine(true, true)), [
+    'b',
+  ])
   t.ok(printed.includes('b failed: no leader'))
   const text = readFileSync(page, 'utf8')
   t.same(text.match(/^(old|new) \w$/gm), ['new a', 'old b', 'new c', 'old d'])
