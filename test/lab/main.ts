@@ -1,42 +1,40 @@
 /* `npm run lab`: what a visitor sees of faults on three hosts. docs/internals/testing/lab.md describes it. */
 
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { availableParallelism, loadavg, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
+import { busyText, THIS_MACHINE } from '../../scripts/bench/quiet/machine.ts'
 import { ROOT, run } from '../../scripts/package/files.ts'
 import { ARCHITECTURE } from '../packages/built.ts'
 import { disksUnavailable } from '../real/hosts/disk.ts'
 import type { Host } from '../real/hosts/host.ts'
-import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { keepUp } from './by-hand.ts'
 import { OUTSIDE, outsideUnavailable } from './certificates/outside.ts'
 import { CERTIFICATES, playCertificates } from './certificates/play.ts'
 import { SecureSite } from './certificates/site.ts'
 import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
-import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
+import { GROUP_SETS, inTurns, needsDisks } from './groups.ts'
 import { DATA_DIRS, Lab, PROJECTS_DIR } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
 import { laptopOf } from './machines/laptop.ts'
 import { messageOf, play } from './play.ts'
-import { GROUPS } from './projects/groups.ts'
-import { PROJECTS, playProjects } from './projects/play.ts'
+import type { Group } from './projects/groups.ts'
+import { playProjects } from './projects/play.ts'
 import { ProjectSite, type SiteOptions } from './projects/site.ts'
 import { playRented, RENTED } from './rented/play.ts'
+import { reportJson, reportText, verdictsOf } from './report.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, plays, runAll } from './run.ts'
-import { type Outcome, scenesText } from './scenes.ts'
-import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
-import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
+import type { Outcome } from './scenes.ts'
 import { DATABASES } from './standby/compose.ts'
-import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
-import { figuresText, tableText } from './table.ts'
-import { TRUST, TRUST_GROUPS } from './trust/groups.ts'
+import { figuresText } from './table.ts'
 
 interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly contender?: readonly string[]
   readonly rounds: number
+  readonly jobs: number
   readonly short?: true
   readonly json?: true
   readonly deb?: string
@@ -46,25 +44,7 @@ interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly laptop?: true
 }
 
-const PLAYS = [
-  ...ROWS,
-  CERTIFICATES,
-  RENTED,
-  PROJECTS,
-  ...GROUPS,
-  STANDBY,
-  ...STANDBY_GROUPS,
-  SPLIT,
-  ...SPLIT_GROUPS,
-  BACKUP,
-  ...BACKUP_GROUPS,
-  DAILY,
-  ...DAILY_GROUPS,
-  TRUST,
-  ...TRUST_GROUPS,
-  SPEED,
-  ...SPEED_GROUPS,
-]
+const PLAYS = [...ROWS, CERTIFICATES, RENTED, ...GROUP_SETS.flatMap((set) => [set, ...set.groups])]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
 const MORE_HELP = `
@@ -85,6 +65,8 @@ Exit code 0 if Constellation meets every target and breaks no invariant, else 1.
 
 const ACCESS = CONTENDERS.find(({ name }) => name === 'access') as Contender
 const labs = new Set<Pick<Lab, 'close'>>()
+/** A signal has come, so no further hosts may boot. */
+let isEnding = false
 const print = (text: string): boolean => process.stdout.write(`${text}\n`)
 const tell = (line: string): boolean =>
   process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${line}\n`)
@@ -109,21 +91,11 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const lack = has(CERTIFICATES) ? outsideUnavailable() : null
   if (lack !== null && !isShort) throw new Error(lack)
   if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
-  const withDisks = [
-    ...SPEED_GROUPS.filter((group) => has(SPEED) || has(group)),
-    ...STANDBY_GROUPS.filter((group) => has(STANDBY) || has(group)),
-    ...SPLIT_GROUPS.filter((group) => has(SPLIT) || has(group)),
-    ...DAILY_GROUPS.filter((group) => has(DAILY) || has(group)),
-    ...TRUST_GROUPS.filter((group) => has(TRUST) || has(group)),
-    ...BACKUP_GROUPS.filter((group) => has(BACKUP) || has(group)),
-  ]
-  const diskLack = withDisks.length > 0 ? disksUnavailable() : null
+  const chosen = GROUP_SETS.flatMap((set) => set.groups.filter((group) => has(set) || has(group)))
+  const diskLack = chosen.some(needsDisks) ? disksUnavailable() : null
   if (diskLack !== null && !isShort) throw new Error(diskLack)
-  if (diskLack !== null) tell(`${STANDBY.name}: skipped: ${diskLack}`)
-  const groups = [
-    ...GROUPS.filter((group) => has(PROJECTS) || has(group)),
-    ...(diskLack === null ? withDisks : []),
-  ]
+  if (diskLack !== null) tell(`the groups with disks are skipped: ${diskLack}`)
+  const groups = chosen.filter((group) => diskLack === null || !needsDisks(group))
   if (contenders.length === 0 && groups.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
@@ -134,55 +106,45 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options)
 
   const rounds = isShort ? 1 : options.rounds
+  const before = isShort ? null : await THIS_MACHINE.awaitQuiet(2)
+  if (before?.isQuiet === false) tell(`there will be ${busyText(before)}`)
+  const otherWork = THIS_MACHINE.watch()
+  const site = { ...options, rounds, isShort, tell }
   // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
-  const projects: Outcome[] = []
   // To save time, the short form plays all groups on the same hosts.
-  for (const played of Map.groupBy(groups, (group) => isShort || withDisks.includes(group)).values()) {
-    const onDisk = played.some((group) => withDisks.includes(group))
-      ? isShort
-        ? [PROJECTS_DIR]
-        : DATA_DIRS
-      : []
-    const lab = await installed(ACCESS, { shared, labs, tell }, onDisk)
-    projects.push(...(await playProjects(lab, played, { ...options, rounds, isShort, tell })))
-    await closeLabs()
-  }
+  const projects = isShort
+    ? await onNewHosts(groups, shared, site)
+    : await inTurns(groups, options.jobs, (group) => onNewHosts([group], shared, site))
+  if (isEnding) return
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
   await closeLabs()
   const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
   const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
-  const verdicts = [
-    ...judged.flatMap(({ name, problems }) =>
-      Object.values(problems).map((all) => all.map((each) => `${name}: ${each}`)),
-    ),
-    ...[...certificates, ...rented, ...projects].map(({ what, error }) =>
-      error === null ? [] : [`${what}: ${error}`],
-    ),
-  ]
-  const failed = verdicts.filter((problems) => problems.length > 0).length
-  const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
-  if (options.json)
-    print(JSON.stringify({ rounds, ...machine, rows: judged, certificates, rented, projects }, null, 2))
-  else {
-    const tables = [
-      judged.length > 0 && tableText(judged, contenders, isShort),
-      certificates.length > 0 && scenesText('certificates', certificates),
-      rented.length > 0 && scenesText('a rented server', rented),
-      projects.length > 0 && scenesText('projects', projects),
-    ]
-    print(tables.filter(Boolean).join('\n\n'))
-    print(
-      `\nmedian of ${rounds}; ${machine.cores} cores, load ${machine.load?.toFixed(1)}; ${machine.seconds} s`,
-    )
-    if (failed > 0)
-      print(
-        ['failed:', ...verdicts.flat().map((each) => `  ${each.replace(/\s+/g, ' ').slice(0, 500)}`)].join(
-          '\n',
-        ),
-      )
-    print(`${verdicts.length - failed} passed, ${failed} failed`)
+  const results = { rounds, rows: judged, certificates, rented, projects, otherWork: otherWork() }
+  print(options.json ? reportJson(results) : reportText(results, contenders, isShort))
+  process.exitCode = verdictsOf(results).flat().length === 0 ? 0 : 1
+}
+
+/** Plays groups on three hosts of their own. Hosts that cannot be set up are one failure, so that a long run goes on. */
+async function onNewHosts(
+  groups: readonly Group[],
+  shared: string,
+  options: SiteOptions,
+): Promise<Outcome[]> {
+  if (groups.length === 0 || isEnding) return []
+  const onDisk = options.isShort ? [PROJECTS_DIR] : DATA_DIRS
+  const own: typeof labs = new Set()
+  const hosts = { close: async () => void (await Promise.all([...own].map((lab) => lab.close()))) }
+  labs.add(hosts)
+  try {
+    const lab = await installed(ACCESS, { shared, labs: own, tell }, groups.some(needsDisks) ? onDisk : [])
+    return await playProjects(lab, groups, options)
+  } catch (error) {
+    tell(messageOf(error))
+    return [{ what: `${groups[0]?.name}: the hosts are set up`, tookMs: 0, error: messageOf(error) }]
+  } finally {
+    if (labs.delete(hosts)) await hosts.close()
   }
-  process.exitCode = failed === 0 ? 0 : 1
 }
 
 /** Plays the scenes about certificates. Where the rows have left hosts with access control, it takes those. */
@@ -252,7 +214,10 @@ for (const [signal, code] of [
   ['SIGINT', 130],
   ['SIGTERM', 143],
 ] as const)
-  process.once(signal, () => void closeLabs().finally(() => process.exit(code)))
+  process.once(signal, () => {
+    isEnding = true
+    void closeLabs().finally(() => process.exit(code))
+  })
 try {
   await new Command('npm run lab --')
     .description('Put a site on three hosts, break things, and count what a visitor loses. Needs root.')
@@ -265,6 +230,7 @@ try {
       ),
     )
     .option('--rounds <count>', 'rounds of each event', count, 5)
+    .option('--jobs <count>', 'groups of scenes at a time; a group that judges a time runs alone', count, 1)
     .option('--minutes <count>', 'duration of standby-chaos', count, 30)
     .option('--seed <number>', 'repeat the faults of an earlier standby-chaos', count)
     .addOption(

@@ -16,7 +16,7 @@ export const BACKUP_GROUPS: readonly Group[] = [
     what: 'kill -9 at each step, bad targets, and a schedule',
     scenes: [...KILLS, ...TARGETS, SCHEDULE, ...WITH_STANDBY],
   },
-  { name: 'backup-size', what: '2 GB and 50,000 files, beside plain restic', scenes: [SIZE] },
+  { name: 'backup-size', what: '2 GB and 50,000 files, beside plain restic', isTimed: true, scenes: [SIZE] },
   { name: 'backup-split', what: 'a project with two groups that have data', scenes: [SPLIT] },
   { name: 'backup-wipe', what: 'Gitea comes back after the loss of one host, and of all', scenes: WIPE },
 ]

@@ -16,11 +16,16 @@ import { VERSIONS } from './versions.ts'
 
 /** Scenes that build on each other. Each group begins with whole hosts and no project. */
 export interface Group {
-  /** For the command line. It begins with `projects-`, `standby-`, `split-`, `daily-`, `trust-` or `backup-`. */
+  /** For the command line. It begins with the name of its set, as in `projects-once`. */
   readonly name: string
   readonly what: string
   readonly scenes: readonly Scene<ProjectSite>[]
+  /** Its target is a time that other work would lengthen, so no other group runs beside it. */
+  readonly isTimed?: boolean
 }
+
+/** For the command line, where it stands among the rows. */
+export const PROJECTS = { name: 'projects', what: 'all groups that begin with projects-' }
 
 export const GROUPS: readonly Group[] = [
   {

@@ -4,9 +4,6 @@ import { type Outcome, playScenes } from '../scenes.ts'
 import type { Group } from './groups.ts'
 import { ProjectSite, type SiteOptions } from './site.ts'
 
-/** For the command line, where it stands among the rows. */
-export const PROJECTS = { name: 'projects', what: 'all groups that begin with projects-' }
-
 /** Plays groups of scenes on hosts that have followed the quick start. They are of no use for other rows afterwards. */
 export async function playProjects(
   lab: Lab,
@@ -19,7 +16,7 @@ export async function playProjects(
     if (options.isShort && !scenes.some(({ isShort }) => isShort)) continue
     const site = new ProjectSite(lab, { ...options, tell: (line) => options.tell(`${name}: ${line}`) })
     const played = await playScenes(site, scenes, site.options)
-    outcomes.push(...played)
+    outcomes.push(...played.map((each) => ({ ...each, what: `${name}: ${each.what}` })))
     if (played.some(({ error }) => error !== null)) options.tell(await site.report().catch(messageOf))
     if (name === groups.at(-1)?.name) break
     const error = await site.clear().then(() => null, messageOf)

@@ -23,7 +23,12 @@ export const SPLIT_GROUPS: readonly Group[] = [
     what: 'Miniflux on three hosts through power cuts, killed agents and updates',
     scenes: FAULTS,
   },
-  { name: 'split-speed', what: 'a network across hosts beside a published port and a tunnel', scenes: SPEED },
+  {
+    name: 'split-speed',
+    what: 'a network across hosts beside a published port and a tunnel',
+    isTimed: true,
+    scenes: SPEED,
+  },
   {
     name: 'split-rabbitmq',
     what: 'three RabbitMQ nodes keep a quorum queue through a power cut',

@@ -11,9 +11,19 @@ export const STANDBY = {
 
 export const STANDBY_GROUPS: readonly Group[] = [
   { name: 'standby-light', what: 'a takeover and a move of one small container', scenes: [LIGHT] },
-  { name: 'standby-takeover', what: "a power cut of Gitea's holder for each round", scenes: [TAKEOVER] },
-  { name: 'standby-moves', what: 'move, drain and reboot with 2 GB', scenes: [MOVES] },
-  { name: 'standby-pauses', what: 'the pause for a snapshot, with 200 MB and 2 GB', scenes: [PAUSES] },
+  {
+    name: 'standby-takeover',
+    what: "a power cut of Gitea's holder for each round",
+    isTimed: true,
+    scenes: [TAKEOVER],
+  },
+  { name: 'standby-moves', what: 'move, drain and reboot with 2 GB', isTimed: true, scenes: [MOVES] },
+  {
+    name: 'standby-pauses',
+    what: 'the pause for a snapshot, with 200 MB and 2 GB',
+    isTimed: true,
+    scenes: [PAUSES],
+  },
   {
     name: 'standby-conversion',
     what: '--standby and --no-standby for a running project',

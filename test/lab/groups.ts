@@ -1,0 +1,44 @@
+/* The groups of scenes with projects, and the order in which they are played. */
+import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
+import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
+import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
+import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
+import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
+import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
+import { TRUST, TRUST_GROUPS } from './trust/groups.ts'
+
+/** Groups that one word of the command line chooses together. */
+interface GroupSet extends Pick<Group, 'name' | 'what'> {
+  readonly groups: readonly Group[]
+}
+
+export const GROUP_SETS: readonly GroupSet[] = [
+  { ...SPEED, groups: SPEED_GROUPS.map((group) => ({ isTimed: true, ...group })) },
+  { ...PROJECTS, groups: GROUPS },
+  { ...STANDBY, groups: STANDBY_GROUPS },
+  { ...SPLIT, groups: SPLIT_GROUPS },
+  { ...DAILY, groups: DAILY_GROUPS },
+  { ...TRUST, groups: TRUST_GROUPS },
+  { ...BACKUP, groups: BACKUP_GROUPS },
+]
+
+/** Tells whether the hosts of a group have their data on ext4 instead of in memory. */
+export function needsDisks(group: Group): boolean {
+  return !GROUPS.includes(group)
+}
+
+/** Plays the timed groups one by one, and then the others, `jobs` at a time. Returns the results in the order of `groups`. */
+export async function inTurns<Played extends Pick<Group, 'isTimed'>, Result>(
+  groups: readonly Played[],
+  jobs: number,
+  play: (group: Played) => Promise<readonly Result[]>,
+): Promise<Result[]> {
+  const results = new Map<Played, readonly Result[]>()
+  const work = async (queue: Iterable<Played>): Promise<void> => {
+    for (const group of queue) results.set(group, await play(group))
+  }
+  await work(groups.filter(({ isTimed }) => isTimed))
+  const shared = groups.filter(({ isTimed }) => !isTimed).values()
+  await Promise.all(Array.from({ length: jobs }, () => work(shared)))
+  return groups.flatMap((group) => results.get(group) ?? [])
+}
