@@ -42,8 +42,11 @@ interface TraefikViews {
   traefik?: TraefikView
   /** False if every node says that no Traefik polls it. */
   hasTraefik?: () => Promise<boolean>
-  /** Resolves when every Traefik of the cluster routes by what this node has registered, or has had its time for that. */
-  routesApplied?: (signal: AbortSignal) => Promise<void>
+  /**
+   * Resolves when every Traefik of the cluster routes by what this node has registered, or has had its time for that. Returns whether
+   * there are Traefiks and all have confirmed it, so that no pause was needed.
+   */
+  routesApplied?: (signal: AbortSignal) => Promise<boolean>
 }
 
 /** Set by `features/certificates`. */
@@ -158,6 +161,8 @@ interface SourceViews {
 interface ReachViews {
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
+  /** Whether only tunnels lead to an instance of this node, and none of them has an open connection. */
+  isInstanceIdle?: (instance: string) => boolean
 }
 
 /** Set by `features/queries`. */

@@ -178,6 +178,11 @@ export class DockerSource {
       if (labels[COMPOSE_LABELS.project] === project) this.#watcher.inspectAgain(id)
   }
 
+  /** Reads a container without the usual wait for further events. */
+  inspectNow(id: string): void {
+    this.#watcher.inspectAgain(id)
+  }
+
   /** Translates the containers again, after a setting or a share has changed. */
   refresh(): void {
     if (this.#watcher.standing.connected) this.#changed()

@@ -121,10 +121,10 @@ export class DockerWatcher {
     return this.#stops.has(id, this.#with.timers.now())
   }
 
-  /** Inspects a container soon, although the engine has reported no change. */
+  /** Inspects a container at once, whether or not the engine has reported a change. */
   inspectAgain(id: string): void {
     const now = this.#with.timers.now()
-    if (!this.#dirty.has(id)) this.#dirty.set(id, { firstMs: now, dueMs: now, again: false, isRetry: true })
+    this.#dirty.set(id, { firstMs: now, again: false, isRetry: true, ...this.#dirty.get(id), dueMs: now })
     this.#wake()
   }
 

@@ -89,7 +89,7 @@ export class Reach {
   readonly carriers: Carriers
   readonly traffic: CarriedTraffic
   readonly #with: ReachCollaborators
-  readonly #tunnelServer: TunnelServer
+  readonly tunnelServer: TunnelServer
   readonly #tunnelListeners: TunnelListeners
   readonly #own: OwnTunnels
   readonly #amendAgain: () => void
@@ -111,7 +111,7 @@ export class Reach {
     const tunnelServer = new TunnelServer(shared)
     this.#with = collaborators
     this.traffic = traffic
-    this.#tunnelServer = tunnelServer
+    this.tunnelServer = tunnelServer
     this.listeners = new LocalListeners({ ...shared, bridges: new HostBridges(clock) })
     this.carriers = new Carriers({ ...shared, openerFor: (from) => tunnelServer.openerFor(from) })
     this.dialer = new CopyDialer(
@@ -128,7 +128,7 @@ export class Reach {
     this.carriers.start()
     this.#subscriptions = [
       catalog.onChange({ kind: 'services' }, () => this.#updateSoon()),
-      local.onChange(() => this.#tunnelServer.review()),
+      local.onChange(() => this.tunnelServer.review()),
     ]
     this.reconfigure()
   }

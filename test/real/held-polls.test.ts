@@ -1,6 +1,8 @@
 // @long: run by `npm run test:long`
 
 import t from 'tap'
+import { hasApplied } from '../../agent/features/traefik/applied-route.ts'
+import { PING_PORT_HEADER } from '../../providers/traefik/targets/own-objects.ts'
 import { until } from '../until.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { runCli } from './cli.ts'
@@ -9,6 +11,7 @@ import { lastPoll, NO_TRAEFIK, register, startApp, Traefik } from './polls/site.
 
 /** Longer than the patience of the test, so an answer shows that something ended the wait. */
 const LONG = '?wait=1m'
+const NEVER = new AbortController().signal
 
 t.test('held polls', { timeout: 110_000, skip: NO_TRAEFIK }, async (t) => {
   const cluster = await Cluster.create(t)
@@ -50,6 +53,30 @@ t.test('held polls', { timeout: 110_000, skip: NO_TRAEFIK }, async (t) => {
     await register(n1, 'own', app)
     t.match((await held).text, 'Host(`own`)')
     t.match(await n1.ask('/api/v1/traefik?wait=4'), { status: 400, text: /such as 4s/ })
+  })
+
+  await t.test('a Traefik confirms a document only once it routes by it', async (t) => {
+    const slow = new Traefik(t, await cluster.freePort())
+    const pingPort = await cluster.freePort()
+    await slow.start(n2, {
+      headers: { [PING_PORT_HEADER]: String(pingPort) },
+      flags: [
+        `--entryPoints.traefik.address=127.0.0.1:${pingPort}`,
+        '--providers.providersThrottleDuration=3s',
+      ],
+    })
+    await slow.serves('web')
+    const before = await lastPoll(n2)
+    t.has(before, { pingPort })
+    await register(n2, 'late', app)
+    const etag = await until(async () => {
+      const poll = await lastPoll(n2)
+      return poll?.etag !== before?.etag && poll?.etag
+    })
+    await until(() => hasApplied(pingPort, etag, NEVER))
+    t.equal(await slow.visit('late'), 200)
+    t.equal(await hasApplied(pingPort, before?.etag ?? '', NEVER), false)
+    t.equal(await hasApplied(slow.port, etag, NEVER), false, 'visitors do not get the router')
   })
 
   await t.test('an agent that stops answers at once, and leaves Traefik its routes', async (t) => {

@@ -38,6 +38,7 @@ export function setUp(host: Host<ReachConfig>): void {
   })
   const proxy = anyProxy(host, reach, () => options)
   views.proxyNames = proxy
+  views.isInstanceIdle = (instance) => reach.tunnelServer.isIdle(instance)
   host.onConfig(() => {
     options = read()
     reach.reconfigure()

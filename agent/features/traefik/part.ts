@@ -2,6 +2,7 @@ import { bootIdOf } from '../../../runtime/boot-id.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
+import { hasApplied } from './applied-route.ts'
 import { Handover } from './handover.ts'
 import { hiddenSource } from './hidden-findings.ts'
 import { resolversOf, tunnelsOnlyOf } from './options.ts'
@@ -46,7 +47,7 @@ export function setUp(host: Host<TraefikConfig | null>): void {
     return answer.pollers.length + answer.missing.length > 0
   }
   const published = () => host.catalog.local.published().version
-  const handover = new Handover({ ...host, catalog, published, traefik })
+  const handover = new Handover({ ...host, catalog, published, traefik, hasApplied })
   host.views.routesApplied = (signal) => handover.applied(signal)
   host.status.add(traefikStatus(traefik))
   for (const source of traefikSources(host, traefik)) host.findings.add(source)

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { HeldPolls } from '../../../providers/traefik/polls/held-polls.ts'
 import type { Poll } from '../../../providers/traefik/polls/polls.ts'
+import { APPLIED_NAME } from '../../../providers/traefik/targets/own-objects.ts'
 import {
   type Additions,
   bodyWith,
@@ -16,6 +17,7 @@ import { admitted, refusalOf } from '../../http/base/permissions.ts'
 import { firstParam, hasParam } from '../../http/base/query.ts'
 import { clientSignal, sendJsonBytes } from '../../http/base/replies.ts'
 import { clientAddress } from '../../process/client-address.ts'
+import { appliedRouter, pingPortOf } from './applied-route.ts'
 import type { OwnTraefik } from './own-traefik.ts'
 import { isLocal, isTraefik, refusalFor, tokenStanding } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
@@ -78,10 +80,12 @@ export class PollRoute {
     const routes = traefik.document(this.#variant(request), waitMs > 0)
     const additions = this.#additions(request)
     const etag = etagWith(routes.etag, additions)
-    const body = bodyWith(routes.body, additions)
+    const pingPort = pingPortOf(request)
+    const marked = pingPort === null ? null : routes.bodyWithRouter(APPLIED_NAME, appliedRouter(routes.etag))
+    const body = bodyWith(marked ?? routes.body, additions)
     const bytes = body.length
     if (additions.certificates !== null) reply.header('cache-control', 'no-store')
-    this.#note(request, { status: 200, bytes, etag: routes.etag })
+    this.#note(request, { status: 200, bytes, etag: routes.etag, ...(marked && pingPort && { pingPort }) })
     if (isOwn) traefik.own.answered(keyOf(reply), { bytes, isComplete: this.#lack(request) === null })
     // A Traefik that was never refused keeps its connection, so its polls do not speak for another one at its address.
     if (isFromTraefik && !this.#sent.has(socket)) traefik.own.refusals.end(clientAddress(socket))
@@ -131,7 +135,7 @@ export class PollRoute {
     return local === '1' ? this.#node : local
   }
 
-  #note(request: FastifyRequest, answer: Pick<Poll, 'status' | 'bytes' | 'etag'>): void {
+  #note(request: FastifyRequest, answer: Pick<Poll, 'status' | 'bytes' | 'etag' | 'pingPort'>): void {
     if (request.method !== 'GET') return
     this.#traefik.polls.note({
       address: request.ip,

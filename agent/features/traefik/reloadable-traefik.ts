@@ -197,7 +197,7 @@ export class ReloadableTraefik {
    * The body as it is sent, and its entity tag in quotes. `local`: name of the node that the poller runs on. An agent that stops
    * has no more news: it sees itself leave, and Traefik would be left without the servers of this host.
    */
-  document(local?: string, isHeld = false): { readonly body: Buffer; readonly etag: string } {
+  document(local?: string, isHeld = false): Pick<TraefikDocument, 'body' | 'bodyWithRouter' | 'etag'> {
     return (this.#isStopping() ? this.#view.served(local) : null) ?? this.#view.document(local, isHeld)
   }
 

@@ -27,6 +27,7 @@ const TraefikStatusSchema = Type.Object({
       local: TextOrNull,
       userAgent: Type.String(),
       waits: Type.Boolean({ description: 'It asks with ?wait' }),
+      pingPort: Type.Optional(Type.Integer({ description: 'Where it shows which document it has applied' })),
       token: Type.String({ description: 'none, unknown, weak (it lacks the right) or valid' }),
       keys: Type.String({
         description: 'Its secret for certificates: none, wrong, exposed (no HTTPS) or valid',

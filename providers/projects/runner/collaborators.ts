@@ -89,7 +89,8 @@ export interface Traffic {
   steer(project: string, shares: ReadonlyMap<string, Share>): Promise<void>
   /**
    * Resolves when every Traefik has applied the current health and shares of these containers. The wait is bounded, because it skips a
-   * Traefik that does not poll. It resolves at once if none of the containers is a registered service.
+   * Traefik that does not poll. It resolves at once if none of the containers is a registered service. Containers
+   * without a share also get a short time to finish their open requests.
    */
   applied(containers: readonly string[], signal: AbortSignal): Promise<void>
   /**
@@ -97,6 +98,10 @@ export interface Traffic {
    * service.
    */
   problemOf(container: string): string | null
+  /** Has a container that was just started registered at once. */
+  started(container: string): void
+  /** Calls `listener` when containers have changed. Returns the function that ends this. */
+  onChange(listener: () => void): () => void
 }
 
 /** Stores the logs of containers beyond their removal. */

@@ -87,6 +87,13 @@ export class TunnelServer {
     for (const [reset, { request, from }] of this.#open) if (!this.#mayStay(request, from)) reset()
   }
 
+  /** Tells whether only tunnels lead to an instance of this node, and none of them has an open connection. */
+  isIdle(instance: string): boolean {
+    const { tunnels, endpoints } = this.#with.local.record().services.get(instance) ?? {}
+    if (tunnels === undefined || !endpoints?.every(({ problem }) => problem !== undefined)) return false
+    return !this.#open.values().some(({ request }) => request.id === instance)
+  }
+
   #mayStay(request: TunnelRequest, from: PeerId): boolean {
     try {
       if (this.#with.local.record().services.has(request.id)) this.#admitted(request, from)

@@ -18,6 +18,8 @@ export interface Poll {
   readonly bytes: number
   /** Entity tag of the routes in the answer, without its additions; null without a document. */
   readonly etag: string | null
+  /** The loopback port on which the poller shows whether it has applied that answer. */
+  readonly pingPort?: number
   /** Number of its polls since the start of the agent. */
   readonly count: number
 }

@@ -8,6 +8,10 @@ export const UNTRUSTED_HEADER = 'X-Constellation-Untrusted'
 export const UI_NAME = 'constellation.ui'
 /** Name of the objects that lead to the answers for a certificate authority. */
 export const CHALLENGE_NAME = 'constellation.challenge'
+/** Name of the router that shows which document a Traefik has applied. */
+export const APPLIED_NAME = 'constellation.applied'
+/** With this header a poll asks for that router, and names the loopback port of its entry point `traefik`. */
+export const PING_PORT_HEADER = 'X-Constellation-Ping-Port'
 
 /** The certificate resolver that means the cluster while it orders. */
 export const OWN_RESOLVER = 'constellation'

@@ -10,7 +10,9 @@ import type { Objects } from '../parts/objects.ts'
 import { type DocumentPart, type PartMap, perPart, renderGroup } from '../parts/part.ts'
 import { isLendable } from '../parts/ties.ts'
 import type { TraefikProblem } from '../problem.ts'
+import type { JsonObject } from '../syntax/json.ts'
 
+const ROUTERS = Buffer.from('"routers":{')
 const PROBLEMS = new Collector(perPart((part) => part.problems))
 const ORDERED = new Collector(perPart((part) => part.ordered))
 const WITHOUT_SERVER = new Collector(perPart((part) => part.withoutServer))
@@ -43,6 +45,15 @@ export class TraefikDocument {
   get body(): Buffer {
     this.#body ??= Buffer.concat(this.#pieces)
     return this.#body
+  }
+
+  /** Returns the body with one more HTTP router, without parsing it; null if the document has no HTTP routers. */
+  bodyWithRouter(name: string, router: JsonObject): Buffer | null {
+    if (!this.objects.has('http.routers')) return null
+    // `http` is the first section, and only a piece that opens a kind ends with a brace that opens.
+    const opening = this.#pieces.findIndex((piece) => piece.subarray(-ROUTERS.length).equals(ROUTERS))
+    const added = Buffer.from(`${JSON.stringify(name)}:${JSON.stringify(router)},`)
+    return Buffer.concat(this.#pieces.toSpliced(opening + 1, 0, added))
   }
 
   /** Sorted by service, node, instance, label. */

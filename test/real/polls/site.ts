@@ -24,6 +24,8 @@ interface Polling {
   /** The Host header of its polls. */
   readonly host?: string
   readonly headers?: Readonly<Record<string, string>>
+  /** Further flags, which replace the usual ones. */
+  readonly flags?: readonly string[]
 }
 
 /** The real Traefik of one host. It ends with the test. */
@@ -39,7 +41,7 @@ export class Traefik {
   /** Ends the running one, starts another, and waits until its port answers. */
   async start(
     agent: AgentProcess,
-    { query = '?wait=4s', interval = '50ms', token, at, host, headers = {} }: Polling = {},
+    { query = '?wait=4s', interval = '50ms', token, at, host, headers = {}, flags = [] }: Polling = {},
   ): Promise<void> {
     await this.kill()
     this.#child = spawn(
@@ -54,6 +56,7 @@ export class Traefik {
         ...(host === undefined ? [] : [`--providers.http.headers.Host=${host}`]),
         ...Object.entries(headers).map(([name, value]) => `--providers.http.headers.${name}=${value}`),
         ...(token === undefined ? [] : [`--providers.http.headers.Authorization=Bearer ${token}`]),
+        ...flags,
       ],
       { stdio: 'ignore', timeout: 300_000, killSignal: 'SIGKILL' },
     )

@@ -314,6 +314,8 @@ export class Bench {
         },
         applied: (ids) => step('applied', ids),
         problemOf: () => null,
+        started: () => {},
+        onChange: () => () => {},
       },
       fence: {
         claim: (names) => {

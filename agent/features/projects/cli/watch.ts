@@ -28,6 +28,8 @@ export interface WatchTimeouts {
   readonly routesMs: number
 }
 
+const FIRST_POLL_MS = 50
+
 export const PATIENCE: WatchTimeouts = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000, routesMs: 30_000 }
 export const EXIT_CODES: Readonly<Record<ChangeVerdict['result'], number>> = {
   done: 0,
@@ -99,7 +101,8 @@ export async function watch(
   const progress = new ProgressPrinter(first)
   let project: ProjectDetail | null = first
   let answer: ProjectDetail | null | string = first
-  let heardMs = performance.now()
+  const beganMs = performance.now()
+  let heardMs = beganMs
   let undecidedMs = heardMs
   let absence = ''
   const open = (why: string): WatchResult => ({
@@ -128,7 +131,8 @@ export async function watch(
         return { result, text, project, lastLines: await lastLinesOf(api, name, verdict, signal) }
       }
     }
-    await pause(pollMs, signal)
+    // Most changes end within seconds, and then each pause counts.
+    await pause(Math.min(pollMs, FIRST_POLL_MS + (nowMs - beganMs) / 200), signal)
     answer = await look(api, name, signal)
   }
   return open('only the watching has stopped, and the cluster goes on')

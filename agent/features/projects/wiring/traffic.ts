@@ -1,14 +1,18 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isMaintenance } from '../../../../discovery/health/maintenance.ts'
 import type { ContainerFate } from '../../../../providers/docker/source.ts'
 import type { Traffic } from '../../../../providers/projects/runner/collaborators.ts'
+import { wait } from '../../../../runtime/wait.ts'
 import type { Host } from '../../../contract/host.ts'
 
-/** The other hosts hear of a change within this time, also without a Traefik: their DNS answers and tunnels follow it. */
-const GOSSIP_MS = 500
+/**
+ * How long a container that was taken out of the routes is left alone, for a program that drops its open requests when it is told to
+ * stop. The least time is for clients that have just been given its address. The rest is skipped once it has no connections.
+ */
+const FINISH_MS = { min: 500, max: 2000 }
+const LOOK_MS = 25
 
 /** The requests to the containers of this host, as the catalog and the Traefiks have them. Needs the Docker source. */
-export function createTraffic({ views, catalog }: Pick<Host, 'views' | 'catalog'>): Traffic {
+export function createTraffic({ views, catalog, clock }: Pick<Host, 'views' | 'catalog' | 'clock'>): Traffic {
   if (views.containers === undefined) throw new Error('projects need providers.docker')
   const { source, shares } = views.containers
   const fateOf = (id: string): ContainerFate | undefined =>
@@ -17,8 +21,17 @@ export function createTraffic({ views, catalog }: Pick<Host, 'views' | 'catalog'
     steer: (project, given) => shares.set(project, given),
     applied: async (containers, signal) => {
       if (!containers.some((id) => fateOf(id)?.instance)) return
-      await Promise.all([views.routesApplied?.(signal), sleep(GOSSIP_MS, null, { signal })])
+      const drained = containers.flatMap((id) => (shares.of(id) === 'none' && fateOf(id)?.instance) || [])
+      const earliestMs = clock.now() + FINISH_MS.min
+      const isConfirmed = await views.routesApplied?.(signal)
+      // The pause for a Traefik that confirms nothing has already given the requests their time.
+      const latestMs = isConfirmed ? clock.now() + FINISH_MS.max : earliestMs
+      const isBusy = (instance: string): boolean =>
+        clock.now() < earliestMs || !views.isInstanceIdle?.(instance)
+      while (clock.now() < latestMs && drained.some(isBusy)) await wait({ clock, signal }, LOOK_MS)
     },
+    started: (id) => source.inspectNow(id),
+    onChange: (listener) => source.onChange(listener),
     problemOf: (id) => {
       const fate = fateOf(id)
       if (fate?.translation.container.state !== 'running') return 'the agent has not seen it run yet'

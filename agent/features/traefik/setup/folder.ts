@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
+import { PING_PORT_HEADER } from '../../../../providers/traefik/targets/own-objects.ts'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { isObject } from '../../../../runtime/json.ts'
@@ -23,6 +24,8 @@ const CUSTOM = `# Your own static configuration of Traefik. \`sudo constellation
 #
 # entryPoints: { web: { http: { redirections: { entryPoint: { to: websecure } } } } }
 `
+/** Takes out the settings that need the entry point `traefik`. */
+const WITHOUT_ENTRY_POINT = { metrics: null, providers: { http: { headers: { [PING_PORT_HEADER]: null } } } }
 const SECRET_LINE = new RegExp(`^ +${SECRET_HEADER}: .*\\n`, 'm')
 
 /** The sections of the static configuration of Traefik 3.7. */
@@ -101,8 +104,9 @@ export class TraefikFolder {
     const ours = staticConfig(access)
     // If custom.yml removes our entry point, Traefik would open one for the metrics on all addresses.
     const { entryPoints } = merged(ours, this.#custom)
-    if (!isObject(entryPoints) || entryPoints.traefik === undefined) delete ours.metrics
-    return sealed(stringify(merged(ours, this.#custom), { lineWidth: 0 }))
+    const hasEntryPoint = isObject(entryPoints) && entryPoints.traefik !== undefined
+    const fitting = hasEntryPoint ? ours : merged(ours, WITHOUT_ENTRY_POINT)
+    return sealed(stringify(merged(fitting, this.#custom), { lineWidth: 0 }))
   }
 
   /** Writes traefik.yml, and an example of custom.yml if there is none. */

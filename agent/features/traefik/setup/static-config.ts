@@ -1,4 +1,5 @@
 import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { PING_PORT_HEADER } from '../../../../providers/traefik/targets/own-objects.ts'
 import { isWildcard } from '../../../config/host-port.ts'
 import type { Config } from '../../../config/types.ts'
 import { SECRET_HEADER } from '../../certificates/secret-file.ts'
@@ -74,6 +75,7 @@ export function staticConfig(access: AgentAccess): Record<string, unknown> {
         headers: {
           Authorization: `Bearer ${secret}`,
           [SECRET_HEADER]: certificatesSecret,
+          ...(!isInBridge && { [PING_PORT_HEADER]: String(PING_PORT) }),
           ...(release !== undefined && { 'User-Agent': release === null ? 'Traefik' : `Traefik/${release}` }),
         },
         ...(caFile === undefined ? {} : { tls: { ca: caFile } }),

@@ -98,6 +98,7 @@ export class Replacement {
       const name = service.containerName ?? usual
       if (name !== null) await context.giveName(container, name, signal)
       await context.start(container, signal)
+      context.with.traffic.started(container.id)
     }
   }
 

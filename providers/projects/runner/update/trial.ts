@@ -2,11 +2,12 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
+import { abortable, waitFor } from '../../../../runtime/wait.ts'
 import { ProjectError } from '../../errors.ts'
 import { LABELS } from '../../project.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
-import { restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
+import { restartPauseMs, STEADY_MS, troubleOf, verdictOn } from '../decisions.ts'
 import { NotYet } from '../errors.ts'
 import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
@@ -66,16 +67,13 @@ async function awaitVerdict(
   const beganMs = timers.now()
   let startedMs = beganMs
   let servingMs: number | null = null
-  for (let attempts = 0; ; await sleep(LOOK_MS, null, { signal })) {
+  for (let attempts = 0; ; ) {
     const container = await context.containers.inspect(id, signal)
     if (container === null)
       throw new ProjectError('PRJ_FAILED', `"${service.name}" was removed while it started`)
     const nowMs = timers.now()
-    const verdict = verdictOn(container, service, {
-      problem: traffic.problemOf(id),
-      upMs: nowMs - startedMs,
-      replaces,
-    })
+    const problem = traffic.problemOf(id)
+    const verdict = verdictOn(container, service, { problem, upMs: nowMs - startedMs, replaces })
     if (!('text' in verdict)) return { isFinished: verdict.kind === 'finished', sinceMs: servingMs ?? nowMs }
     servingMs = verdict.kind === 'serving' ? (servingMs ?? nowMs) : null
     const limitMs = context.limitMsOf(container)
@@ -101,6 +99,9 @@ async function awaitVerdict(
       const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}`
       throw await failure(context, container, text, signal)
     }
+    const restMs = verdict.kind === 'serving' ? Math.ceil(startedMs + STEADY_MS - nowMs) : LOOK_MS
+    const hasChanged = (): boolean => traffic.problemOf(id) !== problem
+    await abortable(waitFor(hasChanged, traffic.onChange, Math.min(LOOK_MS, restMs)), signal)
   }
 }
 

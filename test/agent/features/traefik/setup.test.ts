@@ -56,6 +56,7 @@ t.test('the file of a release without certificates is ours, and gets the header'
   t.strictSame(parse(folder.render(access)).providers.http.headers, {
     Authorization: `Bearer ${access.secret}`,
     'X-Constellation-Certificates': access.certificatesSecret,
+    'X-Constellation-Ping-Port': '8580',
   })
 })
 
