@@ -25,7 +25,7 @@
  * 2. The agent pins the images (`images/`), looks for existing data (`data/`), and commits a record with the new version and a
  *    rollout (`agent/features/projects/deploy/`, `schedule/deploy.ts`).
  * 3. Step `preparing`: the scheduler chooses hosts, which fetch the files and images while the old version runs.
- * 4. Step `updating`: the scheduler assigns the new version to one host at a time, and waits for that host to report `ready`.
+ * 4. Step `updating`: the scheduler assigns the new version to the hosts in turns (`schedule/parallelism.ts`), until all report `ready`.
  *    With `--canary` or `--keep-old`, the rollout then stays in the step `waiting` until a user promotes it or rolls it back.
  *    With `--step`, the figures of Traefik decide that (`canary/step.ts`).
  * 5. The version becomes `current`. If a host reports a failure instead, the step `rolling-back` assigns the old version again.
@@ -154,7 +154,7 @@ export interface Rollout {
   readonly sinceMs: number
   /** Why it rolls back. */
   readonly reason: string | null
-  /** The hosts that were told to update in this step, including the host that is still updating. */
+  /** The hosts that were told to update in this step, including those that are still updating. */
   readonly updated?: readonly string[]
   /** `switched`: the new version receives the requests, and the old version is kept. `promoted`: the old version is being removed. */
   readonly phase?: 'switched' | 'promoted'

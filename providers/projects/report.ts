@@ -24,6 +24,8 @@ export interface CopyReport {
   readonly progress?: Readonly<Record<string, 'started' | 'ready'>>
   /** While it is `working`: the time limit of its containers in milliseconds, if a HEALTHCHECK has extended that of the project. */
   readonly healthyWithinMs?: number
+  /** In a rollout: all new containers are healthy or have opened their ports, and no running service was interrupted for that. */
+  readonly isStartedBeside?: true
   /** The version that all its services run; null if none does. */
   readonly running: number | null
   /** The versions whose files and images it has ready, whatever `state` says about what runs. */

@@ -94,6 +94,8 @@ export interface ServiceShape {
   readonly setsOwners?: true
   /** The memory that its containers on one host reserve together. Absent if they reserve none, and in versions from before 0.5.0. */
   readonly memoryBytes?: number
+  /** Its `deploy.update_config.parallelism`: how many copies are updated at a time, or 0 for no limit. */
+  readonly parallelism?: number
 }
 
 /** What the files of a project say, without anything secret. */

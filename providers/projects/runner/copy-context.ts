@@ -41,6 +41,8 @@ export class CopyContext {
   readonly awaited = new Set<string>()
   /** As `CopyReport.progress`, in this task. */
   readonly progress = new Map<string, 'started' | 'ready'>()
+  /** As `CopyReport.isStartedBeside`, in this task. */
+  isStartedBeside = false
   /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
   extendedLimitMs: number | null = null
   readonly #node: string

@@ -120,6 +120,7 @@ export class Copy {
       this.#doing = 'preparing'
       this.#context.extendedLimitMs = null
       this.#context.progress.clear()
+      this.#context.isStartedBeside = false
       this.#lastFailure = null
       this.#attempt.abort()
       this.#loop.wake()
@@ -308,6 +309,7 @@ export class Copy {
       ...condition,
       ...facts,
       ...waits,
+      ...(this.#context.isStartedBeside && { isStartedBeside: true }),
     }
   }
 

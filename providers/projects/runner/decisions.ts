@@ -27,7 +27,12 @@ const RESTART_PAUSE = { firstMs: 500, maxMs: 30_000 }
 export function verdictOn(
   container: ContainerStatus,
   service: Pick<ServicePlan, 'isJob' | 'restart'>,
-  facts: { readonly problem: string | null; readonly upMs: number; readonly replaces: boolean },
+  facts: {
+    readonly problem: string | null
+    readonly upMs: number
+    readonly steadyMs?: number
+    readonly replaces: boolean
+  },
 ): ContainerVerdict {
   if (!container.isUp) {
     const mayEnd = service.isJob || !(facts.replaces || restarts(container, service.restart, 0))
@@ -41,7 +46,7 @@ export function verdictOn(
   if (status === 'starting')
     return { kind: status, text: `its HEALTHCHECK has not passed${output && `: ${output}`}` }
   if (facts.problem !== null) return { kind: 'starting', text: facts.problem }
-  if (container.health === null && facts.upMs < STEADY_MS)
+  if (container.health === null && facts.upMs < (facts.steadyMs ?? STEADY_MS))
     return { kind: 'serving', text: 'it has just started' }
   return { kind: 'healthy' }
 }

@@ -15,6 +15,7 @@ import {
   troubleOf,
 } from './cluster.ts'
 import { homedAt, withHomes } from './homes.ts'
+import { freeTurns, parallelismOf } from './parallelism.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 /**
@@ -177,11 +178,14 @@ function update(
     if (trouble !== undefined)
       return abortRollout(project, rollout, `${copy.node}: ${trouble}`, cluster.nowMs)
   }
+  const next = copies
+    .filter((copy) => !begun.includes(copy))
+    // Copies that are not serving go first, because updating them takes no capacity away.
+    .sort((a, b) => Number(serves(project, a, cluster)) - Number(serves(project, b, cluster)))
+    .slice(0, freeTurns(project, parallelismOf(project, rollout, copies.length), begun, cluster))
+    .map(({ node }) => node)
+  if (next.length > 0) return { ...project, rollout: { ...rollout, updated: [...updated, ...next] } }
   if (!begun.every((copy) => serves(project, copy, cluster))) return project
-  const waiting = copies.filter((copy) => !begun.includes(copy))
-  // Copies that are not serving go first, because updating them takes no capacity away.
-  const next = waiting.find((copy) => !serves(project, copy, cluster)) ?? waiting[0]
-  if (next !== undefined) return { ...project, rollout: { ...rollout, updated: [...updated, next.node] } }
   if (strategy.kind === 'rolling' || phase === 'promoted') return done(project, rollout, copies, cluster)
   const change: Partial<Rollout> =
     strategy.kind === 'keep-old' && phase === undefined ? { phase: 'switched' } : { step: 'waiting' }

@@ -26,7 +26,6 @@ const REFUSED: readonly (readonly [key: string, why: string, remedy: string])[] 
 
 /** Keys that change nothing here, and what takes their place. */
 const IGNORED: readonly (readonly [key: string, instead: string])[] = [
-  ['deploy.update_config', 'an update goes from host to host'],
   ['deploy.rollback_config', 'a version that does not get healthy is rolled back'],
   ['deploy.endpoint_mode', 'only a swarm reads it'],
 ]

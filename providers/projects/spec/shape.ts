@@ -15,6 +15,7 @@ import { printable, quoted, type Remarks } from './remark.ts'
 import { checkScheduled, schedulesOf } from './schedules.ts'
 import { grantsWithOwner } from './secrets.ts'
 import type { Shipped } from './shipped.ts'
+import { parallelismIn } from './update-config.ts'
 import type { Volume } from './volumes.ts'
 
 /** Why two containers of a service cannot run on one host, and what would let them. */
@@ -65,6 +66,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
     const reliesOn = relied.get(name) ?? []
     const owners = grantsWithOwner(service).length > 0 && { setsOwners: true as const }
     const memoryBytes = reservationOf(service, remarks)
+    const parallelism = parallelismIn(service, remarks)
     return {
       name,
       image,
@@ -77,6 +79,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       reliesOn,
       ...owners,
       ...(memoryBytes > 0 && { memoryBytes }),
+      ...(parallelism !== undefined && { parallelism }),
     }
   })
 }

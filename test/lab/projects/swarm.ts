@@ -81,9 +81,10 @@ function constellation(site: ProjectSite): Orchestrator {
   }
 }
 
-function swarm({ lab }: ProjectSite): Orchestrator {
+/** Swarm with its default times and `start-first`. Its containers get the labels `route`. */
+export function swarm({ lab }: ProjectSite, route: object = ROUTE): Orchestrator {
   const [n1, ...others] = lab.hosts
-  const labels = Object.entries(ROUTE).map(
+  const labels = Object.entries(route).map(
     ([label, value]) => `--container-label ${quoted(`${label}=${value}`)}`,
   )
   return {

@@ -10,13 +10,14 @@ import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
 import { networks } from './networks.ts'
 import { standby, unprepared } from './standby.ts'
-import { beside, dependencies, interrupted, outdated, rolling, stopFirst } from './updates.ts'
+import { beside, dependencies, interrupted, outdated, overlapping, rolling, stopFirst } from './updates.ts'
 
 const SCENARIOS = {
   dependencies,
   keeping,
   networks,
   rolling,
+  overlapping,
   beside,
   outdated,
   'stop-first': stopFirst,

@@ -49,6 +49,32 @@ export async function outdated(t: Test, bench: Bench): Promise<void> {
   t.same(await bench.running(), ['web 3'])
 }
 
+/** The next host may begin while this one still watches its container, unless the update interrupts the copy. */
+export async function overlapping(t: Test, bench: Bench): Promise<void> {
+  const roll = async (compose: string): Promise<void> => {
+    const to = await bench.add(compose)
+    await bench.change({
+      rollout: {
+        from: to - 1,
+        to,
+        strategy: { kind: 'rolling' },
+        step: 'updating',
+        sinceMs: 0,
+        reason: null,
+      },
+    })
+    await bench.assign(to)
+  }
+  const ready = () => bench.reported(({ state }) => state === 'ready')
+  await bench.run(await bench.add(web(1)))
+  await roll(web(2, { healthcheck: undefined }))
+  await bench.reported(({ isStartedBeside }) => isStartedBeside === true)
+  t.same(bench.steps, ['start web 2 (none)'], 'the new container has no requests yet')
+  t.has(await ready(), { isStartedBeside: true })
+  await roll(file({ web: server(3, ROUTED) }, { networks: { default: { labels: { changed: 'yes' } } } }))
+  t.notOk((await ready()).isStartedBeside, 'a changed network stops the old container first')
+}
+
 /** Canary and keep-old. */
 export async function beside(t: Test, bench: Bench): Promise<void> {
   const withWorker = (mark: number) => file({ web: server(mark, ROUTED), worker: server(mark) })

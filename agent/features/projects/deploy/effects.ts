@@ -6,6 +6,7 @@ import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { parallelismOf } from '../../../../providers/projects/schedule/parallelism.ts'
 import type { DataItem, ServiceShape, Version } from '../../../../providers/projects/version.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
 import { placeName } from '../api/detail.ts'
@@ -39,6 +40,7 @@ export function serviceEffects(
   const downMs = reports.length === 0 ? null : Math.round(Math.max(...reports))
   const isAdopted =
     running === undefined && inquiry.survey?.plain.some((each) => each.running && hosts.includes(each.node))
+  const turns = turnsText(change)
   const effectOf = ({ name, isJob, schedule, stopsFirst, reliesOn = [] }: ServiceShape): Effect => {
     const before = running?.shape.services.find((each) => each.name === name)
     if (schedule) {
@@ -58,9 +60,8 @@ export function serviceEffects(
     }
     const obstacle = stopsFirst ?? (isOnce ? `${subjectOf(version)} runs only once` : null)
     if (obstacle === null)
-      return effect('side-by-side', `${why}; the new container gets healthy before the old one stops`)
-    const others = hosts.length > 1 ? ', on one host after the other' : ''
-    return { action: 'stop-first', text: `${why}; it stops first${others}, since ${obstacle}`, downMs }
+      return effect('side-by-side', `${why}; the new container gets healthy before the old one stops${turns}`)
+    return { action: 'stop-first', text: `${why}; it stops first${turns}, since ${obstacle}`, downMs }
   }
   const { services } = version.shape
   const gone = (running?.shape.services ?? []).filter(
@@ -73,6 +74,15 @@ export function serviceEffects(
       ...effect('remove', 'is no longer in the files; its data are kept'),
     })),
   ]
+}
+
+/** Says how many hosts are updated at a time, as the end of a sentence. */
+function turnsText({ next, hosts }: DeployChange): string {
+  if (next.rollout === null || hosts.length < 2) return ''
+  const { copies } = parallelismOf(next, next.rollout, hosts.length)
+  return copies === 1
+    ? ', on one host after the other'
+    : `, on one host and then on up to ${copies} of ${hosts.length} at a time`
 }
 
 function effect(action: Effect['action'], text: string): Effect {

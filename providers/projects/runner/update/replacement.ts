@@ -3,7 +3,7 @@ import { ProjectError } from '../../errors.ts'
 import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
-import { inTheWay } from '../decisions.ts'
+import { inTheWay, STEADY_MS } from '../decisions.ts'
 import type { StopNotices } from '../networks/networks.ts'
 import { type HostBindings, inputsOf } from '../plan/creation.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
@@ -102,15 +102,26 @@ export class Replacement {
     }
   }
 
-  /** Waits until the containers that `start` has started are healthy. @throws ProjectError if a container fails; DockerError, NotYet */
-  async prove(signal: AbortSignal): Promise<void> {
+  /**
+   * Waits until the containers that `start` has started are healthy.
+   * @param onAnswering called, perhaps repeatedly, once all of them are healthy or have opened the ports of their routes
+   * @throws ProjectError if a container fails; DockerError, NotYet
+   */
+  async prove(signal: AbortSignal, onAnswering = (): void => {}): Promise<void> {
     const { saved } = this.#context
     const { service, plan } = this.#goal
     const { started, wasDown, isRepair, tell } = this.#progress
-    const trial = { service, replaces: this.#replaces, tell, hasCompany: () => started.size > 1 }
+    const trial = {
+      service,
+      replaces: this.#replaces,
+      steadyMs: this.#steadyMs,
+      tell,
+      hasCompany: () => started.size > 1,
+    }
     let upMs = Number.POSITIVE_INFINITY
     for (const container of this.#onTrial) {
-      const { isFinished, sinceMs } = await prove(this.#context, container, trial, signal)
+      const onListening = container === this.#onTrial.at(-1) ? onAnswering : undefined
+      const { isFinished, sinceMs } = await prove(this.#context, container, { ...trial, onListening }, signal)
       await saved.track([container], { isFinished })
       upMs = Math.min(upMs, sinceMs)
     }
@@ -120,6 +131,7 @@ export class Replacement {
     if (this.#downSinceMs !== null) wasDown(upMs - this.#downSinceMs)
     if (service.isJob && this.#onTrial.length > 0)
       await saved.change({ done: [...new Set([...saved.now.done, this.inputs])] })
+    onAnswering()
   }
 
   /** Routes requests to the containers, and resolves when every Traefik has applied the change. */
@@ -141,6 +153,16 @@ export class Replacement {
     // After a crash the share may be set and not yet applied, while the old containers are about to go.
     const hasRivals = this.#othersIn(await context.containers.list(signal)).length > 0
     if (!context.isDrained) await context.applied(hasRivals ? this.containers : changed, signal)
+  }
+
+  /**
+   * In a first deploy no old container could keep the visitors, so the wait only tests the version. The first host does that for all.
+   */
+  get #steadyMs(): number {
+    const { project, assignment } = this.#context
+    const turn =
+      project.rollout?.from === null ? (project.rollout.updated?.indexOf(assignment?.node ?? '') ?? 0) : 0
+    return turn > 0 && this.#goal.service.isRouted && !this.#replaces ? 0 : STEADY_MS
   }
 
   get #description() {

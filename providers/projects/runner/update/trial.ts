@@ -7,7 +7,7 @@ import { ProjectError } from '../../errors.ts'
 import { LABELS } from '../../project.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
-import { restartPauseMs, STEADY_MS, troubleOf, verdictOn } from '../decisions.ts'
+import { restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
 import { NotYet } from '../errors.ts'
 import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
@@ -24,6 +24,10 @@ export interface ContainerTrial {
   readonly hasCompany: () => boolean
   /** Receives a line for the report that explains a long wait. */
   readonly tell: (text: string) => void
+  /** How long the container must stay up if it has no HEALTHCHECK. */
+  readonly steadyMs: number
+  /** Called during that time, while the port of its routes is open. */
+  readonly onListening: (() => void) | undefined
 }
 
 interface Proof {
@@ -60,7 +64,7 @@ export async function prove(
 async function awaitVerdict(
   context: CopyContext,
   { id }: ProjectContainer,
-  { service, replaces, hasCompany, tell }: ContainerTrial,
+  { service, replaces, hasCompany, tell, steadyMs, onListening }: ContainerTrial,
   signal: AbortSignal,
 ): Promise<Proof> {
   const { timers, traffic } = context.with
@@ -73,9 +77,10 @@ async function awaitVerdict(
       throw new ProjectError('PRJ_FAILED', `"${service.name}" was removed while it started`)
     const nowMs = timers.now()
     const problem = traffic.problemOf(id)
-    const verdict = verdictOn(container, service, { problem, upMs: nowMs - startedMs, replaces })
+    const verdict = verdictOn(container, service, { problem, upMs: nowMs - startedMs, steadyMs, replaces })
     if (!('text' in verdict)) return { isFinished: verdict.kind === 'finished', sinceMs: servingMs ?? nowMs }
     servingMs = verdict.kind === 'serving' ? (servingMs ?? nowMs) : null
+    if (verdict.kind === 'serving' && service.isRouted) onListening?.()
     const limitMs = context.limitMsOf(container)
     const isLate = nowMs - beganMs > limitMs
     if (nowMs - beganMs >= QUIET_MS && verdict.kind !== 'serving' && !context.awaited.has(service.name)) {
@@ -99,7 +104,7 @@ async function awaitVerdict(
       const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}`
       throw await failure(context, container, text, signal)
     }
-    const restMs = verdict.kind === 'serving' ? Math.ceil(startedMs + STEADY_MS - nowMs) : LOOK_MS
+    const restMs = verdict.kind === 'serving' ? Math.ceil(startedMs + steadyMs - nowMs) : LOOK_MS
     const hasChanged = (): boolean => traffic.problemOf(id) !== problem
     await abortable(waitFor(hasChanged, traffic.onChange, Math.min(LOOK_MS, restMs)), signal)
   }

@@ -49,6 +49,8 @@ export class CopyUpdate {
   readonly #needed = new Set<string>()
   /** The ids of the containers that may have cached an address which no longer exists. */
   readonly #outdated = new Set<string>()
+  /** The services whose containers are healthy or have opened their ports. */
+  readonly #answering = new Set<string>()
   #draining: Promise<void> | null = null
 
   constructor(context: CopyContext, target: UpdateTarget) {
@@ -85,7 +87,10 @@ export class CopyUpdate {
     const trials = AbortSignal.any([signal, failure.signal])
     const names = new Set([main, beside].flatMap((each) => each?.plan.services.map(({ name }) => name) ?? []))
     const update = (name: string) =>
-      this.#service(name, before, trials, signal).catch((error) => failure.abort(error))
+      this.#service(name, before, trials, signal).catch((error) => {
+        context.isStartedBeside = false
+        failure.abort(error)
+      })
     await Promise.all([...names].map(update))
     trials.throwIfAborted()
     if (stoppedMs !== null) this.#progress.wasDown(context.with.timers.now() - stoppedMs)
@@ -175,6 +180,18 @@ export class CopyUpdate {
     this.#target.onChange()
   }
 
+  /** Lets the next host begin as soon as all services answer, unless this update costs the copy any requests. */
+  #answers({ name }: ServicePlan, trials: AbortSignal): void {
+    const context = this.#context
+    const { main, onChange } = this.#target
+    const isLast = this.#answering.add(name).size === main.plan.services.length
+    const interrupts = this.#draining !== null || this.#outdated.size > 0
+    if (!isLast || interrupts || trials.aborted || context.project.rollout?.to !== main.plan.version.number)
+      return
+    context.isStartedBeside = true
+    onChange()
+  }
+
   async #main(service: ServicePlan, isRunning: boolean, trials: AbortSignal, signal: AbortSignal) {
     const joined = new Map<string, string>()
     const needs = service.after.flatMap((each) => {
@@ -196,7 +213,7 @@ export class CopyUpdate {
     await replacement.start(trials)
     this.#milestones.get(service.name)?.started.resolve(replacement.containers)
     this.#announce(service, 'started', signal)
-    await replacement.prove(trials)
+    await replacement.prove(trials, () => this.#answers(service, trials))
     for (const { serving } of needs) await abortable(serving.promise, trials)
     this.hasSwitched ||= this.#progress.started.has(service.name) && !service.isJob
     await this.#serve(replacement, signal)

@@ -1,6 +1,7 @@
 import type { Assignment, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { CopyReport } from '../../../../providers/projects/report.ts'
+import { STEADY_MS } from '../../../../providers/projects/runner/decisions.ts'
 import { SEALED } from '../../../../providers/projects/store.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 
@@ -12,7 +13,7 @@ export const IMAGE_VOLUME: DataItem = { key: 'anonymous:web:/var/db', scope: 'lo
 
 /**
  * A host with its runner, for one project. The name of a bundle says how its version behaves: `unpullable` cannot be prepared, and
- * `unhealthy` starts and fails.
+ * `unhealthy` starts and fails. `beside` reports its start some seconds before its result.
  */
 export class ModelHost {
   readonly name: string
@@ -35,6 +36,7 @@ export class ModelHost {
   #assignment: Assignment | undefined
   #dueMs = 0
   #isDone = false
+  #isStartedBeside = false
   #accepted: string | undefined
 
   readonly #unreadable: ReadonlySet<string>
@@ -96,6 +98,7 @@ export class ModelHost {
 
   #again(dueMs: number): void {
     this.#isDone = false
+    this.#isStartedBeside = false
     this.#dueMs = dueMs
     if (this.#project !== null)
       this.#say(
@@ -126,6 +129,16 @@ export class ModelHost {
       return false
     }
     if (!this.#open(project, version)) return this.#say('no-data', 'a volume is missing', prepared)
+    if (
+      project.rollout?.to === version &&
+      this.running !== version &&
+      is(version, 'beside') &&
+      !this.#isStartedBeside
+    ) {
+      this.#isStartedBeside = true
+      this.#dueMs += STEADY_MS
+      return !this.#say('working', 'it has just started', prepared)
+    }
     if (this.fault === 'failed' || is(version, 'unhealthy') || is(beside?.version, 'unhealthy'))
       return this.#say('failed', 'web did not get healthy', prepared)
     if (this.running !== version) this.starts++
@@ -162,6 +175,7 @@ export class ModelHost {
       ...{ project: this.#project?.name ?? '', node: this.name, state, text, prepared, data },
       generation: this.#assignment?.generation ?? 0,
       running: this.running,
+      ...(this.#isStartedBeside && { isStartedBeside: true }),
       places: Object.fromEntries(local.map(({ key }) => [key, { volume: `${key} of ${this.name}` }])),
       downMs: local.length > 0 && this.starts > 1 ? 1500 : null,
     }

@@ -1,6 +1,7 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Move, Placement, Strategy } from '../../../../providers/projects/project.ts'
-import { copiesWanted, versionOf } from '../../../../providers/projects/record.ts'
+import { copiesOf, copiesWanted, versionOf } from '../../../../providers/projects/record.ts'
+import { currentReport, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import {
   promoted,
   removed,
@@ -31,6 +32,7 @@ const KINDS: readonly Kind[] = [
   { placement: {}, data: [SHARED], isSingle: true },
   { placement: {}, data: [VOLUME], isSingle: true },
   { placement: {}, word: 'image-volume', isSingle: true },
+  { placement: { copies: { min: 4, max: 4 } }, word: 'beside' },
 ]
 const STRATEGIES: readonly Strategy[] = [
   { kind: 'rolling' },
@@ -48,6 +50,7 @@ export class Simulation {
   /** How many writes the newest data hold. */
   #written = 0
   #count = 0
+  #turns = 0
   readonly #backups: ModelBackup[] = []
   /** The restore that has not switched yet, with its data and the version that it replaces. */
   #restoring: { readonly move: Move; readonly data: number; readonly current: number | null } | null = null
@@ -187,10 +190,27 @@ export class Simulation {
     if (record.move?.id !== move.id || record.move.step === 'starting') this.#restoring = null
   }
 
+  /** A host gets its turn alone, or with at most half of the copies once the version has started on another. */
+  #checkTurns(): void {
+    const { record, cluster } = this.#model
+    const { updated = [] } = record.rollout ?? {}
+    const hasGrown = updated.length > this.#turns
+    this.#turns = updated.length
+    if (!hasGrown) return
+    const copies = copiesOf(record).filter(({ node }) => !isLost(cluster, node))
+    const reports = copies
+      .filter(({ node }) => updated.includes(node))
+      .map((copy) => currentReport(record, copy, cluster))
+    const starting = reports.filter((report) => report?.state !== 'ready' && !report?.isStartedBeside).length
+    const share = reports.some((report) => report?.isStartedBeside) ? copies.length / 2 : 1
+    if (starting > Math.max(1, share)) throw new Error(`${starting} of ${copies.length} copies start at once`)
+  }
+
   #check(): void {
     const { project } = this.#model
     if (project === null) return
     this.#checkRestore()
+    this.#checkTurns()
     for (const [name, generation] of this.#writtenOff)
       if (this.#model.host(name).hasFollowed(generation)) this.#writtenOff.delete(name)
     const hosts = this.#model.hosts.filter(({ name, claims }) => claims || !this.#writtenOff.has(name))

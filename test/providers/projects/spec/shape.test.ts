@@ -195,3 +195,10 @@ t.test('the memory that a service reserves', async (t) => {
     t.equal((await accepted(web([line]))).services[0]?.memoryBytes, bytes, line)
   await t.rejects(accepted(web(['mem_reservation: plenty'])), /"plenty" is not an amount of memory/)
 })
+
+t.test('the parallelism of an update', async (t) => {
+  const read = (value: string) => accepted(web([`deploy: { update_config: { parallelism: ${value} } }`]))
+  t.match(await read('3'), { services: [{ parallelism: 3 }], notes: [] })
+  t.match(await read('0'), { services: [{ parallelism: 0 }] })
+  for (const bad of ['-1', '1.5', 'half', '[2]']) await t.rejects(read(bad), /is not a number of copies/, bad)
+})
