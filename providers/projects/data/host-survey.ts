@@ -6,11 +6,12 @@ import { type DataPlace, LABELS } from '../project.ts'
 import { isSystemPath, tidy } from '../spec/mounts.ts'
 import type { DataItem, ProjectShape } from '../version.ts'
 import type { DataHost } from './data-host.ts'
+import { mountPoints } from './file-systems.ts'
 import { usedPlace } from './local-data.ts'
 import { leftMarkOf, wasUsed } from './marks.ts'
 import { holds, nestedPlace, splitKey, usualPlace, withoutEnd } from './places.ts'
 import { demandMounted } from './presence.ts'
-import type { PathContent } from './storage.ts'
+import type { PathContent, Storage } from './storage.ts'
 import type { HostSurvey } from './survey.ts'
 
 /** What a survey asks a host. */
@@ -78,29 +79,39 @@ export async function surveyHost(
     ...traces.flatMap(({ key, place }) => (scopeOf(key) === 'local' ? [] : [place])),
     ...marks.copies.flatMap((copy) => (copy.isEqual ? [] : Object.values(copy.places))),
   ]
-  const looked = new Map<string, Promise<PathContent>>()
-  const foundAt = (place: DataPlace) =>
-    looked.getOrInsertComputed(JSON.stringify(place), async () => {
-      if ('path' in place) return storage.look(place.path, signal)
-      return (await storage.has(place, signal)) ? 'filled' : 'missing'
-    })
-  for (const { key, place } of traces) {
-    if (leftMarkOf(final, place) || ignored.some((each) => holds(each, place))) continue
-    if ('path' in place) demandMounted(host, name, place.path, marks)
-    if ((await foundAt(place)) === 'missing') continue
+  const current = traces.filter(
+    ({ place }) => !leftMarkOf(final, place) && !ignored.some((each) => holds(each, place)),
+  )
+  const traced = current.map(({ place }) => place)
+  const points = mountPoints()
+  for (const path of pathsOf(traced)) demandMounted(host, name, path, marks, points)
+  const [paths, volumes] = await Promise.all([
+    storage.existing(pathsOf(traced), signal),
+    existingVolumes(storage, traced, signal),
+  ])
+  for (const { key, place } of current) {
+    if (!('path' in place ? paths.has(place.path) : volumes.has(place.volume))) continue
     if (key !== null && !(key in places)) places[key] = place
     else others.set(JSON.stringify(place), place)
   }
-  for (const [key, place] of final.flatMap((mark) => Object.entries(mark.places)))
-    if (['filled', 'file'].includes(await foundAt(place))) outdated[key] = place
+
+  const left = final.flatMap((mark) => Object.entries(mark.places))
+  const outside = shape.data
+    .filter(({ key, volume }) => key.startsWith('path:') || volume?.isExternal)
+    .filter(({ key, scope }) => scope !== 'disposable' && !(key in places))
+    .map((item) => [item, usualPlace(name, item, host.dataDir())] as const)
+  const foundAt = await lookInto(
+    storage,
+    [...left, ...outside].map(([, place]) => place),
+    signal,
+  )
+  for (const [key, place] of left) if (['filled', 'file'].includes(foundAt(place))) outdated[key] = place
 
   const isCertain = Object.keys(places).length > 0
   const lacking: string[] = []
   const neverUsed: string[] = []
-  for (const item of shape.data.filter(({ key, volume }) => key.startsWith('path:') || volume?.isExternal)) {
-    const place = usualPlace(name, item, host.dataDir())
-    if (item.scope === 'disposable' || item.key in places) continue
-    const found = await foundAt(place)
+  for (const [item, place] of outside) {
+    const found = foundAt(place)
     const hasTrace = wasUsed(place, marks) || traces.some((trace) => holds(place, trace.place))
     if (found === 'missing' && !hasTrace) neverUsed.push(item.key)
     if (found === 'missing') lacking.push(item.key)
@@ -120,6 +131,34 @@ export async function surveyHost(
     containers: plain.length,
     running: plain.filter(({ State }) => State === 'running').length,
   }
+}
+
+/** Returns a function that tells what is at each of these places. A volume that exists counts as filled. */
+async function lookInto(
+  storage: Storage,
+  places: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<(place: DataPlace) => PathContent> {
+  const contents = await storage.lookAll(pathsOf(places), signal)
+  const volumes = await existingVolumes(storage, places, signal)
+  return (place) => {
+    if ('path' in place) return contents.get(place.path) ?? 'missing'
+    return volumes.has(place.volume) ? 'filled' : 'missing'
+  }
+}
+
+async function existingVolumes(
+  storage: Storage,
+  places: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<ReadonlySet<string>> {
+  const names = new Set(places.flatMap((place) => ('volume' in place ? place.volume : [])))
+  for (const volume of names) if (!(await storage.has({ volume }, signal))) names.delete(volume)
+  return names
+}
+
+function pathsOf(places: readonly DataPlace[]): readonly string[] {
+  return places.flatMap((place) => ('path' in place ? place.path : []))
 }
 
 /** What a container mounts belongs to the item that the new files mount at the same target of the same service. */

@@ -145,7 +145,14 @@ export class DataMarks {
   }
 
   erase(project: string, name: MarkName, signal: AbortSignal): Promise<void> {
-    return this.#storage.deletePath(this.#folderOf(project), fileOf(name), signal)
+    return this.eraseAll(project, [name], signal)
+  }
+
+  /** Deletes marks in this order. They may be missing. */
+  async eraseAll(project: string, names: readonly MarkName[], signal: AbortSignal): Promise<void> {
+    await this.#storage.deleteFrom(this.#folderOf(project), names.map(fileOf), signal).catch((error) => {
+      if (!isMissingPath(error)) throw error
+    })
   }
 
   /** Takes places out of the marks of outdated data, once those data are gone or the user has chosen them. */

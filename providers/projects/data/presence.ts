@@ -24,8 +24,13 @@ export function demandCurrent(host: DataHost, project: string, place: DataPlace,
 }
 
 /** @throws ProjectError `PRJ_NO_DATA` if a path belongs on a file system that is not mounted */
-export function demandMounted(host: DataHost, project: string, path: string, marks: ProjectMarks): void {
-  const { mounted, expected } = mountPoints()
+export function demandMounted(
+  host: DataHost,
+  project: string,
+  path: string,
+  marks: ProjectMarks,
+  { mounted, expected } = mountPoints(),
+): void {
   const problem = (point: string) =>
     `${placeText({ path })} on ${host.node} belongs on ${JSON.stringify(point)}, which is not mounted`
   const absent = mountPointOf(

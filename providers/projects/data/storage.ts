@@ -26,6 +26,8 @@ const IMAGE = { repo: 'localhost/constellation-empty', tag: '1' }
 const LABEL = 'io.constellation.data-access'
 const CALL_MS = 60_000
 const DELETE_MS = 30 * 60_000
+/** How many paths share a container. The engine mounts all of them for each archive that it reads. */
+const PATHS_MAX = 32
 
 /**
  * The volumes and folders of this host. The agent may not open them, but the engine's archive API reads and writes whatever is
@@ -64,19 +66,21 @@ export class Storage {
 
   async has(place: DataPlace, signal: AbortSignal): Promise<boolean> {
     if ('volume' in place) return (await this.volume(place.volume, signal)) !== null
-    return (await this.look(place.path, signal)) !== 'missing'
+    return (await this.existing([place.path], signal)).size > 0
+  }
+
+  /** Returns those of the paths that exist. This is much cheaper than `lookAll`, because the engine mounts and reads nothing. */
+  async existing(paths: readonly string[], signal: AbortSignal): Promise<ReadonlySet<string>> {
+    return new Set((await this.#visitExisting(paths, signal, async () => null)).keys())
   }
 
   async look(path: string, signal: AbortSignal): Promise<PathContent> {
-    return this.read({ path }, TOP, signal, async (tar): Promise<PathContent> => {
-      let found: PathContent = 'file'
-      for await (const entry of entriesOf(tar)) {
-        if (entry.name !== TOP && !isLostAndFound(entry)) return 'filled'
-        if (entry.type !== TYPES.folder) return 'file'
-        found = 'empty'
-      }
-      return found
-    }).catch((error) => (isMissingPath(error) ? 'missing' : Promise.reject(error)))
+    return (await this.lookAll([path], signal)).get(path) ?? 'missing'
+  }
+
+  /** Returns what is at each of the paths, and leaves out the missing ones. */
+  lookAll(paths: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, PathContent>> {
+    return this.#visitExisting(paths, signal, (id, target) => this.#archive(id, target, signal, contentOf))
   }
 
   /** Makes a volume with these labels, or a folder with those above it. What exists stays as it is. */
@@ -103,23 +107,21 @@ export class Storage {
     use: (tar: AsyncIterable<Buffer>) => Promise<T>,
   ): Promise<T> {
     const path = `/in/${top}`
-    return this.#mounting(mountOf(place, path, true), signal, (id) =>
-      this.#transfer(signal, async (watched, until) => {
-        const ask = (docker: Docker, abortSignal: AbortSignal) =>
-          docker.getContainer(id).getArchive({ path, abortSignal })
-        return use(watched((await this.#engine.use(until, ask, Infinity)) as IncomingMessage))
-      }),
-    )
+    return this.#mounting(mountOf(place, path, true), signal, (id) => this.#archive(id, path, signal, use))
   }
 
   /** Unpacks what `read` has given for a folder over a place that exists. The place gets the owner and the mode of the top entry. */
   write(place: DataPlace, tar: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
-    return this.#unpack(mountOf(place, `/in/${TOP}`, false), tar, signal, STALL_MS)
+    return this.#mounting(mountOf(place, `/in/${TOP}`, false), signal, (id) =>
+      this.#put(id, tar, signal, STALL_MS),
+    )
   }
 
   /** Unpacks a tar into a folder that exists. An entry replaces what has its name, unless both are folders. */
   writeInto(folder: string, tar: AsyncIterable<Buffer> | Buffer, signal: AbortSignal): Promise<void> {
-    return this.#unpack(mountOf({ path: folder }, '/in', false), tar, signal, STALL_MS)
+    return this.#mounting(mountOf({ path: folder }, '/in', false), signal, (id) =>
+      this.#put(id, tar, signal, STALL_MS),
+    )
   }
 
   /** Deletes a volume. False if a container uses it. */
@@ -133,23 +135,72 @@ export class Storage {
 
   /** Deletes a file, or a folder with all in it. No link on the way from `root` to it leads out of `root`. */
   async deletePath(root: string, relative: string, signal: AbortSignal): Promise<void> {
-    const path = posix.join(root, relative)
-    if ((await this.look(path, signal)) === 'missing') return
-    const put = (tar: Buffer) => this.#unpack(mountOf({ path: root }, '/in', false), tar, signal, DELETE_MS)
-    // The API has no call that deletes. But it clears the way for an entry first, also for a link that it then cannot make.
-    await put(tarOf(relative, Buffer.alloc(0)))
-    await put(tarOf(relative, { linkTo: `.${randomBytes(8).toString('hex')}` })).catch((error) => {
-      if (!(error instanceof DockerError && error.code === 'DKR_REFUSED')) throw error
+    // The deletion would create the folders above a missing path.
+    if (await this.has({ path: posix.join(root, relative) }, signal))
+      await this.deleteFrom(root, [relative], signal)
+  }
+
+  /** Deletes entries of a folder that exists, in this order. The entries may be missing. */
+  deleteFrom(folder: string, names: readonly string[], signal: AbortSignal): Promise<void> {
+    return this.#mounting(mountOf({ path: folder }, '/in', false), signal, async (id) => {
+      const put = (tar: Buffer) => this.#put(id, tar, signal, DELETE_MS)
+      for (const name of names) {
+        // The API has no call that deletes. But it clears the way for an entry first, also for a link that it then cannot make.
+        await put(tarOf(name, Buffer.alloc(0)))
+        await put(tarOf(name, { linkTo: `.${randomBytes(8).toString('hex')}` })).catch((error) => {
+          if (!(error instanceof DockerError && error.code === 'DKR_REFUSED')) throw error
+        })
+      }
     })
   }
 
-  #unpack(
-    mounts: Docker.HostConfig,
-    tar: AsyncIterable<Buffer> | Buffer,
+  /**
+   * Calls `visit` for each path that exists, with a container that mounts it at `target`. The paths share containers, because the
+   * engine syncs its disk several times for each one, whereas it refuses one with a missing path at once.
+   */
+  async #visitExisting<T>(
+    paths: readonly string[],
     signal: AbortSignal,
-    stallMs: number,
-  ): Promise<void> {
-    const put = (id: string) => async (watched: Watch, until: AbortSignal) => {
+    visit: (id: string, target: string) => Promise<T>,
+  ): Promise<ReadonlyMap<string, T>> {
+    const results = new Map<string, T>()
+    const targetOf = (index: number): string => `/in/${index}/${TOP}`
+    const visitAll = async (some: readonly string[]): Promise<void> => {
+      const Mounts = some.flatMap((path, index) => mountOf({ path }, targetOf(index), true).Mounts ?? [])
+      try {
+        await this.#mounting({ Mounts }, signal, async (id) => {
+          for (const [index, path] of some.entries()) results.set(path, await visit(id, targetOf(index)))
+        })
+      } catch (error) {
+        if (!isMissingPath(error)) throw error
+        if (some.length === 1) return
+        // The message is only a hint, since it may shorten a path. A path counts as missing only if it is refused alone.
+        const [, named = ''] = /source path does not exist: (.*)/.exec(refusalIn(error)?.message ?? '') ?? []
+        const parts = some.includes(named)
+          ? [[named], some.filter((path) => path !== named)]
+          : some.map((path) => [path])
+        for (const part of parts) await visitAll(part)
+      }
+    }
+    for (const rest = [...new Set(paths)]; rest.length > 0; ) await visitAll(rest.splice(0, PATHS_MAX))
+    return results
+  }
+
+  #archive<T>(
+    id: string,
+    path: string,
+    signal: AbortSignal,
+    use: (tar: AsyncIterable<Buffer>) => Promise<T>,
+  ): Promise<T> {
+    return this.#transfer(signal, async (watched, until) => {
+      const ask = (docker: Docker, abortSignal: AbortSignal) =>
+        docker.getContainer(id).getArchive({ path, abortSignal })
+      return use(watched((await this.#engine.use(until, ask, Infinity)) as IncomingMessage))
+    })
+  }
+
+  #put(id: string, tar: AsyncIterable<Buffer> | Buffer, signal: AbortSignal, stallMs: number): Promise<void> {
+    const put = async (watched: Watch, until: AbortSignal) => {
       const body = Buffer.isBuffer(tar) ? tar : Readable.from(watched(tar), { objectMode: false })
       const send = (docker: Docker, abortSignal: AbortSignal) =>
         docker.getContainer(id).putArchive(body, { path: '/in', abortSignal })
@@ -158,7 +209,7 @@ export class Storage {
         throw (body instanceof Readable && body.errored) || error
       })
     }
-    return this.#mounting(mounts, signal, (id) => this.#transfer(signal, put(id), stallMs))
+    return this.#transfer(signal, put, stallMs)
   }
 
   /** The signal of `work` aborts when no chunk has passed `watched` for `stallMs`, and when the work has ended. */
@@ -249,6 +300,17 @@ export function isMissingPath(error: unknown): boolean {
   return (
     refusalIn(error)?.status === 400 && /source path does not exist|not a directory/.test(messageOf(error))
   )
+}
+
+/** Reads no more of an archive than it takes to tell what it holds. */
+async function contentOf(tar: AsyncIterable<Buffer>): Promise<PathContent> {
+  let found: PathContent = 'file'
+  for await (const entry of entriesOf(tar)) {
+    if (entry.name !== TOP && !isLostAndFound(entry)) return 'filled'
+    if (entry.type !== TYPES.folder) return 'file'
+    found = 'empty'
+  }
+  return found
 }
 
 function mountOf(place: DataPlace, Target: string, ReadOnly: boolean): Docker.HostConfig {

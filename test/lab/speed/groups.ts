@@ -1,10 +1,12 @@
 import type { Group } from '../projects/groups.ts'
+import { PLAN } from './plan.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
 
 /** For the command line, where it stands among the rows. */
 export const SPEED = { name: 'speed', what: 'all groups that begin with speed-' }
 
 export const SPEED_GROUPS: readonly Group[] = [
+  PLAN,
   { name: 'speed-deploy', what: 'the first deploy of a site', scenes: FIRST_DEPLOY },
   { name: 'speed-update', what: 'an update of two copies, beside swarm and plain Compose', scenes: UPDATE },
   { name: 'speed-ten', what: 'an update of ten copies on ten hosts', scenes: TEN_COPIES },

@@ -140,8 +140,8 @@ export class PendingRestores {
   }
 
   async #erase({ id }: RestoreMark, signal: AbortSignal): Promise<void> {
-    for (const state of RESTORE_STATES)
-      await this.#host.marks.erase(RESTORE_MARKS, `restore-${id}-${state}`, signal)
+    const names = RESTORE_STATES.map((state) => `restore-${id}-${state}` as const)
+    await this.#host.marks.eraseAll(RESTORE_MARKS, names, signal)
     ;(await this.#all(signal)).delete(id)
   }
 }

@@ -33,6 +33,8 @@ export class ModelDisk {
       has: async (place: DataPlace) => this.data.has(nameOf(place)),
       deleteVolume: async (name: string) => this.#delete(name),
       deletePath: async (root: string, path: string) => this.#delete(`${root}/${path}`),
+      deleteFrom: async (folder: string, names: readonly string[]) =>
+        names.map((name) => this.#delete(`${folder}/${name}`)),
       writeInto: async (path: string, tar: Buffer) => {
         this.#change()
         for await (const { name } of entriesOf(Readable.from([tar])))
