@@ -31,7 +31,7 @@ export function refusalOf(
   if (response.status === 500 && saysNoLeader(response)) return noLeaderForChange(listCommand)
   if (typeof message !== 'string' || ![400, 404, 409, 422].includes(response.status))
     return api.refusal(response)
-  return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message)
+  return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message, { cause: { code } })
 }
 
 /** As `refusalOf`, for `exec`, `run` and `restart`, which a host carries out without a change of the record. */

@@ -15,6 +15,7 @@ import type { DeployAnswer, DeployPlan, DeployRequest, ProjectFollowRequest } fr
 import { type StrategyOptions, strategyOf } from '../canary/options.ts'
 import type { ImageBuildOptions } from './builds/builds.ts'
 import { call, pathOf } from './calls.ts'
+import { confirmPlan } from './confirm-plan.ts'
 import { askToUnpublish, checkDomains, type DomainOptions } from './domains/options.ts'
 import { goalAfter, type WatchGoal } from './goals.ts'
 import { groupIn } from './groups.ts'
@@ -77,11 +78,17 @@ export async function runDeploy(io: CliIo, path: string, options: DeployOptions)
     return tell([
       plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
     ])
-  const { project } = await put({ ...request, ...(plan.confirmation && { confirmation: plan.confirmation }) })
+  const { project, plan: confirmed } = await confirmPlan(
+    answered,
+    (fields) => put({ ...request, ...fields }),
+    tell,
+  )
   if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
   if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
-  const goal = goalOf(plan, project, (request.standby ?? options.standbyOn) !== undefined)
-  await watchChange(io, api, project, goal, options, { plan })
+  const goal = goalOf(confirmed, project, (request.standby ?? options.standbyOn) !== undefined)
+  await watchChange(io, api, project, goal, options, {
+    plan: { ...confirmed, notes: [...confirmed.notes, ...notes] },
+  })
 }
 
 async function requestOf(

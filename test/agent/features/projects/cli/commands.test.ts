@@ -97,6 +97,34 @@ t.test('deploy shows the plan, carries out that plan, and tells the progress and
   t.strictSame(done.placement, { copies: { min: 2, max: 2 } }, 'what is not named is left to the last deploy')
 })
 
+t.test('a first deploy plans again when another project has taken its host', async (t) => {
+  const first = { ...PLAN, from: null }
+  const second = { ...first, hosts: ['n2', 'n3'], confirmation: { digest: 'e', images: {} } }
+  const changed = refusal(409, 'PRJ_PLAN_CHANGED', 'it has changed')
+  const deploy = (...answers: readonly unknown[]) =>
+    run('deploy FOLDER --detach', { 'PUT projects/shop': answers })
+  const begun = { plan: second, project: rolling('preparing') }
+  const { code, out, writes } = await deploy({ plan: first }, changed, { plan: second }, begun)
+  t.equal(code, 0)
+  t.match(out, /new plan:\n.*\nHosts: +n2, n3/)
+  t.same(JSON.parse(String(writes[3]?.body)).confirmation, second.confirmation)
+
+  const refused = { code: 1, err: 'it has changed' }
+  for (const other of [{ version: 3 }, { from: 1 }, { adopts: ['n3'] }, { confirmation: null }])
+    t.match(await deploy({ plan: first }, changed, { plan: { ...second, ...other } }, begun), refused)
+  t.match(await deploy({ plan: PLAN }, changed, { plan: second }, begun), refused, 'an update is refused')
+  t.match(
+    await deploy(
+      ...Array(10)
+        .fill([{ plan: first }, changed])
+        .flat(),
+      { plan: second },
+      begun,
+    ),
+    refused,
+  )
+})
+
 t.test('each flag reaches the agent, and a dry run asks once', async (t) => {
   const flags =
     '--on meta.zone=attic,meta.disk=a=b --copies 2..5 --cpu 70% --no-once --failback --canary 10 --healthy-within 90s'
