@@ -11,6 +11,7 @@ interface LeaseAbsenceOptions {
   readonly prefix: string
   readonly lockDelayMs: number
   readonly safetyMs?: number
+  readonly sessionSuffix?: string
 }
 
 interface LeaseAbsenceCollaborators {
@@ -32,7 +33,7 @@ export class LeaseAbsence {
   constructor(options: LeaseAbsenceOptions, collaborators: LeaseAbsenceCollaborators) {
     this.#options = options
     this.#with = collaborators
-    this.#name = claimSessionName(options.prefix.replace(/\/?$/, '-absence'), options.nodeId)
+    this.#name = claimSessionName(options.prefix, options.nodeId, '-absence')
   }
 
   /**
@@ -53,11 +54,17 @@ export class LeaseAbsence {
     return (await this.#with.locks.pass(names, from, session.id ?? '', signal)) ? session : null
   }
 
-  /** The leases that an absence of this node holds, and its session. Null if there are none. */
+  /**
+   * Returns the leases that an absence of this node holds, and its session; null if there are none. The session that a release with
+   * other times has left in a crash counts as an absence too.
+   */
   find(view: StateView): { readonly names: readonly string[]; readonly session: string } | null {
+    const { prefix, nodeId, sessionSuffix } = this.#options
+    const isLeftBehind = (name = ''): boolean =>
+      name.endsWith(` ${nodeId}`) && name !== claimSessionName(prefix, nodeId, sessionSuffix)
     const held = this.#with.locks
       .read(view)
-      .filter(({ session }) => session !== null && view.session(session)?.name === this.#name)
+      .filter(({ session }) => session !== null && isLeftBehind(view.session(session)?.name))
     const session = held[0]?.session
     if (!session) return null
     return { session, names: held.filter((lease) => lease.session === session).map(({ name }) => name) }

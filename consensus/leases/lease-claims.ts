@@ -30,6 +30,11 @@ export interface LeaseClaimsOptions {
   readonly renewMs?: number
   /** After the end of that session, its leases are granted to nobody for this long. */
   readonly lockDelayMs: number
+  /**
+   * A part of the session's name that must change with its times. A run adopts the session of that name, and assumes that it has the
+   * times above. From a session with another suffix it takes the leases over as from an absence.
+   */
+  readonly sessionSuffix?: string
   /** How old a claim must be before its node takes the lease, so that nodes that start together see each other. */
   readonly settleMs: number
   /**
@@ -55,8 +60,8 @@ export interface Absence {
 
 const CLAIM_TTL_MS = 10_000
 const RETRY_MS = 500
-/** After an attempt to take a lease, the next one waits this long: the lease may be delayed, or taken. */
-const AGAIN_MS = 1_000
+/** The time between two attempts to take a lease. Within these bounds, the next one comes at the end of the lock delay. */
+const AGAIN_MS = { min: 50, max: 1_000 }
 /** How often a node checks who may hold what: others may have come and gone. */
 const LOOK_MS = 1_000
 /** Pause between rounds while nothing is claimed, and how long the session is then kept. */
@@ -106,7 +111,7 @@ export class LeaseClaims {
     this.#clock = collaborators.clock
     this.#log = collaborators.log
     // The name holds the node's id, so that only this node finds the session that it left behind in a crash.
-    const name = claimSessionName(prefix, nodeId)
+    const name = claimSessionName(prefix, nodeId, options.sessionSuffix)
     const behavior = 'delete'
     this.#session = new LeaseSession({ ...options, name, ttlMs, behavior, adopt: true }, collaborators)
     if (renewMs !== undefined) this.#session.renewUrgently(renewMs)
@@ -195,6 +200,11 @@ export class LeaseClaims {
     this.#loop.wake()
   }
 
+  /** Call it when `mayHold` may have changed, so that a free lease is taken before the next regular look. */
+  reconsider(): void {
+    this.#loop.wake()
+  }
+
   /** Every lease that is held or claimed, sorted by name, as this node's state has it. */
   list(): readonly ClaimedLease[] {
     return [...this.#leases.values()].map((lease) => ({ ...lease, heldBySelf: this.holds(lease.name) }))
@@ -257,14 +267,12 @@ export class LeaseClaims {
     await this.#claim(claimed, signal)
     for (const names of [this.#freeSince, this.#notBefore])
       for (const name of names.keys()) if (!this.#wanted.has(name)) names.delete(name)
-    let nextMs = Math.min(this.#session.renewInMs, LOOK_MS)
     for (const name of this.#wanted) {
       if (signal.aborted || this.#mustRenew()) break
-      const leftMs = this.#takenInMs(name)
-      if (leftMs <= 0) await this.#acquire(name, signal)
-      else nextMs = Math.min(nextMs, leftMs)
+      if (this.#takenInMs(name) <= 0) await this.#acquire(name, signal)
     }
-    return nextMs
+    const waits = this.#wanted.values().map((name) => this.#takenInMs(name))
+    return Math.max(0, Math.min(this.#session.renewInMs, LOOK_MS, ...waits))
   }
 
   /**
@@ -374,9 +382,11 @@ export class LeaseClaims {
   }
 
   async #acquire(name: string, signal: AbortSignal): Promise<void> {
-    await this.#locks.acquire(encodeURIComponent(name), signal)
-    // Even if it was granted: this node's copy of the state may show that late.
-    this.#notBefore.set(name, this.#clock.now() + AGAIN_MS)
+    const encoded = encodeURIComponent(name)
+    const isGranted = await this.#locks.acquire(encoded, signal)
+    // This node's copy of the state may show a granted lease late.
+    const waitMs = isGranted ? AGAIN_MS.max : await this.#locks.delayLeftMs(encoded, signal)
+    this.#notBefore.set(name, this.#clock.now() + Math.min(Math.max(waitMs, AGAIN_MS.min), AGAIN_MS.max))
   }
 
   #claimKey(name: string, session: string): string {

@@ -50,15 +50,25 @@ export class LeaseLocks {
   }
 
   /**
-   * Locks a lease with this node's session if it is free. The state says whether that worked.
+   * Locks a lease with this node's session if it is free, and returns whether it did.
    * @throws ConsensusError
    */
-  async acquire(name: string, signal: AbortSignal): Promise<void> {
+  async acquire(name: string, signal: AbortSignal): Promise<boolean> {
     const session = this.#session.id
-    if (session === null) return
+    if (session === null) return false
     const value = new TextEncoder().encode(this.#node)
     const command = { type: 'kv.acquire', key: this.#key(name), value, flags: 0n, session } as const
-    await this.#client.propose(command, this.#session.callOptions(signal))
+    return (await this.#client.propose(command, this.#session.callOptions(signal))).ok
+  }
+
+  /**
+   * Returns the milliseconds until the lock delay of a lease ends. Only a log entry moves the time of the state, so call it right after
+   * a refused `acquire`.
+   * @throws ConsensusError
+   */
+  async delayLeftMs(name: string, signal: AbortSignal): Promise<number> {
+    const { view } = await this.#client.read('default', this.#session.callOptions(signal))
+    return view.lockDelayLeftMs(this.#key(name))
   }
 
   /**

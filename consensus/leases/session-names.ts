@@ -4,8 +4,8 @@ import { ADDRESS_PREFIX } from '../state/keys.ts'
 export const AGENT_SESSION_NAME = 'constellation agent'
 
 /** The name of the session with which a node claims the leases below a prefix. */
-export function claimSessionName(prefix: string, nodeId: string): string {
-  return `constellation ${prefix.replace(/\/$/, '')} ${nodeId}`
+export function claimSessionName(prefix: string, nodeId: string, suffix = ''): string {
+  return `constellation ${prefix.replace(/\/$/, '')}${suffix} ${nodeId}`
 }
 
 /** Whether a session holds the leases of an agent. The id of every node is an Ed25519 peer id, and those all begin alike. */

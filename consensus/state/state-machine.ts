@@ -136,6 +136,10 @@ export class StateMachine implements StateView {
     return this.#lastAt
   }
 
+  lockDelayLeftMs(key: ByteKey): number {
+    return Math.max(0, (this.#lockDelays.get(key) ?? 0) - this.#lastAt)
+  }
+
   /** The keys with a TTL. */
   *expiringKeys(): Generator<KvEntry> {
     for (const key of this.#kv.expiring()) {

@@ -228,6 +228,8 @@ export interface StateView {
   sessions(): Session[]
   /** The keys that a session holds, in bytewise order. */
   lockedKeys(session: string): ByteKey[]
+  /** The milliseconds of a key's lock delay that were left at the last applied entry; 0 if it has none. */
+  lockDelayLeftMs(key: ByteKey): number
   /** Index of the last change of the sessions table. At least 1. */
   readonly sessionsIndex: number
 }

@@ -6,8 +6,10 @@
  *
  *     killMs + the guard's tick + the engine's time for a kill + drift of clocks  <  ttlMs + lockDelayMs
  *
- * The timings of projects and of run-once services both leave four seconds between `killMs` and the right side. When an agent
- * announces its own restart (`absenceMs`), both sides grow by the same time.
+ * Projects leave three seconds between `killMs` and the right side, and run-once services four. When an agent announces its own restart
+ * (`absenceMs`), both sides grow by the same time.
+ *
+ * Both sides are the holder's, because its session stores `ttlMs` and `lockDelayMs`. So the successor and the leader may have other times.
  */
 export interface LeaseTiming {
   readonly renewMs: number
@@ -23,18 +25,24 @@ export interface LeaseTiming {
   readonly absenceMs: number
   /** How old a claim must be before its node takes the lease. */
   readonly settleMs: number
+  /** Change it with the times. After a downgrade, an agent would otherwise adopt a session that ends before its guard kills. */
+  readonly sessionSuffix?: string
 }
 
-/** The lease of a project is free 17 s after its last renewal. Claims need not settle, because the scheduler picks the only claimant. */
+/**
+ * The lease of a project is free 12 s after its last renewal. The successor is chosen at the end of the TTL, and gets ready during the
+ * lock delay. Claims need not settle, because the scheduler picks the only claimant.
+ */
 export const PROJECT_TIMING: LeaseTiming = {
   renewMs: 1_000,
-  validMs: 11_000,
-  stopMs: 11_000,
-  killMs: 13_000,
-  ttlMs: 12_000,
-  lockDelayMs: 5_000,
+  validMs: 8_000,
+  stopMs: 8_000,
+  killMs: 9_000,
+  ttlMs: 8_500,
+  lockDelayMs: 3_500,
   absenceMs: 30_000,
   settleMs: 0,
+  sessionSuffix: '-12s',
 }
 
 /** Agents of earlier releases share these leases, so validity, TTL and delay are theirs: stopped after 8 s, free after 25 s. */

@@ -35,7 +35,7 @@
  * - The scheduler's node: another node takes its lease, and continues from `Project.rollout` and the reports. Only timers and load
  *   measurements are lost. `schedule/scheduler.ts` explains the takeover, and why the old scheduler cannot write.
  * - In both cases the hosts finish their assignments, keep their containers running and retry their reports, but no further host
- *   begins to update. Only a guarded copy stops, if its host cannot renew its lease for 11 s (`providers/guard/timing.ts`).
+ *   begins to update. Only a guarded copy stops, if its host cannot renew its lease for 8 s (`providers/guard/timing.ts`).
  * - A host with a copy, even the host that is updating: the rollout waits while the host is `away`, and continues without it once
  *   it is `lost` (`schedule/presence.ts`). The death alone causes no rollback. A floating copy is then replaced, and a guarded copy
  *   once its lease is free; the replacement runs the old version, if any, until its turn. A copy that is pinned or has local data catches up

@@ -98,5 +98,5 @@ export interface PoolReport {
 export const ROUND_MS = 5_000
 /** An older copy is lagging. */
 export const LAG_MS = 30_000
-/** The greatest age of a copy for an automatic takeover: a minute, plus the time in which the holder's lease runs out. */
+/** The greatest age of a copy for an automatic takeover: a minute, plus the longest time in which the holder's lease runs out. */
 export const TAKEOVER_AGE_MS_MAX = 72_000

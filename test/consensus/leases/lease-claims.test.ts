@@ -314,3 +314,55 @@ t.test('nothing is told any more after it was stopped in the middle of a step', 
   await until(() => performance.now() > end, { why: 'its session would be over' })
   t.equal(told, 0)
 })
+
+/** Returns a cluster of one node, and a function that begins a run of its agent which claims the lease `y`. */
+async function lonely(t: Test) {
+  const cluster = new TestCluster()
+  await cluster.found(1)
+  const client = cluster.client('a')
+  const runs: LeaseClaims[] = []
+  t.teardown(async () => {
+    await Promise.all(runs.map((claims) => claims.stop()))
+    await cluster.close()
+  })
+  const run = async (options: Partial<LeaseClaimsOptions>): Promise<LeaseClaims> => {
+    const claims = new LeaseClaims(
+      { ...ALONE, settleMs: 0, ...options },
+      { client, clock: systemClock, log: silent },
+    )
+    runs.push(claims)
+    await claims.start()
+    claims.claim(new Set(['y']))
+    await until(() => claims.get('y')?.holder, { why: 'somebody holds it' })
+    return claims
+  }
+  const session = async () => {
+    const { view } = await client.read('default')
+    return view.session(view.kvGet('constellation/lease/x/y')?.session ?? '')
+  }
+  return { client, run, session }
+}
+
+t.test('a lease is taken at the end of its lock delay, and not at the next regular look', async (t) => {
+  const { client, run, session } = await lonely(t)
+  await (await run({ lockDelayMs: 150 })).stop()
+  const next = await run({ node: 'b', nodeId: 'b' })
+  const id = (await session())?.id ?? ''
+  const from = performance.now()
+  await client.propose({ type: 'session.destroy', id })
+  await until(() => next.holds('y'), { why: 'it moves' })
+  const tookMs = performance.now() - from
+  t.ok(tookMs >= 149 && tookMs < 1000, `after ${Math.round(tookMs)} ms`)
+})
+
+t.test('a run with other times takes over the leases of a crashed run, but not its session', async (t) => {
+  const { run, session } = await lonely(t)
+  await (await run({ ttlMs: 60_000 })).stop()
+  const told: unknown[] = []
+  const beforeReturn = async (names: readonly string[]) =>
+    void told.push(names, (await session())?.expiresAfterMs)
+  const next = await run({ ttlMs: 30_000, sessionSuffix: '-short', beforeReturn })
+  t.ok(next.holds('y'))
+  t.same(told, [['y'], 60_000], 'deadlines are shortened while the long session still holds the lease')
+  t.equal((await session())?.expiresAfterMs, 30_000)
+})

@@ -1,6 +1,8 @@
 /* A project that runs once, under faults. The judges are the lines that its containers write, on the clock that all hosts share. */
-import { loadavg, uptime } from 'node:os'
+import { availableParallelism, loadavg, uptime } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
+import { Burn } from '../../real/thirty/burn.ts'
 import { reportViolations } from '../../safety.ts'
 import { api } from '../contenders/constellation.ts'
 import { eventually, type Scene } from '../scenes.ts'
@@ -10,6 +12,7 @@ import type { ProjectSite } from './site.ts'
 const LOGS = '/var/log/once'
 const MISSING_S_MAX = 30
 const SECONDS_A_ROUND = 120
+const BURDEN_MS = 20_000
 const MOVE_MS = 120_000
 const GUARDS = 'docker ps -q --filter label=io.constellation.guard'
 const COMPOSE = `services:
@@ -66,7 +69,7 @@ async function judge(site: ProjectSite, file = 'single'): Promise<number[]> {
 }
 
 /** Makes a host the leader of Raft, and if it can the holder of the scheduler's lease. */
-async function crown(site: ProjectSite, host: Host): Promise<void> {
+export async function crown(site: ProjectSite, host: Host): Promise<void> {
   await eventually(`${host.name} leads`, async () => {
     if ((await api<{ leader: string }>(host, 'status')).leader !== host.name)
       await site.command(`raft transfer ${host.name}`, host)
@@ -153,6 +156,23 @@ export const ONCE: readonly Scene<ProjectSite>[] = [
         await eventually('it outlives its deadline', async () => {
           if ((await current(site)).to < until) throw new Error('not yet')
         })
+      })
+    },
+  },
+  {
+    what: 'nor does an agent that stalls for 5 s, or 10 % packet loss between busy hosts',
+    async play(site) {
+      const { network } = site.lab
+      await spare(site, 'a stall', (host) => host.must(`${signal('STOP')}; sleep 5; ${signal('CONT')}`))
+      await spare(site, 'packet loss', async (host) => {
+        await crown(site, site.lab.others(host)[0])
+        await network.losePackets(10)
+        const burn = new Burn(2 * availableParallelism(), true)
+        await sleep(BURDEN_MS)
+        burn.stop()
+        const lost = await network.packetsLost()
+        await network.losePackets(0)
+        if (lost === 0) throw new Error('the switch has dropped no packet')
       })
     },
   },

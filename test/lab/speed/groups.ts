@@ -1,4 +1,5 @@
 import type { Group } from '../projects/groups.ts'
+import { GUARDED_FAILOVER } from './guard.ts'
 import { PLAN } from './plan.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
 
@@ -6,6 +7,7 @@ import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
 export const SPEED = { name: 'speed', what: 'all groups that begin with speed-' }
 
 export const SPEED_GROUPS: readonly Group[] = [
+  { name: 'speed-guard', what: 'a power cut under a project that runs once', scenes: [GUARDED_FAILOVER] },
   PLAN,
   { name: 'speed-deploy', what: 'the first deploy of a site', scenes: FIRST_DEPLOY },
   { name: 'speed-update', what: 'an update of two copies, beside swarm and plain Compose', scenes: UPDATE },

@@ -18,6 +18,8 @@ export class GuardedHost extends RunOnceHost {
   readonly enforced: string[] = []
   /** Set to make each attempt to start a guard fail. */
   refusal: Error | null = null
+  /** Set to make the containers run until they are killed. */
+  ignoresStop = false
   readonly #root = mkdtempSync(join(tmpdir(), 'cst-guard-'))
   readonly #folder = join(this.#root, 'guard/shared')
   #enforcing: Loop | null = null
@@ -60,6 +62,7 @@ export class GuardedHost extends RunOnceHost {
     if (this.refusal !== null) throw this.refusal
     if (this.hasGuard) return
     const end = (how: string) => async (id: string) => {
+      if (how === 'stop' && this.ignoresStop) return
       this.enforced.push(`${how} ${id}`)
       this.put({ id, status: 'exited' })
     }

@@ -51,11 +51,20 @@ t.test(
   },
 )
 
-t.test('the kill comes four seconds before anybody else can have the lease', async (t) => {
-  for (const { validMs, stopMs, killMs, ttlMs, lockDelayMs } of [PROJECT_TIMING, RUN_ONCE_TIMING]) {
+t.test('the kill comes seconds before anybody else can have the lease', async (t) => {
+  for (const [{ validMs, stopMs, killMs, ttlMs, lockDelayMs }, marginMs] of [
+    [PROJECT_TIMING, 3000],
+    [RUN_ONCE_TIMING, 4000],
+  ] as const) {
     t.ok(validMs < ttlMs && validMs <= stopMs && stopMs < killMs)
-    t.ok(killMs + 4000 <= ttlMs + lockDelayMs)
+    t.ok(killMs + marginMs <= ttlMs + lockDelayMs)
   }
+  const { ttlMs, lockDelayMs, sessionSuffix } = PROJECT_TIMING
+  t.equal(
+    sessionSuffix,
+    `-${(ttlMs + lockDelayMs) / 1000}s`,
+    'no release with other times adopts the session',
+  )
   t.match(RUN_ONCE_TIMING, { validMs: 8000, ttlMs: 10_000, lockDelayMs: 15_000 }, 'as in earlier releases')
 })
 

@@ -165,8 +165,19 @@ export async function guarded(t: Test, bench: Bench): Promise<void> {
     [[], ['guarded']],
     safety('nothing runs without the lease'),
   )
+  await bench.change({ current: 1 })
+  await bench.assign(1, { isGuarded })
+  await bench.reported(({ text }) => text === 'n2 holds the lease')
+  const ids = async () => (await bench.containers()).map(({ id }) => id)
+  const created = await ids()
+  t.same(
+    [created.length, await bench.running()],
+    [2, []],
+    'a successor creates its containers while it waits',
+  )
   bench.lease('may-run')
   await bench.reported(({ state }) => state === 'ready')
+  t.same(await ids(), created, 'those containers run')
   t.has((await bench.of('web')).labels, { 'test.guarded': 'guarded' })
 
   bench.lease('unknown')

@@ -57,7 +57,10 @@ export class GuardedLeases {
 
   async start(): Promise<void> {
     const { guard, source } = this.#with
-    this.#unsubscribe = [this.claims, guard, source].map((each) => each.onChange(() => this.#follow()))
+    this.#unsubscribe = [
+      ...[this.claims, guard, source].map((each) => each.onChange(() => this.#follow())),
+      guard.onChange(() => this.claims.reconsider()),
+    ]
     await this.claims.start()
   }
 

@@ -1,5 +1,5 @@
 /*
- * In a takeover or a switchover, all that the new holder does before its containers start is downtime. So a standby has the project's
+ * In a failover or a switchover, all that the new holder does before its containers start is downtime. So a standby has the project's
  * networks already, and a new holder creates its containers while it waits for the lease. Neither step fails a task: the update
  * creates what is missing, and reports why it cannot.
  */
@@ -26,14 +26,14 @@ export function createNetworksAhead(
   })
 }
 
-/** Creates the containers of a project with a standby on a holder that has none. It does not start them. */
+/** Creates the containers of a guarded project, or of one with a standby, on a host that has none. It does not start them. */
 export async function createContainersAhead(
   context: CopyContext,
   plan: VersionPlan,
   signal: AbortSignal,
 ): Promise<void> {
   const { name, project, containers } = context
-  if (!isPooled(project) || project.current === null) return
+  if (!(isPooled(project) || context.isGuarded) || project.current === null) return
   const services = plan.services.filter((each) => each.replicas > 0 && !isCreatedInOrder(plan, each))
   if (services.length === 0) return
   await ifPossible(context, plan, signal, async () => {

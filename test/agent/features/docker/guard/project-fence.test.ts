@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import { ProjectFence } from '../../../../../agent/features/docker/guard/project-fence.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import { projectLeaseHolder } from '../../../../../providers/guard/fence.ts'
+import { type LeaseTiming, PROJECT_TIMING } from '../../../../../providers/guard/timing.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../../consensus/cluster.ts'
 import { GuardedHost } from '../../../../providers/guard/guarded-host.ts'
@@ -38,12 +39,16 @@ async function site(t: Test) {
     await cluster.close()
   })
   /** One run of an agent that wants the shop. */
-  const agent = async (id: string, client: ConsensusClient = cluster.client(id)) => {
+  const agent = async (
+    id: string,
+    client: ConsensusClient = cluster.client(id),
+    timing: LeaseTiming = TIMING,
+  ) => {
     let [aheadMs, returns] = [0, true]
     const guard = host(id).newGuard({ ...systemClock, now: () => systemClock.now() + aheadMs })
     const collaborators = { guard, source: host(id).source, client, clock: systemClock, log: silent }
     const fence = new ProjectFence(
-      { node: id, nodeId: id, timing: TIMING },
+      { node: id, nodeId: id, timing },
       { ...collaborators, mayReturn: async () => returns },
     )
     const stop = async (mayReturn = true) => {
@@ -172,4 +177,52 @@ t.test('a lease that arrives after its claim was withdrawn is given back', async
   fence.claim(new Set())
   await until(async () => (await holder()) === null, { why: 'it is free' })
   t.pass()
+})
+
+const TIMING_0_6: LeaseTiming = {
+  renewMs: 1_000,
+  validMs: 11_000,
+  stopMs: 11_000,
+  killMs: 13_000,
+  ttlMs: 12_000,
+  lockDelayMs: 5_000,
+  absenceMs: 30_000,
+  settleMs: 0,
+}
+
+t.test('with the real times of two releases, on one host and on two', async (t) => {
+  t.jobs = 2
+  for (const [what, before, after] of [
+    ['an upgrade', TIMING_0_6, PROJECT_TIMING],
+    ['a downgrade', PROJECT_TIMING, TIMING_0_6],
+  ] as const)
+    t.test(
+      `a copy outlasts ${what}, and is killed before a host of the other release starts it`,
+      async (t) => {
+        const { cluster, host, agent, twice } = await site(t)
+        host('a').ignoresStop = true
+        const first = await agent('a', cluster.client('a'), before)
+        await first.run()
+        await first.stop()
+        const second = await agent('a', cluster.client('a'), after)
+        await second.stands('may-run')
+        const { view } = await cluster.client('b').read('default')
+        const session = view.session(view.kvGet('constellation/lease/project/shop')?.session ?? '')
+        t.has(
+          session,
+          { expiresAfterMs: after.ttlMs, lockDelayMs: after.lockDelayMs },
+          safety('the session has the times that the guard counts on'),
+        )
+        t.same(host('a').enforced, [])
+
+        const other = await agent('b', cluster.client('b'), before)
+        cluster.network.partition(['a'], ['b', 'c'])
+        await until(() => other.fence.standing('shop') === 'may-run', {
+          within: 60_000,
+          why: 'the lease moves',
+        })
+        await other.run()
+        t.same([twice, host('a').enforced], [[], ['kill web']], safety('the guard has killed the copy'))
+      },
+    )
 })
