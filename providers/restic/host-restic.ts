@@ -51,7 +51,7 @@ export class HostRestic implements Restic {
   watchWrites(
     places: readonly HostPlace[],
     signal: AbortSignal,
-  ): Promise<(signal: AbortSignal) => Promise<void>> {
+  ): Promise<(signal: AbortSignal) => Promise<boolean>> {
     return watchMappedWrites(this.#containers, places, signal)
   }
 

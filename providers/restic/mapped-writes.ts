@@ -13,22 +13,34 @@ const MARGIN_S = 2
 const CLEAN_PAGES = `while read -r _ point _; do
   case $point in /places/*) sync --file-system "$(printf %b "$point")" || exit;; esac
 done </proc/self/mounts`
-/** tmpfs never cleans its pages. Files that are gone, read-only or append-only cannot have been written through a mapping. */
-const TOUCH_WRITTEN = String.raw`find /places -type f \( -newerct "@$1" -o -fstype tmpfs \) -exec touch -a -c -h {} + 2>errors ||
-  { [ -s errors ] && ! grep -Ev ': (No such file or directory|Read-only file system|Operation not permitted|Permission denied)$' errors >&2; }`
+/** Prints all that restic compares to skip a file. Any change of an owner, a mode or an attribute also changes the ctime. */
+const LIST = `find /places -mindepth 1 -printf '%p %y %i %s %T@ %C@//'`
+const HASH_FILES = `{ ${LIST} 2>/dev/null || echo incomplete; } | sha256sum`
+/**
+ * Prints the same as `HASH_FILES` only if no file may have been written and both could list all files.
+ * tmpfs never cleans its pages. Files that are gone, read-only or append-only cannot have been written through a mapping.
+ */
+const TOUCH_WRITTEN = String.raw`{ ${LIST} -type f \( -newerct "@$1" -o -fstype tmpfs \) -printf written -exec touch -a -c -h {} + 2>errors ||
+    echo failed | tee failed; } | sha256sum || exit
+  [ ! -e failed ] || { [ -s errors ] && ! grep -Ev ': (No such file or directory|Read-only file system|Operation not permitted|Permission denied)$' errors >&2; }`
 
 /** As `Restic.watchWrites`. */
 export async function watchMappedWrites(
   containers: RootContainers,
   places: readonly HostPlace[],
   signal: AbortSignal,
-): Promise<(signal: AbortSignal) => Promise<void>> {
+): Promise<(signal: AbortSignal) => Promise<boolean>> {
   const since = String(Math.floor(Date.now() / 1000) - MARGIN_S)
   const mounts = places.map((place, index) => mountOf(place, `/places/${index}`))
-  const run = async (script: string, ended: AbortSignal): Promise<void> => {
+  const run = async (script: string, ended: AbortSignal): Promise<string> => {
     const command = ['sh', '-c', script, 'sh', since]
-    if (mounts.length > 0) await containers.demand({ command, mounts, capabilities: ['FOWNER'] }, ended)
+    const lines: string[] = []
+    if (mounts.length > 0)
+      await containers.demand({ command, mounts, capabilities: ['FOWNER'] }, ended, (line) =>
+        lines.push(line),
+      )
+    return lines.join()
   }
-  await run(CLEAN_PAGES, signal)
-  return (ended) => run(TOUCH_WRITTEN, ended)
+  const before = await run(`${CLEAN_PAGES}\n${HASH_FILES}`, signal)
+  return async (ended) => (await run(TOUCH_WRITTEN, ended)) !== before || before === ''
 }

@@ -116,11 +116,12 @@ export interface Restic {
   /**
    * Call it before a pass over files that are in use, and call its result once their writers have stopped. The next pass then reads
    * every file that was written in between, even through a memory mapping, which need not change the times of the file.
+   * The result returns false if nothing has changed, so that no further pass is needed.
    */
   watchWrites(
     places: readonly HostPlace[],
     signal: AbortSignal,
-  ): Promise<(signal: AbortSignal) => Promise<void>>
+  ): Promise<(signal: AbortSignal) => Promise<boolean>>
   /** Chooses the names for a swap, and changes nothing. The path may be missing, a link or a mount point. */
   planSwap(path: string, id: string, signal: AbortSignal): Promise<PathSwap>
   /** Puts the staged contents in place, durably. It may be repeated at any point, also after its end. */

@@ -10,8 +10,8 @@ import { eventually, type Scene } from '../scenes.ts'
 import { ProjectBackups } from './backups.ts'
 import { type LabTarget, Nas } from './nas.ts'
 
-/** It takes its time to start and to stop, so that a fault can meet each step. */
-const PROGRAM = `rm -f /tmp/up; trap 'sleep 1.5; exit' QUIT; sleep 1; touch /tmp/up; sleep 1d & wait`
+/** It takes its time to start and to stop, so that a fault can meet each step. Its last write makes a backup take a second pass. */
+const PROGRAM = `rm -f /tmp/up; trap 'sleep 1.5; touch -c $$NOTES; exit' QUIT; sleep 1; touch /tmp/up; sleep 1d & wait`
 /** The mount of each kind of data, and the file that the scenes write there. */
 export const MOUNTS = {
   'db:/volume': '/volume/note',

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import t from 'tap'
+import { until } from '../../until.ts'
 import { signal } from '../pools/site.ts'
 import { accessTo, orderOf, ResticSite } from './site.ts'
 
@@ -98,13 +99,35 @@ await t.test('a second pass sees writes through a mapping', { timeout: 150_000 }
   await write('end')
   writer.stdin.end()
   await once(writer, 'exit')
-  await finish(signal)
+  t.equal(await finish(signal), true)
   const { id } = await repository.save(orderOf(parts, { parent: first.id, isUrgent: true }), signal)
   t.equal(await text(repository.read(id, 'watched', signal)), 'end')
   await site.restic('n2/.backups/shop', 'restore', id, '--target=mapped')
   t.equal(await site.sh('cat mapped/backup/memory/file'), 'end')
   // This is "two", unless some other process has synced the disk meanwhile.
   t.comment(`the file that was not watched has "${await site.sh('cat mapped/backup/unwatched')}"`)
+})
+
+await t.test('any change calls for a second pass, and reading does not', { timeout: 150_000 }, async (t) => {
+  const changes = [
+    ...['rm sub/file', 'mv sub/file sub/other', 'mkdir sub/new', 'chmod 700 .', 'ln -sfn other link'],
+    'touch -r sub/file ../times; echo new >sub/file; touch -r ../times sub/file',
+  ]
+  const commands = ['cat sub/file', ...changes]
+  for (const index of commands.keys())
+    await site.sh('mkdir -p "$1/sub"; echo old >"$1/sub/file"; ln -s sub "$1/link"', `quiet-${index}`)
+  // A file counts as written for up to three seconds, because some file systems store coarse times.
+  const agedMs = Date.now() + 3000
+  await until(() => Date.now() > agedMs, { within: 10_000, why: 'the files are old' })
+  for (const [index, command] of commands.entries()) {
+    const finish = await restic.watchWrites([{ path: join(site.folder, `quiet-${index}`) }], signal)
+    await site.sh(`cd quiet-${index}; ${command}`)
+    t.equal(await finish(signal), changes.includes(command), command)
+  }
+  await site.addDisk('volatile', 'size=1m')
+  await site.sh('touch volatile/file')
+  const finish = await restic.watchWrites([{ path: join(site.folder, 'volatile') }], signal)
+  t.equal(await finish(signal), true, 'the times on tmpfs prove nothing')
 })
 
 await t.test('a swap keeps the old contents, and can be repeated', { timeout: 150_000 }, async (t) => {

@@ -135,11 +135,17 @@ class ProjectBackup {
     if (runs) tell('stopping the project')
     await this.#copy.whileStopped(async (held) => {
       const atMs = wall()
-      await noteWrites?.(held)
-      await this.#uploads.pass(
-        { ...files, doing: runs ? 'saving the last changes' : 'saving', atMs, isLive: false, isUrgent: runs },
-        held,
-      )
+      if (noteWrites === null || (await noteWrites(held)))
+        await this.#uploads.pass(
+          {
+            ...files,
+            doing: runs ? 'saving the last changes' : 'saving',
+            atMs,
+            isLive: false,
+            isUrgent: runs,
+          },
+          held,
+        )
       if (runs) tell('starting the project')
     }, signal)
   }
