@@ -155,7 +155,7 @@ export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promis
 }
 
 /** A copy under a lease. */
-export async function guarded(t: Test, bench: Bench): Promise<void> {
+export async function guarded(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
   const pair = (mark: number) => file({ web: server(mark, ROUTED), worker: server(1) })
   const isGuarded = true
   await bench.assign(await bench.add(pair(1)), { isGuarded })
@@ -207,6 +207,19 @@ export async function guarded(t: Test, bench: Bench): Promise<void> {
   t.has(await bench.reported(({ state }) => state !== 'working'), { state: 'ready', running: 2 })
   await bench.run(null, { isGuarded })
   t.same([bench.steps.at(-1), bench.claims.size, await bench.containers()], ['release', 0, []])
+
+  bench.lease('must-stop')
+  const disk = { driver: 'local', driver_opts: { type: 'tmpfs', device: 'tmpfs' } }
+  const sharing = file(
+    { web: server(1, { volumes: ['disk:/disk'] }) },
+    { volumes: { disk }, 'x-constellation': { shared: ['disk'] } },
+  )
+  await bench.assign(await bench.add(sharing), { isGuarded })
+  await bench.reported(({ text }) => text === 'n2 holds the lease')
+  t.same(await ids(), [], safety('no container mounts shared data without the lease'))
+  t.ok((await engine.ask('GET /networks')).some(({ Name }) => Name === 'guarded_default'))
+  bench.lease('may-run')
+  t.has(await bench.reported(({ state }) => state !== 'working'), { state: 'ready', running: 3 })
 }
 
 /** A project that plain Compose runs. */

@@ -5,6 +5,7 @@
  */
 import { messageOf } from '../../../../runtime/errors.ts'
 import { isPooled } from '../../pooled.ts'
+import type { DataItem } from '../../version.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { createNetworks, removeNetworks, renewNetworks } from '../networks/networks.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
@@ -34,6 +35,9 @@ export async function createContainersAhead(
 ): Promise<void> {
   const { name, project, containers } = context
   if (!(isPooled(project) || context.isGuarded) || project.current === null) return
+  // The engine mounts a volume when it creates a container, and the old holder may still have that file system mounted.
+  if (context.isGuarded && plan.version.shape.data.some(mayBeInUseElsewhere))
+    return createNetworksAhead(context, plan, signal)
   const services = plan.services.filter((each) => each.replicas > 0 && !isCreatedInOrder(plan, each))
   if (services.length === 0) return
   await ifPossible(context, plan, signal, async () => {
@@ -52,6 +56,10 @@ export async function createContainersAhead(
     // An update removes new containers that are not tracked, because Compose may not have finished them.
     await context.saved.track(created, {})
   })
+}
+
+function mayBeInUseElsewhere({ scope, volume }: DataItem): boolean {
+  return scope === 'shared' || volume?.hasDriver === true || volume?.isExternal === true
 }
 
 /** A container that joins another needs its id, and an empty volume is filled from the image of the first container that mounts it. */
