@@ -26,7 +26,7 @@ interface Run {
 const HOLD_MS_MAX = 60_000
 /** Pauses between two looks at a port. They grow with the wait, from the first to the second. */
 const PAUSE_MS = { min: 50, max: 1_000 }
-/** Time for Docker's proxy to find that nobody listens behind it. */
+/** Time for Docker's proxy to find that nobody listens behind it. A container's own address has no proxy. */
 const LINGER_MS = 200
 const CONNECT_MS = 1_000
 
@@ -75,7 +75,8 @@ export class Starts {
     if (run === undefined) {
       run = { startedAt: container.startedAt, hold: new AbortController() }
       this.#runs.set(container.id, run)
-      if (this.#hasLooked) void this.#awaitOpen(place, run.hold)
+      const isDirect = container.networks.some(({ ipv4 }) => ipv4 === place.address)
+      if (this.#hasLooked) void this.#awaitOpen(place, isDirect ? 0 : LINGER_MS, run.hold)
       else run.hold.abort()
     }
     if (run.hold.signal.aborted || status !== 'passing') return translation
@@ -86,12 +87,12 @@ export class Starts {
     }
   }
 
-  async #awaitOpen(place: ContainerPlace, hold: AbortController): Promise<void> {
+  async #awaitOpen(place: ContainerPlace, lingerMs: number, hold: AbortController): Promise<void> {
     const { timers, onChange, isClosed: look = isClosed } = this.#with
     const { signal } = hold
     const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()))
     const startMs = timers.now()
-    while (!signal.aborted && timers.now() - startMs < HOLD_MS_MAX && (await look(place, timers))) {
+    while (!signal.aborted && timers.now() - startMs < HOLD_MS_MAX && (await look(place, timers, lingerMs))) {
       const pauseMs = Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, (timers.now() - startMs) / 20))
       await within(timers, pauseMs, ended, () => {})
     }
@@ -105,7 +106,11 @@ export class Starts {
  * True if a connection is refused, or closed at once without a word, as Docker's proxy does while nobody listens behind it.
  * False if there is no answer: a host does not reach its own containers in a macvlan network. Sends nothing, and never rejects.
  */
-export async function isClosed({ address, port }: ContainerPlace, timers: Timers): Promise<boolean> {
+export async function isClosed(
+  { address, port }: ContainerPlace,
+  timers: Timers,
+  lingerMs = LINGER_MS,
+): Promise<boolean> {
   const socket = connect({ host: address, port })
   const connected = new Promise<null>((resolve) => socket.once('connect', () => resolve(null)))
   const verdict = new Promise<boolean>((resolve) => {
@@ -119,7 +124,7 @@ export async function isClosed({ address, port }: ContainerPlace, timers: Timers
     const early = await within(timers, CONNECT_MS, Promise.race([connected, verdict]), () => null)
     if (early !== null) return early
     // If this process was held up, the end of the connection may be waiting unread.
-    await within(timers, LINGER_MS, verdict, () => false)
+    await within(timers, lingerMs, verdict, () => false)
     return await Promise.race([verdict, turn(false)])
   } finally {
     socket.destroy()

@@ -13,7 +13,7 @@ const web = (mark: unknown, more: object = {}): string => file({ web: server(mar
 export async function rolling(t: Test, bench: Bench): Promise<void> {
   t.has(await bench.run(await bench.add(web(1))), { state: 'ready', running: 1, prepared: [1] })
   t.has(await bench.run(await bench.add(web(2))), { state: 'ready', running: 2, downMs: null })
-  t.same(bench.steps, ['start web 2 (none)', 'applied web 2', 'applied web 1 (none)', 'stop web 1'])
+  t.same(bench.steps, ['start web 2 (none)', 'applied web 1 (none), web 2', 'stop web 1'])
 
   const { id, startedAt } = await bench.of('web')
   const bad = await bench.add(web(3, script('echo no such table; exit 7')))
@@ -89,7 +89,7 @@ export async function beside(t: Test, bench: Bench): Promise<void> {
   t.same(await bench.running(), ['web 1', 'web 2', 'worker 2'])
 
   await bench.run(1)
-  t.same(ofWeb(), ['applied web 1', 'applied web 2 (none)', 'stop web 2'], 'a rollback reuses the old one')
+  t.same(ofWeb(), ['applied web 1, web 2 (none)', 'stop web 2'], 'a rollback reuses the old one')
 }
 
 /** A fixed port, a fixed name and a volume. */
@@ -171,8 +171,8 @@ export async function interrupted(t: Test, bench: Bench): Promise<void> {
   t.has(await bench.run(await bench.add(both(2))), { state: 'ready', running: 2 })
   bench.onStep = () => {}
   await restart
-  t.ok(seen.size >= 7, `it was interrupted ${seen.size} times`)
+  t.ok(seen.size >= 6, `it was interrupted ${seen.size} times`)
   t.same(await bench.running(), ['db 2', 'web 2'])
   t.same([(await bench.containers()).length, bench.shares.size], [2, 0], 'nothing is left over')
-  t.ok(bench.steps.indexOf('applied web 1 (none)') > bench.steps.indexOf('applied web 2'))
+  t.ok(bench.steps.slice(0, bench.steps.indexOf('stop web 1')).includes('applied web 1 (none), web 2'))
 }

@@ -40,6 +40,8 @@ export interface UpdateProgress extends StopNotices {
 export class Replacement {
   /** The containers that match the goal; set by `start`. */
   containers: readonly ProjectContainer[] = []
+  /** The containers whose routes a Traefik may still lack after `serve`. The caller waits for that. */
+  unapplied: readonly ProjectContainer[] = []
   readonly inputs: string
   readonly #context: CopyContext
   readonly #goal: ServiceGoal
@@ -134,7 +136,7 @@ export class Replacement {
     onAnswering()
   }
 
-  /** Routes requests to the containers, and resolves when every Traefik has applied the change. */
+  /** Routes requests to the containers, and sets `unapplied`. */
   async serve(signal: AbortSignal): Promise<void> {
     const context = this.#context
     const { share } = this.#goal
@@ -152,7 +154,7 @@ export class Replacement {
     await context.steer(this.containers, share)
     // After a crash the share may be set and not yet applied, while the old containers are about to go.
     const hasRivals = this.#othersIn(await context.containers.list(signal)).length > 0
-    if (!context.isDrained) await context.applied(hasRivals ? this.containers : changed, signal)
+    if (!context.isDrained) this.unapplied = hasRivals ? this.containers : changed
   }
 
   /**

@@ -165,7 +165,8 @@ export class CopyUpdate {
       (each) => each.service === name && !this.#needed.has(each.id),
     )
     if (old.some(({ isUp }) => isUp)) tell(`draining the old "${name}"`)
-    await this.#retire(old, signal)
+    // Every node sees the changes of this host in their order, so one wait covers the new routes and the end of the old ones.
+    await this.#retire(old, signal, beside === null ? own?.unapplied : [])
     // Only now can a dependent be sure that the name of the service leads to the new version.
     this.#milestones.get(name)?.serving.resolve()
     this.#announce(service, 'ready', signal)
@@ -247,6 +248,7 @@ export class CopyUpdate {
   async #serve(replacement: Replacement, signal: AbortSignal): Promise<void> {
     for (const { id } of replacement.containers) this.#needed.add(id)
     await replacement.serve(signal)
+    if (this.#target.beside !== null) await this.#context.applied(replacement.unapplied, signal)
   }
 
   #replacement(
@@ -284,10 +286,16 @@ export class CopyUpdate {
   /**
    * Drains, stops and removes old containers. Containers of plain Compose are only stopped, so that they can be restored if the first
    * deploy fails on any host.
+   * @param successors their new routes are awaited too
    */
-  async #retire(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+  async #retire(
+    containers: readonly ProjectContainer[],
+    signal: AbortSignal,
+    successors: readonly ProjectContainer[] = [],
+  ): Promise<void> {
+    await this.#context.steer(containers, 'none')
+    await this.#context.applied([...successors, ...containers.filter(({ isUp }) => isUp)], signal)
     if (containers.length === 0) return
-    await this.#context.drain(containers, signal)
     await this.#context.stop(containers, signal)
     await this.#context.remove(
       containers.filter(({ inputs }) => inputs !== null),
