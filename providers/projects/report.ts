@@ -26,6 +26,8 @@ export interface CopyReport {
   readonly healthyWithinMs?: number
   /** In a rollout: all new containers are healthy or have opened their ports, and no running service was interrupted for that. */
   readonly isStartedBeside?: true
+  /** With `isStartedBeside`: those containers have all become healthy. */
+  readonly isProven?: true
   /** The version that all its services run; null if none does. */
   readonly running: number | null
   /** The versions whose files and images it has ready, whatever `state` says about what runs. */

@@ -8,6 +8,7 @@ import { healthLimitMs } from '../health-limit.ts'
 import { isPooled, recoveryLimitMs } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
+import type { CopyReport } from '../report.ts'
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
@@ -41,8 +42,8 @@ export class CopyContext {
   readonly awaited = new Set<string>()
   /** As `CopyReport.progress`, in this task. */
   readonly progress = new Map<string, 'started' | 'ready'>()
-  /** As `CopyReport.isStartedBeside`, in this task. */
-  isStartedBeside = false
+  /** What the hosts that follow in a rollout may rely on, in this task. */
+  headway: Pick<CopyReport, 'isStartedBeside' | 'isProven'> = {}
   /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
   extendedLimitMs: number | null = null
   readonly #node: string

@@ -120,7 +120,7 @@ export class Copy {
       this.#doing = 'preparing'
       this.#context.extendedLimitMs = null
       this.#context.progress.clear()
-      this.#context.isStartedBeside = false
+      this.#context.headway = {}
       this.#lastFailure = null
       this.#attempt.abort()
       this.#loop.wake()
@@ -309,7 +309,7 @@ export class Copy {
       ...condition,
       ...facts,
       ...waits,
-      ...(this.#context.isStartedBeside && { isStartedBeside: true }),
+      ...this.#context.headway,
     }
   }
 

@@ -313,3 +313,11 @@ t.test('a stop outlasts a broken connection, but not a new start that was missed
   await pass(1_000)
   t.same([watcher.standing.connected, watcher.isStopping('a'), watcher.isStopping('b')], [true, true, false])
 })
+
+t.test('a caller can cut the wait after a start short', async (t) => {
+  const { engine, pass, names, watcher } = await watching(t)
+  engine.put({ id: 'a', name: 'a' })
+  watcher.inspectAgain('a')
+  await pass(0)
+  t.same(names(), ['a'])
+})

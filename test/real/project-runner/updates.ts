@@ -68,9 +68,9 @@ export async function overlapping(t: Test, bench: Bench): Promise<void> {
   const ready = () => bench.reported(({ state }) => state === 'ready')
   await bench.run(await bench.add(web(1)))
   await roll(web(2, { healthcheck: undefined }))
-  await bench.reported(({ isStartedBeside }) => isStartedBeside === true)
+  t.notOk((await bench.reported(({ isStartedBeside }) => isStartedBeside === true)).isProven)
   t.same(bench.steps, ['start web 2 (none)'], 'the new container has no requests yet')
-  t.has(await ready(), { isStartedBeside: true })
+  t.has(await ready(), { isStartedBeside: true, isProven: true })
   await roll(file({ web: server(3, ROUTED) }, { networks: { default: { labels: { changed: 'yes' } } } }))
   t.notOk((await ready()).isStartedBeside, 'a changed network stops the old container first')
 }

@@ -9,6 +9,7 @@ import { type HostBindings, inputsOf } from '../plan/creation.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { createContainers } from './creating.ts'
 import { hasJobCompleted } from './other-hosts.ts'
+import { steadyMsOf } from './steady-time.ts'
 import { awaitKept, prove } from './trial.ts'
 
 /** The containers that one service of one version is to have. */
@@ -106,17 +107,17 @@ export class Replacement {
 
   /**
    * Waits until the containers that `start` has started are healthy.
-   * @param onAnswering called, perhaps repeatedly, once all of them are healthy or have opened the ports of their routes
+   * @param onAnswering called, perhaps repeatedly, while the last of them has its port open and only has to stay up
    * @throws ProjectError if a container fails; DockerError, NotYet
    */
-  async prove(signal: AbortSignal, onAnswering = (): void => {}): Promise<void> {
+  async prove(signal: AbortSignal, onAnswering?: () => void): Promise<void> {
     const { saved } = this.#context
     const { service, plan } = this.#goal
     const { started, wasDown, isRepair, tell } = this.#progress
     const trial = {
       service,
       replaces: this.#replaces,
-      steadyMs: this.#steadyMs,
+      steadyMs: () => this.#steadyMs(),
       tell,
       hasCompany: () => started.size > 1,
     }
@@ -133,7 +134,6 @@ export class Replacement {
     if (this.#downSinceMs !== null) wasDown(upMs - this.#downSinceMs)
     if (service.isJob && this.#onTrial.length > 0)
       await saved.change({ done: [...new Set([...saved.now.done, this.inputs])] })
-    onAnswering()
   }
 
   /** Routes requests to the containers, and sets `unapplied`. */
@@ -157,14 +157,16 @@ export class Replacement {
     if (!context.isDrained) this.unapplied = hasRivals ? this.containers : changed
   }
 
-  /**
-   * In a first deploy no old container could keep the visitors, so the wait only tests the version. The first host does that for all.
-   */
-  get #steadyMs(): number {
+  #steadyMs(): number {
     const { project, assignment } = this.#context
-    const turn =
-      project.rollout?.from === null ? (project.rollout.updated?.indexOf(assignment?.node ?? '') ?? 0) : 0
-    return turn > 0 && this.#goal.service.isRouted && !this.#replaces ? 0 : STEADY_MS
+    const { service, plan } = this.#goal
+    if (!service.isRouted || assignment === undefined) return STEADY_MS
+    const reports = this.#context.with.dependencyFacts().reportsOf(project.name)
+    return steadyMsOf(project, reports, {
+      node: assignment.node,
+      version: plan.version.number,
+      replaces: this.#replaces,
+    })
   }
 
   get #description() {

@@ -11,6 +11,7 @@ import { restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
 import { NotYet } from '../errors.ts'
 import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
+import { FOLLOWER_STEADY_MS } from './steady-time.ts'
 
 /** The circumstances of a container's first run. */
 export interface ContainerTrial {
@@ -24,8 +25,8 @@ export interface ContainerTrial {
   readonly hasCompany: () => boolean
   /** Receives a line for the report that explains a long wait. */
   readonly tell: (text: string) => void
-  /** How long the container must stay up if it has no HEALTHCHECK. */
-  readonly steadyMs: number
+  /** How long the container must stay up if it has no HEALTHCHECK. The report of another host can shorten that. */
+  readonly steadyMs: () => number
   /** Called during that time, while the port of its routes is open. */
   readonly onListening: (() => void) | undefined
 }
@@ -36,6 +37,8 @@ interface Proof {
 }
 
 const LOOK_MS = 200
+/** While the report of another host may end the wait at any moment. */
+const DUE_LOOK_MS = 50
 /** How long a wait lasts before it is reported. Most containers are healthy sooner, and each report is a write to the replicated state. */
 const QUIET_MS = 5_000
 /** How often a starting container is restarted. The pauses between these restarts add up to about 15 s. */
@@ -77,7 +80,12 @@ async function awaitVerdict(
       throw new ProjectError('PRJ_FAILED', `"${service.name}" was removed while it started`)
     const nowMs = timers.now()
     const problem = traffic.problemOf(id)
-    const verdict = verdictOn(container, service, { problem, upMs: nowMs - startedMs, steadyMs, replaces })
+    const verdict = verdictOn(container, service, {
+      problem,
+      upMs: nowMs - startedMs,
+      steadyMs: steadyMs(),
+      replaces,
+    })
     if (!('text' in verdict)) return { isFinished: verdict.kind === 'finished', sinceMs: servingMs ?? nowMs }
     servingMs = verdict.kind === 'serving' ? (servingMs ?? nowMs) : null
     if (verdict.kind === 'serving' && service.isRouted) onListening?.()
@@ -104,9 +112,13 @@ async function awaitVerdict(
       const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}`
       throw await failure(context, container, text, signal)
     }
-    const restMs = verdict.kind === 'serving' ? Math.ceil(startedMs + steadyMs - nowMs) : LOOK_MS
+    const isDue = verdict.kind === 'serving' && service.isRouted && nowMs - startedMs >= FOLLOWER_STEADY_MS
+    const restMs = verdict.kind === 'serving' ? Math.ceil(startedMs + steadyMs() - nowMs) : LOOK_MS
     const hasChanged = (): boolean => traffic.problemOf(id) !== problem
-    await abortable(waitFor(hasChanged, traffic.onChange, Math.min(LOOK_MS, restMs)), signal)
+    await abortable(
+      waitFor(hasChanged, traffic.onChange, Math.max(0, Math.min(isDue ? DUE_LOOK_MS : LOOK_MS, restMs))),
+      signal,
+    )
   }
 }
 

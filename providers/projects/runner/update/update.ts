@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { abortable } from '../../../../runtime/wait.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
@@ -51,6 +52,8 @@ export class CopyUpdate {
   readonly #outdated = new Set<string>()
   /** The services whose containers are healthy or have opened their ports. */
   readonly #answering = new Set<string>()
+  /** Those of them that are healthy. */
+  readonly #proven = new Set<string>()
   #draining: Promise<void> | null = null
 
   constructor(context: CopyContext, target: UpdateTarget) {
@@ -88,7 +91,7 @@ export class CopyUpdate {
     const names = new Set([main, beside].flatMap((each) => each?.plan.services.map(({ name }) => name) ?? []))
     const update = (name: string) =>
       this.#service(name, before, trials, signal).catch((error) => {
-        context.isStartedBeside = false
+        context.headway = {}
         failure.abort(error)
       })
     await Promise.all([...names].map(update))
@@ -189,7 +192,12 @@ export class CopyUpdate {
     const interrupts = this.#draining !== null || this.#outdated.size > 0
     if (!isLast || interrupts || trials.aborted || context.project.rollout?.to !== main.plan.version.number)
       return
-    context.isStartedBeside = true
+    const headway = {
+      isStartedBeside: true,
+      ...(this.#proven.size === this.#answering.size && { isProven: true as const }),
+    } as const
+    if (isDeepStrictEqual(headway, context.headway)) return
+    context.headway = headway
     onChange()
   }
 
@@ -215,6 +223,8 @@ export class CopyUpdate {
     this.#milestones.get(service.name)?.started.resolve(replacement.containers)
     this.#announce(service, 'started', signal)
     await replacement.prove(trials, () => this.#answers(service, trials))
+    this.#proven.add(service.name)
+    this.#answers(service, trials)
     for (const { serving } of needs) await abortable(serving.promise, trials)
     this.hasSwitched ||= this.#progress.started.has(service.name) && !service.isJob
     await this.#serve(replacement, signal)

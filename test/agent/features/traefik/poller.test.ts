@@ -1,4 +1,5 @@
 import t from 'tap'
+import { pingPortOf } from '../../../../agent/features/traefik/applied-route.ts'
 import { bridgeFindings, dockerProviderFindings } from '../../../../agent/features/traefik/own-findings.ts'
 import { isInBridge, isOnHost } from '../../../../agent/features/traefik/poller.ts'
 import { readContainer } from '../../../../providers/docker/engine/container.ts'
@@ -78,4 +79,16 @@ t.test('its Docker provider is a finding where it takes the place of ours', asyn
     { severity: 'warn', seen: /"proxy" on n1 mounts the Docker socket.*only that copy/ },
   ])
   t.same([found('exited', true), found('running', false)], [[], []])
+})
+
+t.test('only a poller on loopback can name the port of its ping', async (t) => {
+  const portOf = (port?: string, remoteAddress = '127.0.0.1', more = {}) =>
+    pingPortOf({
+      headers: { 'x-constellation-ping-port': port, ...more },
+      raw: { socket: { remoteAddress } },
+    } as never)
+  t.equal(portOf('8580'), 8580)
+  for (const bad of [undefined, '', '0', '65536', '80/x']) t.equal(portOf(bad), null, bad)
+  t.equal(portOf('8580', '192.0.2.7'), null)
+  t.equal(portOf('8580', '127.0.0.1', { via: 'proxy' }), null)
 })

@@ -148,3 +148,8 @@ t.test('the metrics are on, unless custom.yml removes their entry point on loopb
   t.match((await TraefikFolder.read(`${root}/usual`)).render(access), /addRoutersLabels: true/)
   t.notMatch((await TraefikFolder.read(`${root}/removed`)).render(access), /metrics/)
 })
+
+t.test('a Traefik without our entry point asks for no router on it', async (t) => {
+  const folder = await TraefikFolder.read(t.testdir({ 'custom.yml': 'entryPoints: { traefik: null }' }))
+  t.notMatch(folder.render(access), /Ping-Port|metrics/)
+})

@@ -1,0 +1,25 @@
+import type { Project } from '../../project.ts'
+import type { CopyReport } from '../../report.ts'
+import { STEADY_MS } from '../decisions.ts'
+
+/** What a host still waits for faults of its own, once the version has stayed up for `STEADY_MS` on another host. */
+export const FOLLOWER_STEADY_MS = 2_000
+
+/**
+ * Returns how long a routed container without a HEALTHCHECK must stay up on a host, in milliseconds.
+ * @param container.replaces an old container serves meanwhile, or can come back
+ */
+export function steadyMsOf(
+  { rollout, assignments }: Pick<Project, 'rollout' | 'assignments'>,
+  reports: ReadonlyMap<string, CopyReport>,
+  container: { readonly node: string; readonly version: number; readonly replaces: boolean },
+): number {
+  if (rollout?.to !== container.version || !rollout.updated?.includes(container.node, 1)) return STEADY_MS
+  // In a first deploy the wait keeps no visitor from anything. It only tests the version, which the first host does for all.
+  if (rollout.from === null && !container.replaces) return 0
+  const isTested = assignments.some(({ node, generation }) => {
+    const report = reports.get(node)
+    return report?.generation === generation && report.isProven
+  })
+  return isTested ? FOLLOWER_STEADY_MS : STEADY_MS
+}
