@@ -36,16 +36,11 @@ export const UPDATE: readonly Scene<ProjectSite>[] = [
   {
     what: 'open requests finish in an update, and a version that ends after 2 s gets none',
     async play(site) {
-      const [, , n3] = site.lab.hosts
       await writeSite(site, 'shop', SLOW)
       await site.command('deploy ./shop --copies 2')
-      await writeSite(site, 'shop', SLOW)
-      const ask = `curl -s -m 20 -o /dev/null -w '%{http_code}\\n' -H 'Host: ${SITE}' localhost/cgi-bin/slow`
-      const [statuses] = await Promise.all([
-        n3.must(`until rm /run/updated 2>/dev/null; do ${ask} & sleep 0.2; done; wait`),
-        site.command('deploy ./shop').finally(() => n3.must('touch /run/updated')),
-      ])
-      if (!/^(200\s*)+$/.test(statuses)) throw new Error(`slow requests got ${statuses}`)
+      // The first update stops containers behind tunnels, and the second those with a published port.
+      await updateUnderSlowRequests(site, { ports: ['80'] })
+      await updateUnderSlowRequests(site, {})
       await timeDeploy(site, 2)
       await writeSite(site, 'shop', { command: ['sh', '-c', 'httpd -h /tmp; sleep 2; exit 3'] })
       await withoutFailure(site, async () => {
@@ -105,6 +100,17 @@ export const TEN_COPIES: readonly Scene<ProjectSite>[] = [
 function writeSite(site: ProjectSite, folder: string, fields: object = {}): Promise<void> {
   const web = { image: 'nginx', environment: { RELEASE: nowMs() }, labels: ROUTE, ...fields }
   return site.write(folder, { 'compose.yaml': JSON.stringify({ services: { web } }) })
+}
+
+async function updateUnderSlowRequests(site: ProjectSite, fields: object): Promise<void> {
+  const [, , n3] = site.lab.hosts
+  await writeSite(site, 'shop', { ...SLOW, ...fields })
+  const ask = `curl -s -m 20 -o /dev/null -w '%{http_code}\\n' -H 'Host: ${SITE}' localhost/cgi-bin/slow`
+  const [statuses] = await Promise.all([
+    n3.must(`until rm /run/updated 2>/dev/null; do ${ask} & sleep 0.2; done; wait`),
+    site.command('deploy ./shop').finally(() => n3.must('touch /run/updated')),
+  ])
+  if (!/^(200\s*)+$/.test(statuses)) throw new Error(`slow requests got ${statuses}`)
 }
 
 async function timeDeploy(site: ProjectSite, copies: number): Promise<number> {

@@ -79,10 +79,12 @@ export function serviceEffects(
 /** Says how many hosts are updated at a time, as the end of a sentence. */
 function turnsText({ next, hosts }: DeployChange): string {
   if (next.rollout === null || hosts.length < 2) return ''
-  const { copies } = parallelismOf(next, next.rollout, hosts.length)
-  return copies === 1
-    ? ', on one host after the other'
-    : `, on one host and then on up to ${copies} of ${hosts.length} at a time`
+  const { copies, overlaps } = parallelismOf(next, next.rollout, hosts.length)
+  const turns =
+    copies === 1
+      ? 'on one host after the other'
+      : `on one host and then on up to ${copies} of ${hosts.length} at a time`
+  return overlaps ? `; it starts ${turns}, and all may switch together` : `, ${turns}`
 }
 
 function effect(action: Effect['action'], text: string): Effect {
