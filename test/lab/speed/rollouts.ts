@@ -81,6 +81,7 @@ export const TEN_COPIES: readonly Scene<ProjectSite>[] = [
   {
     what: 'an update of ten copies takes at most twice as long as one of two',
     async play(site) {
+      await writeSite(site, 'shop')
       const two = await timeUpdates(site, 2)
       const [join] =
         /constellation join \S+/.exec(await site.command(`invite --uses ${MORE_HOSTS.length}`)) ?? []
@@ -133,7 +134,7 @@ async function timeDeploy(site: ProjectSite, copies: number): Promise<number> {
 
 async function timeUpdates(site: ProjectSite, copies: number): Promise<number> {
   const times: number[] = []
-  await timeDeploy(site, copies)
+  await site.command(`deploy ./shop --copies ${copies}`)
   await withoutFailure(site, async () => {
     for (let round = 0; round < site.options.rounds; round++) times.push(await timeDeploy(site, copies))
   })
