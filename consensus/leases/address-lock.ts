@@ -6,6 +6,9 @@ import { ADDRESS_PREFIX, LEASE_PREFIX, textToKey } from '../state/keys.ts'
 import { unlockLease } from './lease-moves.ts'
 import { LeaseSession } from './lease-session.ts'
 
+/** The flags of a lock whose holder has the address. Agents before 0.7.0 neither set nor read them. */
+const IN_USE = 1n
+
 interface AddressLockOptions {
   readonly node: string
   readonly address: string
@@ -33,6 +36,7 @@ export class AddressLock {
   readonly #leaseKey: string
   /** The key of the lock, as of the last look at the state. */
   #entry: KvEntry | undefined
+  #isMarking = false
 
   constructor(
     options: AddressLockOptions,
@@ -74,6 +78,12 @@ export class AddressLock {
     return this.#session.renewInMs
   }
 
+  /** The node that had the address when the lock expired, as of the last `look`. Null if the lock is held, or has ended otherwise. */
+  get expiredHolder(): string | null {
+    if (this.#lockedBy !== null || this.#entry?.flags !== IN_USE) return null
+    return new TextDecoder().decode(this.#entry.value).replace(/ \w+$/, '')
+  }
+
   /** Who holds the lease, and how the lock stands, in this node's state. */
   async look(): Promise<{ leaseHolder: string | null; lock: 'own' | 'other' | 'released' | 'free' }> {
     const { view } = await this.#client.read('stale')
@@ -102,6 +112,22 @@ export class AddressLock {
     const value = new TextEncoder().encode(`${node} ${hash('sha256', releaseTicket)}`)
     const write = { key: this.#key, value, flags: 0n, session }
     await this.#client.propose({ type: 'kv.acquire', ...write }, this.#session.callOptions(signal))
+  }
+
+  /** Records in the background that this node has the address, and so no stranger has. Call it regularly: it writes only once. */
+  markInUse(): void {
+    const session = this.#session.id
+    if (session === null || this.#entry?.session !== session) return
+    if (this.#entry.flags === IN_USE || this.#isMarking) return
+    this.#isMarking = true
+    const operations: KvOperation[] = [
+      { verb: 'check-session', key: this.#key, session },
+      { verb: 'lock', key: this.#key, value: this.#entry.value, flags: IN_USE, session },
+    ]
+    const done = (): void => {
+      this.#isMarking = false
+    }
+    this.#client.propose({ type: 'kv.txn', operations }, { timeoutMs: this.#options.ttlMs }).then(done, done)
   }
 
   /** Frees the lock at once. The address must be gone. `wasInUse`: no stranger had it. Never rejects. */

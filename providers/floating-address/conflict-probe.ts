@@ -1,10 +1,13 @@
 import type { KernelAddress } from './host-address.ts'
+import { OVERRUN_MS } from './lock-length.ts'
 
 /** For how long it counts that nobody else had the address. */
 const FRESH_MS = 1000
 /** After a conflict, so many probes in a row must go unanswered: a device that sleeps misses some. */
 const SILENT_AFTER_CONFLICT = 4
 const CONFLICT_PAUSE_MS = 750
+/** The kernel of a server answers within this time, however busy its programs are. Only strangers may be devices that sleep. */
+const HOLDER_ANSWER_MS = 15
 
 interface ConflictProbeCollaborators {
   readonly host: Pick<KernelAddress, 'whoAnswers'>
@@ -23,6 +26,9 @@ export class ConflictProbe {
   #notBefore = Number.NEGATIVE_INFINITY
   #stranger: string | null = null
   #silent = 0
+  /** Until then, the kernel of a holder whose lock has expired may still have the address. */
+  #overrunUntil = Number.NEGATIVE_INFINITY
+  #hasOverrun = false
 
   constructor(collaborators: ConflictProbeCollaborators) {
     this.#with = collaborators
@@ -35,12 +41,23 @@ export class ConflictProbe {
 
   /** Whether nobody else had the address a moment ago. */
   get isClear(): boolean {
-    return this.#stranger === null && this.#with.now() < this.#clearUntil
+    const now = this.#with.now()
+    if (this.#hasOverrun && now < this.#overrunUntil) return false
+    return this.#stranger === null && now < this.#clearUntil
   }
 
   /** Another node has just removed the address, which is as good as a probe. */
   handedOver(): void {
     this.#clearUntil = this.#with.now() + FRESH_MS
+  }
+
+  /**
+   * The lock of a host that had the address has just expired, so a brief probe for that host is enough. If it answers, its watchdog
+   * has failed. That is no conflict, but the address is not clear before its kernel has had its whole time.
+   */
+  expired(): void {
+    this.#overrunUntil = this.#with.now() + OVERRUN_MS
+    this.#hasOverrun = false
   }
 
   /** Starts a probe, unless one runs or it is too early. Without the lock an answer is no conflict: it is the holder before. */
@@ -65,12 +82,14 @@ export class ConflictProbe {
     const { host, now } = this.#with
     this.#notBefore = now() + CONFLICT_PAUSE_MS
     const before = this.#clearUntil
-    const mac = await host.whoAnswers()
+    const isForHolder = now() < this.#overrunUntil
+    const mac = await host.whoAnswers(isForHolder ? HOLDER_ANSWER_MS : undefined)
+    if (mac !== null && isForHolder) this.#hasOverrun = true
     this.#silent = mac === null ? this.#silent + 1 : 0
     if (mac === null) this.#clearUntil = now() + FRESH_MS
     // A handover during the probe is newer than its answer.
     else if (this.#clearUntil === before) this.#clearUntil = Number.NEGATIVE_INFINITY
-    if (mac !== null && hasLock) this.#stranger = mac
+    if (mac !== null && hasLock && !isForHolder) this.#stranger = mac
     if (this.#silent >= SILENT_AFTER_CONFLICT) this.#stranger = null
     if (this.#stranger === null) this.#notBefore = Number.NEGATIVE_INFINITY
   }

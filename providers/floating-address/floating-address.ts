@@ -5,23 +5,21 @@ import { ConflictProbe } from './conflict-probe.ts'
 import { KERNEL_LATE_MS, type KernelAddress } from './host-address.ts'
 import { AddressError } from './ip.ts'
 import { Lapses } from './lapses.ts'
+import { LockLength, type LockLengthCollaborators, WATCHDOG_EARLY_MS } from './lock-length.ts'
 
-const LIFETIME_MS = 2000
 /**
  * The TTL holds a lifetime, the kernel's lateness, and 700 ms each for the answer to the renewal and the run of `ip`. The holder
- * gives back what it has not used of those. When a renewal is due, the address has 1.4 s left, which is enough for an election.
+ * gives back what it has not used of those. When a renewal is due, the address has 1.25 s left, which is enough for an election.
  */
 export const LOCK_TIMES = { ttlMs: 4500, renewMs: 600 } as const
-/** The lease ends a second before the lock, so that the successor is chosen and has probed by then. */
+/** The lease ends a second before a long lock, so that the successor is chosen and has probed by then. */
 export const LEASE_TIMES = { ttlMs: 2000, renewMs: 400 } as const
-/** The address stays this long while its lease is free, so that visitors are served until there is a successor. */
+/** A host has the address for this long without the lease, so that visitors are served while the lease is between two holders. */
 const LINGER_MS = 2000
 /** Pauses between announcements. Linux ignores a second change of a neighbour within a second. */
 const ANNOUNCE_PAUSES_MS = [1100, 1100, 3000]
 /** Later announcements reach neighbours that were cut off during the move. */
 const ANNOUNCE_EVERY_MS = 10_000
-/** The kernel rounds the age of an address up by this much (`ADDRCONF_TIMER_FUZZ_MINUS`). */
-const KERNEL_EARLY_MS = 20
 const INSPECT_MS = 5000
 const RETRY_MS = 50
 /** For how long after the address was last prolonged a host tries again, before it leaves the address to others. */
@@ -36,29 +34,29 @@ const RETRY_FOR_MS: Readonly<Record<AddressError['code'], number>> = {
 interface Lock {
   readonly heldForMs: number
   readonly renewInMs: number
+  readonly expiredHolder: string | null
   look(): Promise<{ leaseHolder: string | null; lock: 'own' | 'other' | 'released' | 'free' }>
   keep(signal: AbortSignal): Promise<void>
   acquire(signal: AbortSignal): Promise<void>
+  markInUse(): void
   endIn(leftMs: number): void
   release(wasInUse: boolean): Promise<void>
   abandon(): void
   watch(listener: () => void): () => void
 }
 
-interface FloatingAddressCollaborators {
+interface FloatingAddressCollaborators extends LockLengthCollaborators {
   readonly lock: Lock
   readonly host: Pick<KernelAddress, keyof KernelAddress>
   readonly leases: { holds(name: string): boolean; onChange(listener: () => void): () => void }
-  /** Whether another node could take the address. */
-  readonly hasSuccessor: () => boolean
-  /** A monotonic clock in milliseconds. */
-  readonly now: () => number
+  /** Whether this node would get the lease if the named node were gone. */
+  readonly succeeds: (holder: string) => boolean
   readonly log: Logger
 }
 
 /**
- * Keeps an address on this host while this node holds its lease. Two rules make sure that no two hosts have it: the address gets
- * only lifetimes that end before the lock can expire, and the lock is released only after the address was removed.
+ * Keeps an address on this host while this node holds its lease. Two rules make sure that no two hosts have it: the kernel or
+ * the watchdog removes it before the lock can expire, and the lock is released only after the address was removed.
  */
 export class FloatingAddress {
   readonly lapses: Lapses
@@ -67,6 +65,7 @@ export class FloatingAddress {
   readonly #lease: string
   readonly #with: FloatingAddressCollaborators
   readonly #probe: ConflictProbe
+  #length: LockLength
   /** `taking`: waits for the lock and the probe. `having`: the kernel may have the address. */
   #phase: 'idle' | 'taking' | 'having' = 'idle'
   #problem: string | null = null
@@ -74,6 +73,8 @@ export class FloatingAddress {
   #inspectAt = 0
   #leaseSeenAt = 0
   #wasLockedByOther = false
+  /** The node whose lock has expired, and until when this node takes its place without the lease. */
+  #replaces: { readonly holder: string; readonly until: number } | null = null
   #putAt = 0
   #announced = 0
   #announceAt = 0
@@ -92,6 +93,8 @@ export class FloatingAddress {
     this.#with = collaborators
     this.lapses = new Lapses(collaborators.now)
     const done = (): void => this.#wake.abort()
+    this.#length = new LockLength(collaborators)
+    collaborators.watchdog.onEnd(done)
     this.#probe = new ConflictProbe({ ...collaborators, done, failed: (error) => this.#failed(error) })
   }
 
@@ -142,8 +145,11 @@ export class FloatingAddress {
       return this.#stopBy === null ? LOCK_TIMES.renewMs : 0
     }
     // A machine that slept wakes up with the address, because the kernel's clock slept too.
-    if (this.#phase === 'having' && lock.heldForMs <= KERNEL_LATE_MS) await this.#remove()
+    if (this.#phase === 'having' && this.#length.isOver) await this.#remove()
     if (this.#phase === 'idle') this.#phase = 'taking'
+    // Visitors are waiting, so the probe runs while this node gets its session and the lock.
+    if (this.#phase === 'taking' && lock.expiredHolder !== null && !this.#probe.isClear)
+      this.#probe.run(false)
     const signal = AbortSignal.timeout(LOCK_TIMES.ttlMs)
     await lock.keep(signal)
     if (this.#phase === 'taking') await this.#take(signal)
@@ -159,11 +165,20 @@ export class FloatingAddress {
       this.#leaseSeenAt = now()
       return this.#phase !== 'idle' || leases.holds(this.#lease)
     }
+    // A short lock can expire before the lease. The lock alone keeps two hosts apart, so the successor need not wait for both.
+    const { holder, until = 0 } = this.#replaces ?? {}
+    if (this.#stopBy === null && now() < until && [null, holder].includes(leaseHolder)) return true
     const isBetweenHolders = leaseHolder === null && now() - this.#leaseSeenAt < LINGER_MS
     return this.#phase === 'having' && isBetweenHolders && (this.#stopBy === null || hasSuccessor())
   }
 
   #notice(state: 'own' | 'other' | 'released' | 'free'): void {
+    const { lock, succeeds, now } = this.#with
+    const holder = lock.expiredHolder
+    if (holder !== null && this.#wasLockedByOther) {
+      this.#probe.expired()
+      this.#replaces = succeeds(holder) ? { holder, until: now() + LINGER_MS } : null
+    }
     if (state === 'released' && this.#wasLockedByOther) this.#probe.handedOver()
     this.#wasLockedByOther = state === 'other'
   }
@@ -191,12 +206,11 @@ export class FloatingAddress {
     const { host, lock, log, now } = this.#with
     const address = this.#address
     const { endsAt } = host
-    const outcome = await host.put(() => lock.heldForMs)
+    const outcome = await this.#length.prolong()
     this.#putAt = now()
-    // A short lifetime follows a slow renewal, which is no moment to risk the lock.
-    lock.endIn(Math.max(host.goneInMs, LIFETIME_MS + KERNEL_LATE_MS))
+    if (outcome === 'kept') lock.markInUse()
     if (outcome !== 'kept' && this.#announced > 0) {
-      this.lapses.add(now() >= endsAt - KERNEL_EARLY_MS)
+      this.lapses.add(now() >= endsAt - WATCHDOG_EARLY_MS)
       log.info(
         { address },
         'the floating address was gone: a renewal came late, or another program removed it',
@@ -217,6 +231,8 @@ export class FloatingAddress {
     if (had) await this.#remove()
     await this.#with.lock.release(had)
     await Promise.all([this.#probe.reset(), this.#announcing])
+    // The fault that has cost this host the address is over when it gets the address again.
+    this.#length = new LockLength(this.#with)
     this.#phase = 'idle'
   }
 
@@ -224,9 +240,10 @@ export class FloatingAddress {
   async #remove(): Promise<void> {
     const { host, lock, log, now } = this.#with
     const address = this.#address
-    if (this.#announced > 0 && now() >= host.endsAt) this.lapses.add(true)
+    if (this.#announced > 0 && now() >= host.endsAt - WATCHDOG_EARLY_MS) this.lapses.add(true)
     try {
       await host.remove()
+      this.#length.removed()
       log.info({ address }, 'this host gave the floating address up')
     } catch (err) {
       lock.abandon()

@@ -105,13 +105,13 @@ export class KernelAddress {
     this.#endsAt = Number.NEGATIVE_INFINITY
   }
 
-  /** The MAC address of another host that answers ARP for the address; null if none does. */
-  async whoAnswers(): Promise<string | null> {
+  /** The MAC address of another host that answers ARP for the address; null if none does. Each request waits for `answerMs`. */
+  async whoAnswers(answerMs = ARP_ANSWER_MS): Promise<string | null> {
     const { device, subnet } = this.#place(await ip(this.#survey))
     const entry = `to ${this.#address} dev ${device}`
     for (let request = 0; request < ARP_REQUESTS; request++) {
       await requestArp(subnet.local, [this.#address], device)
-      await delay(ARP_ANSWER_MS)
+      await delay(answerMs)
       const [[neighbour]] = (await ip([`neighbour show ${entry}`])) as [Neighbour[]]
       if (neighbour?.lladdr !== undefined) return neighbour.lladdr
     }

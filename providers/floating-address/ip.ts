@@ -24,8 +24,7 @@ export function ip(
 ): Promise<unknown[]> {
   return new Promise<string>((resolve, reject) => {
     const args = ['-s', 'KILL', String(withinMs / 1000), 'ip', '-4', '-json', '-batch', '-']
-    const env = { PATH: `${process.env.PATH || '/usr/bin:/bin'}:/usr/sbin:/sbin`, LC_ALL: 'C' }
-    const child = spawn('timeout', args, { env })
+    const child = spawn('timeout', args, { env: ipEnvironment() })
     let output = ''
     let errors = ''
     let thrown: unknown
@@ -52,6 +51,11 @@ export function ip(
     child.stdin.write(linesOf(commands))
     if (next === undefined) child.stdin.end()
   }).then(answersIn)
+}
+
+/** The environment in which `ip` is found, and prints English. */
+export function ipEnvironment(): NodeJS.ProcessEnv {
+  return { PATH: `${process.env.PATH || '/usr/bin:/bin'}:/usr/sbin:/sbin`, LC_ALL: 'C' }
 }
 
 /** An `AddressError` that trying again at once will not mend. */

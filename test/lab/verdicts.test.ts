@@ -69,18 +69,18 @@ t.test('only Constellation is held to targets and invariants', async (t) => {
 })
 
 t.test(
-  'the address has to move as fast as that of the peer, or else of keepalived by its defaults',
+  'the address has to move in two thirds of the time of the peer, or else of keepalived by its defaults',
   async (t) => {
     const out = (silenceMs: number): { median: Figures } => ({
-      median: { failed: 40, spanMs: 2000, silenceMs },
+      median: { failed: 40, spanMs: silenceMs - 1000, silenceMs },
     })
     const isMet = (results: Record<string, Partial<Played>>) =>
       judged('cable-holder', results).problems.constellation?.length === 0
-    t.ok(isMet({ constellation: out(3000), peer: out(3100) }))
-    t.notOk(isMet({ constellation: out(3200), peer: out(3100) }))
-    t.ok(isMet({ constellation: out(3600) }))
-    t.notOk(isMet({ constellation: out(3700) }))
-    t.notOk(isMet({ constellation: out(3700), peer: { ...out(9000), error: 'stuck' } }))
+    t.ok(isMet({ constellation: out(2000), peer: out(3100) }))
+    t.notOk(isMet({ constellation: out(2100), peer: out(3100) }))
+    t.ok(isMet({ constellation: out(2400) }))
+    t.notOk(isMet({ constellation: out(2500) }))
+    t.notOk(isMet({ constellation: out(2500), peer: { ...out(9000), error: 'stuck' } }))
   },
 )
 

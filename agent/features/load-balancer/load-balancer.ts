@@ -7,6 +7,7 @@ import type { FloatingAddress } from '../../../providers/floating-address/floati
 import { fixedRateLoop, Loop } from '../../../runtime/loop.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
+import { runtimeDirectory } from '../../../runtime/runtime-directory.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
@@ -16,7 +17,7 @@ import type { CrashHandover } from './crash-handover.ts'
 import type { Ingress } from './findings.ts'
 import { IngressCheck } from './ingress-check.ts'
 import { neighbourVisits } from './neighbour-visits.ts'
-import type { Fitness, Hindrance } from './placement.ts'
+import type { Fitness, Hindrance, IngressPlacement } from './placement.ts'
 import { PortsCheck } from './ports-check.ts'
 import { RoutesCheck } from './routes-check.ts'
 import { type LbConfig, takesVisitors } from './settings.ts'
@@ -28,6 +29,10 @@ const hostAddressModule = onFirstUse<typeof import('../../../providers/floating-
 const floatingAddressModule = onFirstUse<
   typeof import('../../../providers/floating-address/floating-address.ts')
 >(import.meta, '../../../providers/floating-address/floating-address.ts')
+const watchdogModule = onFirstUse<typeof import('../../../providers/floating-address/watchdog.ts')>(
+  import.meta,
+  '../../../providers/floating-address/watchdog.ts',
+)
 const crashHandoverModule = onFirstUse<typeof import('./crash-handover.ts')>(
   import.meta,
   './crash-handover.ts',
@@ -65,7 +70,7 @@ export class LoadBalancer {
   }[]
   readonly #crashHandover: CrashHandover | undefined
 
-  constructor(host: Host<LbConfig>) {
+  constructor(host: Host<LbConfig>, placement: Pick<IngressPlacement, 'succeeds'>) {
     const { node, client, leases, catalog, membership, clock, log } = host
     const lb = host.options()
     const publicDns = optionsOf(host.config(), PUBLIC_DNS_SETTINGS)
@@ -108,7 +113,10 @@ export class LoadBalancer {
         { client, clock, log },
       )
       const onHost = new (hostAddressModule().KernelAddress)({ address, interface: lb.interface }, { now })
-      const parts = { lock, host: onHost, leases, hasSuccessor, now, log }
+      const endsWithAgent = runtimeDirectory(process.env) !== null
+      const watchdog = new (watchdogModule().Watchdog)({ address, endsWithAgent })
+      const succeeds = (holder: string): boolean => placement.succeeds(lease, holder)
+      const parts = { lock, host: onHost, watchdog, leases, hasSuccessor, succeeds, now, log }
       return {
         lease,
         address,

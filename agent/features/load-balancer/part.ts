@@ -26,7 +26,7 @@ export function setUp(host: Host<LbConfig>): void {
   host.onConfig(() => placement.configure(host.options()))
   for (const name of names)
     leases.define(name, { placement, ...(addresses.length > 0 && floatingAddressModule().LEASE_TIMES) })
-  const balancer = new LoadBalancer(host)
+  const balancer = new LoadBalancer(host, placement)
   addOverrideRoute(host.routes, balancer.override)
   leases.annotate((lease) => balancer.describe(lease))
   // Visitors come to the holder only by a floating address or by public DNS.

@@ -108,6 +108,13 @@ export class IngressPlacement implements LeasePlacement {
     return `${best.name} has ${best.load < own.load ? 'fewer addresses' : 'a lower priority number'} than ${own.name}`
   }
 
+  /** Whether this node is the best one for a lease, apart from `holder`. */
+  succeeds(lease: string, holder: string): boolean {
+    return (
+      this.#candidates(lease).find(({ name }) => name !== holder)?.name === this.#with.membership.local().name
+    )
+  }
+
   /** Why a living node that does not drain would pass this lease on at once; null if it would keep it. */
   whyNot(lease: string, node: string): string | null {
     const candidates = this.#candidates(lease)

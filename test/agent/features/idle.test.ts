@@ -38,6 +38,7 @@ const WORKERS = [
   'providers/docker/run-once/run-once.ts',
   'providers/docker/source.ts',
   'providers/floating-address/floating-address.ts',
+  'providers/floating-address/watchdog.ts',
   'providers/projects/backups/save/uploads.ts',
   'providers/projects/data/move/mover.ts',
   'providers/projects/figures/history.ts',

@@ -19,10 +19,10 @@ const FEW_FAIL: Target = {
   isMet: (ours) => figure(ours, 'failed') <= 3,
   isSane: (ours) => figure(ours, 'errors') <= 3,
 }
-const AS_KEEPALIVED: Target = {
-  text: 'no longer than keepalived',
+const BEFORE_KEEPALIVED: Target = {
+  text: "two thirds of keepalived's time",
   isMet: (ours, peer) =>
-    ['silenceMs', 'spanMs'].every((name) => figure(ours, name) <= (peer?.[name] ?? VRRP_DOWN_MS)),
+    ['silenceMs', 'spanMs'].every((name) => figure(ours, name) <= (2 / 3) * (peer?.[name] ?? VRRP_DOWN_MS)),
 }
 const HOST_GONE = ['host-failed', 'host-suspect', 'voter-silent']
 
@@ -109,7 +109,7 @@ export const EVENTS: readonly Row[] = [
   {
     name: 'cable-holder',
     what: 'cable of the address holder',
-    target: AS_KEEPALIVED,
+    target: BEFORE_KEEPALIVED,
     causes: HOST_GONE,
     short: 'constellation',
     play: cable({ holds: true, leads: false }),

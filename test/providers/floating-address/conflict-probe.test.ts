@@ -38,3 +38,17 @@ t.test('a stranger that misses some requests keeps its address', async (t) => {
   await hear(null, true)
   t.ok(probe.isClear)
 })
+
+t.test(
+  'a holder that answers after its lock is no stranger, and its kernel gets its whole time',
+  async (t) => {
+    const { world, probe, hear } = probing()
+    probe.expired()
+    await hear(MAC, true)
+    world.now -= 700
+    await hear(null, true)
+    t.strictSame([probe.isClear, probe.stranger], [false, null])
+    await hear(null, true)
+    t.ok(probe.isClear)
+  },
+)

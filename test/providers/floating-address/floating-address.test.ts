@@ -12,6 +12,7 @@ import { until } from '../../until.ts'
 
 const ADDRESS = '192.0.2.250'
 const LEASE = 'lb_leader'
+const NO_WATCHDOG = { reset: async () => false, stop() {}, onEnd() {} }
 const { now } = systemClock
 
 /** A kernel that keeps the address for as long as it possibly may, in a network in which ARP reaches no other node. */
@@ -93,7 +94,16 @@ async function pair(t: Test, ttlMs: number) {
     )
     const floating = new FloatingAddress(
       { node, address: ADDRESS, lease: LEASE },
-      { lock, host, leases: keeper, hasSuccessor: () => false, now, log: silent },
+      {
+        lock,
+        host,
+        watchdog: NO_WATCHDOG,
+        succeeds: () => false,
+        leases: keeper,
+        hasSuccessor: () => false,
+        now,
+        log: silent,
+      },
     )
     await Promise.all([floating.start(), keeper.start()])
     return {

@@ -11,7 +11,7 @@ export function hostAddress(address: string, device: string | null = null): Kern
   return new KernelAddress({ address, interface: device }, { now: () => performance.now() })
 }
 
-function isThere(address = ADDRESS): boolean {
+export function isThere(address = ADDRESS): boolean {
   return readFileSync('/proc/self/net/fib_trie', 'utf8').includes(`-- ${address}\n`)
 }
 

@@ -5,8 +5,10 @@ import { cut, destroySessions, drain, killAgent, stopAgent } from './faults.ts'
 import { interfaceTests } from './interfaces.ts'
 import { kernelTests } from './kernel.ts'
 import { ADDRESS, command, run, Scene, SECOND_ADDRESS } from './scene.ts'
+import { watchdogTests } from './watchdog.ts'
 
 await t.test('an address in a real kernel', kernelTests)
+await t.test('the watchdog of an address', watchdogTests)
 await t.test('a host with several interfaces', interfaceTests)
 
 await t.test('five hosts with two floating addresses', async (t) => {

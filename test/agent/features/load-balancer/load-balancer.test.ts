@@ -23,19 +23,22 @@ async function verdict(
   }
   const meta: Record<string, string | null> = {}
   const config = loadConfig({ file, flags: {}, env: {}, hostname: 'n1', onWarning: () => {} })
-  const balancer = new LoadBalancer({
-    config: () => config,
-    options: () => withOptions(config).lb,
-    meta: { set: (fields: object) => Object.assign(meta, fields) },
-    catalog: { local: { record: () => record } },
-    client: new FakeConsensus(),
-    clock: systemClock,
-    leases: { holds: () => false },
-    reports: { offer() {} },
-    views: {},
-    log: pino({ level: 'silent' }),
-    metrics: new Registry(),
-  } as never)
+  const balancer = new LoadBalancer(
+    {
+      config: () => config,
+      options: () => withOptions(config).lb,
+      meta: { set: (fields: object) => Object.assign(meta, fields) },
+      catalog: { local: { record: () => record } },
+      client: new FakeConsensus(),
+      clock: systemClock,
+      leases: { holds: () => false },
+      reports: { offer() {} },
+      views: {},
+      log: pino({ level: 'silent' }),
+      metrics: new Registry(),
+    } as never,
+    { succeeds: () => false },
+  )
   await balancer.start()
   await balancer.stop()
   return [meta.lb, balancer.describe(LEASE).problem]

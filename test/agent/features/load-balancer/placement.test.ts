@@ -33,6 +33,14 @@ t.test('without a node that checks its entry point, the usual rules apply', asyn
   t.notOk(view({ a: 'up' }).placement.governs('dns_writer'))
 })
 
+t.test('only the best of the other nodes succeeds a holder', async (t) => {
+  const nodes = { a: 'floating', b: 'floating-down', c: 'floating', d: 'floating' }
+  t.strictSame(
+    Object.keys(nodes).filter((self) => view(nodes, ['a'], self).placement.succeeds('l0', 'a')),
+    ['c'],
+  )
+})
+
 t.test('a holder with a fault yields at once, but only to a node without it', async (t) => {
   for (const [a, b, reason] of [
     ['down 1', 'up', 'the ingress health check of a fails'],

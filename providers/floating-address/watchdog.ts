@@ -1,0 +1,98 @@
+import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import type { Readable, Writable } from 'node:stream'
+import { systemClock } from '../../runtime/clock.ts'
+import { within } from '../../runtime/wait.ts'
+import { ipEnvironment } from './ip.ts'
+
+/** The watchdog removes the address this long after its last reset. */
+export const WATCHDOG_MS = 1850
+/** A working agent resets the watchdog within this time. */
+const DUE_MS = 700
+const CONFIRM_MS = 400
+
+/**
+ * Each line of input is a reset, and each line of output confirms one. `read` answers 1 at the end of its input, and does not tell how
+ * long it has waited. So the wait has two parts: if the agent ends in the first, the whole second part is still left.
+ * systemd sends SIGTERM to all processes of a unit, while the agent still serves visitors.
+ */
+const SCRIPT = `trap '' TERM PIPE
+while :; do
+  read -t "$2"
+  case $? in
+    0) ;;
+    1) [ "$4" = at-once ] || sleep "$3"; break ;;
+    *) read -t "$3" || break ;;
+  esac
+  echo
+done
+exec ip -4 address flush to "$1/32" dynamic`
+
+interface WatchdogOptions {
+  readonly address: string
+  /** Remove the address as soon as the agent has ended. systemd waits for the watchdog before it runs `releaseAfterCrash`. */
+  readonly endsWithAgent: boolean
+}
+
+/** A process that removes a floating address on time, even if the agent is frozen or killed. The kernel alone can be a second late. */
+export class Watchdog {
+  readonly #options: WatchdogOptions
+  #child: ChildProcessByStdio<Writable, Readable, null> | null = null
+  /** One function for each reset that the process has yet to confirm, oldest first. */
+  #waiting: ((isConfirmed: boolean) => void)[] = []
+  #onEnd = (): void => {}
+
+  constructor(options: WatchdogOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Starts the process if need be, and gives it its whole time again. True means that it begins the removal within `WATCHDOG_MS`.
+   * False means that it is slow, has just fired, or cannot run, as on a host without bash. Never rejects.
+   */
+  reset(): Promise<boolean> {
+    const confirmed = new Promise<boolean>((resolve) => {
+      this.#child ??= this.#start()
+      this.#waiting.push(resolve)
+      this.#child.stdin.write('\n')
+    })
+    return within(systemClock, CONFIRM_MS, confirmed, () => false).catch(() => false)
+  }
+
+  /** Ends the process, and leaves the address where it is. */
+  stop(): void {
+    this.#child?.kill('SIGKILL')
+    this.#child = null
+    for (const resolve of this.#waiting.splice(0)) resolve(false)
+  }
+
+  /** Sets the function that is called when a process has ended, and so may have removed the address. */
+  onEnd(listener: () => void): void {
+    this.#onEnd = listener
+  }
+
+  #start(): ChildProcessByStdio<Writable, Readable, null> {
+    const { address, endsWithAgent } = this.#options
+    const seconds = [DUE_MS, WATCHDOG_MS - DUE_MS].map((ms) => String(ms / 1000))
+    const args = ['constellation-watchdog', address, ...seconds, endsWithAgent ? 'at-once' : 'later']
+    // With a socket as its input, bash would read .bashrc. A signal to the agent's process group must not reach it.
+    const child = spawn('bash', ['--norc', '-c', SCRIPT, ...args], {
+      env: ipEnvironment(),
+      stdio: ['pipe', 'pipe', 'ignore'],
+      detached: true,
+    })
+    const ended = (): void => {
+      if (this.#child === child) {
+        this.#child = null
+        this.stop()
+      }
+      this.#onEnd()
+    }
+    child.on('error', ended).once('exit', ended)
+    child.stdin.on('error', () => {})
+    child.stdout.on('error', () => {})
+    child.stdout.on('data', (lines: Buffer) => {
+      if (this.#child === child) for (const resolve of this.#waiting.splice(0, lines.length)) resolve(true)
+    })
+    return child
+  }
+}
