@@ -1,5 +1,6 @@
 import type { Group } from '../projects/groups.ts'
 import { GUARDED_FAILOVER } from './guard.ts'
+import { MEMORY } from './memory.ts'
 import { PLAN } from './plan.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
 
@@ -12,4 +13,10 @@ export const SPEED_GROUPS: readonly Group[] = [
   { name: 'speed-deploy', what: 'the first deploy of a site', scenes: FIRST_DEPLOY },
   { name: 'speed-update', what: 'an update of two copies, beside swarm and plain Compose', scenes: UPDATE },
   { name: 'speed-ten', what: 'an update of ten copies on ten hosts', scenes: TEN_COPIES },
+  {
+    name: 'speed-memory',
+    what: 'the memory of idle hosts, with helper containers and without',
+    scenes: MEMORY,
+    isTimed: false,
+  },
 ]
