@@ -1,27 +1,24 @@
+import { followLoad, isSmall } from './heap.ts'
+
 /** V8 rejects all code caches once a flag is set, so that waits until the program has loaded its modules. */
 const LOADED_MS = 3000
 /** V8 frees the garbage of the start after half a minute of rest. */
 const TRIM_MS = 45_000
-/** The pause of a trim grows with the process, and in a large one a few megabytes do not matter. */
-const TRIMMED_BYTES_MAX = 160 * 2 ** 20
 /** From glibc's malloc.h. */
 const M_MXFAST = 1
 const M_ARENA_MAX = -8
 
-/** Makes a process that runs for long hold less memory. It keeps none from ending. */
-export function holdLessMemory(isAgent: boolean): void {
-  // On a host with much memory V8 lets the heap grow to four times what lives before it collects.
-  const growLess = () => process.getBuiltinModule('node:v8').setFlagsFromString('--heap-growing-percent=50')
-  setTimeout(growLess, LOADED_MS).unref()
-  const malloc = isAgent ? allocator() : null
+/** Makes a process that runs for long hold less memory. It keeps none from ending. Only a daemon takes the time to set up the allocator. */
+export function holdLessMemory(isDaemon: boolean): void {
+  setTimeout(followLoad, LOADED_MS).unref()
+  const malloc = isDaemon ? allocator() : null
   if (malloc === null) return
   // Else each of V8's threads gets an arena, whose free end no trim gives back. It must be set before they first allocate.
   if (process.env.MALLOC_ARENA_MAX === undefined) malloc.useOneArena()
   // Small blocks that were freed would wait in the fast bins, and the next large request would merge all of them in one pause.
   malloc.mergeWhenFreed()
   setInterval(() => {
-    const heap = process.getBuiltinModule('node:v8').getHeapStatistics()
-    if (heap.total_heap_size + heap.external_memory <= TRIMMED_BYTES_MAX) malloc.trim()
+    if (isSmall()) malloc.trim()
   }, TRIM_MS).unref()
 }
 
