@@ -137,7 +137,7 @@ t.test('only the changelog, the page on upgrades and the decisions name an earli
   t.ok(earlier.length > 0, 'the releases were read')
   const exempt = /^(CHANGELOG\.md|docs\/operations\/upgrades\.md|docs\/internals\/adr\/)/
   // Each benchmark records the versions and the machine that it measured.
-  const benchmarkStamp = /^constellation \d.* load average .*$/gm
+  const benchmarkStamp = /^constellation \d.* cores \(.*$/gm
   for (const path of PAGES.filter((path) => !exempt.test(path))) {
     const text = page(path).replace(benchmarkStamp, '')
     const named = (text.match(/\d+(?:\.\d+)+/g) ?? []).filter((number) => earlier.includes(number))
