@@ -17,7 +17,7 @@ interface ApplierCollaborators {
   readonly proposals: Pick<Proposals, 'applied'>
   readonly expiry: Pick<Expiry, 'applied'>
   readonly readLease: Pick<ReadLease, 'drop'>
-  readonly snapshots: Pick<Snapshots, 'adopt' | 'count' | 'takeIfDue' | 'trim'>
+  readonly snapshots: Pick<Snapshots, 'adopt' | 'count' | 'takeIfDue' | 'trim' | 'isPostponed'>
   readonly metrics: ReplicaMetrics | null
   readonly log: Logger
   /** A watcher threw. */
@@ -80,11 +80,11 @@ export class Applier {
     snapshots.takeIfDue(raft, this.#state, fail)
   }
 
-  /** One unit of time passed. A follower may need a snapshot although nothing is applied. */
+  /** One unit of time passed. A snapshot may be needed although nothing is applied. */
   tick(raft: Raft): void {
     const { snapshots, fail } = this.#with
     snapshots.trim(raft)
-    if (raft.needsSnapshot) snapshots.takeIfDue(raft, this.#state, fail)
+    if (raft.needsSnapshot || snapshots.isPostponed) snapshots.takeIfDue(raft, this.#state, fail)
   }
 
   #applyEntry(raft: Raft, entry: Entry): CommandResult | null {

@@ -16,6 +16,8 @@ export interface ReplicaOptions {
   readonly snapshotEntries?: number
   /** … or after this many bytes of them; later if the state is large (`isSnapshotDue`). Default 32 MiB. */
   readonly snapshotBytes?: number
+  /** Within this time after a snapshot, the next one takes several times as many entries. Default 2,000. */
+  readonly snapshotPauseMs?: number
   /** Entries kept in the log although a snapshot covers them, for followers that lag a little. Default 1,024. */
   readonly keepEntries?: number
   /** Number of voters the cluster aims for; other members are learners. Odd. Default 5. */
@@ -42,6 +44,7 @@ export const REPLICA_DEFAULTS = {
   tickMs: 100,
   snapshotEntries: 8192,
   snapshotBytes: 32 << 20,
+  snapshotPauseMs: 2000,
   keepEntries: 1024,
   votersTarget: 5,
   learnersMax: 16,

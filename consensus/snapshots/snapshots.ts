@@ -18,6 +18,7 @@ import { type SnapshotPart, type SnapshotSubject, sendSnapshot } from './snapsho
 interface SnapshotOptions {
   readonly snapshotEntries: number
   readonly snapshotBytes: number
+  readonly snapshotPauseMs: number
   readonly keepEntries: number
   readonly retryMs: number
 }
@@ -38,6 +39,8 @@ const BINARY_SAVES_BYTES = 200
 
 /** Maximum bytes of applied entries that are kept in case somebody lags. */
 const TAIL_BYTES = 16 << 20
+/** In a burst, the log may grow to so many times `snapshotEntries`. That must stay below `REWRITE_MAX` of the store. */
+const BURST_FACTOR = 6
 
 /** Counts the bytes of records as they are read. Reading throws once `signal` has aborted. */
 class CountedRecords implements Iterable<Uint8Array> {
@@ -86,6 +89,8 @@ export class Snapshots {
   #offered: ReceivedSnapshot | null = null
   readonly #stopping = new AbortController()
   #bytesSince = 0
+  #takenAt = Number.NEGATIVE_INFINITY
+  #isPostponed = false
   /** After a full disk, no snapshot is taken before this time. */
   #notBefore = 0
   #saving: Promise<void> | null = null
@@ -93,6 +98,11 @@ export class Snapshots {
   constructor(options: SnapshotOptions, collaborators: SnapshotCollaborators) {
     this.#options = options
     this.#with = collaborators
+  }
+
+  /** True while a snapshot is due, and waits because the last one is too recent. */
+  get isPostponed(): boolean {
+    return this.#isPostponed
   }
 
   /** Counts an applied entry with this data. */
@@ -105,18 +115,23 @@ export class Snapshots {
    * one. Reports a failure to `onError`.
    */
   takeIfDue(raft: Raft, state: StateMachine, onError: (error: Error) => void): void {
-    const { snapshotEntries, snapshotBytes, keepEntries } = this.#options
+    const { snapshotEntries, snapshotBytes, snapshotPauseMs, keepEntries } = this.#options
     const index = state.appliedIndex
     const since = { entries: index - raft.latestSnapshot.index, bytes: this.#bytesSince }
     const least = { entries: snapshotEntries, bytes: snapshotBytes }
     const due = raft.needsSnapshot || isSnapshotDue(since, least, state)
     const term = raft.log.termAt(index)
     const { clock, log, metrics, store } = this.#with
+    // All nodes take a snapshot at about the same entry, so each one holds up the writes of the whole cluster.
+    const hasRoom = since.entries < BURST_FACTOR * snapshotEntries && since.bytes < snapshotBytes
+    this.#isPostponed = due && hasRoom && !raft.needsSnapshot && clock.now() - this.#takenAt < snapshotPauseMs
+    if (this.#isPostponed) return
     if (!due || this.#saving !== null || term === undefined || clock.now() < this.#notBefore) return
     this.#bytesSince = 0
     const meta: SnapshotMeta = { index, term, configuration: raft.configuration }
     const compactTo = beforeTail(raft.log, { entries: keepEntries, bytes: TAIL_BYTES })
     const started = clock.now()
+    this.#takenAt = started
     const records = new CountedRecords(state.snapshot(), this.#stopping.signal)
     this.#saving = store
       .saveSnapshot(meta, records, compactTo)

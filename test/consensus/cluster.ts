@@ -52,6 +52,7 @@ export interface MemberOptions {
   readonly seeds?: readonly string[]
   readonly store?: FaultyStore
   readonly snapshotEntries?: number
+  readonly snapshotPauseMs?: number
   readonly clock?: Clock
   readonly random?: () => number
   readonly deadVoterGraceMs?: number
@@ -90,6 +91,7 @@ export class TestCluster {
         tickMs: 10,
         bootstrapExpect: expect,
         keepEntries: 16,
+        snapshotPauseMs: 0,
         ...settings,
       },
       {

@@ -54,3 +54,20 @@ t.test('a leader keeps what a follower lacks, until that is older than the previ
   group.compact('a', 8)
   t.equal(sparingFollowers(leader, 7), 7)
 })
+
+t.test('a burst has fewer snapshots, and the last one follows without another write', async (t) => {
+  const cluster = new TestCluster()
+  t.teardown(() => cluster.close())
+  let skippedMs = 0
+  const clock = { now: (): number => performance.now() + skippedMs, wall: Date.now }
+  const settings = { expect: 1, snapshotEntries: 10, snapshotPauseMs: 600_000, clock }
+  const { client } = (await cluster.add('a', settings)).node
+  const indexes = new Set<number>()
+  for (let i = 0; i < 100; i++) {
+    await client.propose(set('k', `${i}`))
+    indexes.add(client.status().snapshotIndex)
+  }
+  t.same([...indexes], [1, 11, 71])
+  skippedMs = settings.snapshotPauseMs
+  await until(() => client.status().snapshotIndex > 100)
+})
