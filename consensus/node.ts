@@ -246,6 +246,7 @@ export class ConsensusNode {
 
   /** Lets the commit index reach a peer before the answer does, so that its copy shows what the answer speaks of. */
   async #afterCommitNews<T>(peer: string, answer: Promise<T>): Promise<T> {
+    this.#replica.noteServing(peer)
     const value = await answer
     this.#replica.tellCommit(peer)
     return value

@@ -372,6 +372,8 @@ export class Raft {
       const commit = this.log.committedIndex
       const logTerm = this.log.termAt(commit) ?? 0
       this.#outgoing.sendAfterPersist(type, message.from, { reject: true, commit, logTerm })
+      // Both miss the leader, and only this node has its last entries. Waiting for the next tick would delay the election.
+      if (isPre && this.role === 'follower' && this.leader !== '' && this.#timer.isDue) this.campaign()
     }
   }
 

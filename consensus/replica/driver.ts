@@ -7,6 +7,7 @@ import { LostEntriesError, type Message } from '../raft/types.ts'
 import type { Snapshots } from '../snapshots/snapshots.ts'
 import type { PatientStore } from '../storage/patient-store.ts'
 import type { Applier } from './applier.ts'
+import type { AwaitedFollowers } from './awaited-followers.ts'
 import type { LeaderDuties } from './leader-duties.ts'
 import type { LogWriter } from './log-writer.ts'
 import type { Outbox } from './outbox.ts'
@@ -23,6 +24,7 @@ interface DriverCollaborators {
   readonly duties: Pick<LeaderDuties, 'ticked' | 'noticePause' | 'perform'>
   readonly members: Pick<Members, 'heard' | 'lost'>
   readonly standing: Pick<StandingRenewals, 'heard'>
+  readonly awaited: Pick<AwaitedFollowers, 'heard'>
   readonly snapshots: Pick<Snapshots, 'expire'>
   readonly clock: Clock
   readonly noticeStatus: () => void
@@ -106,13 +108,14 @@ export class Driver {
 
   /** Hands a message from another node to the protocol. */
   step(raft: Raft, message: Message): void {
-    const { participation, duties, members, standing, clock } = this.#with
+    const { participation, duties, members, standing, awaited, clock } = this.#with
     const { from } = message
     if (this.isLeader) {
       // After a pause of the process, messages may be read before the tick that notices the pause.
       duties.noticePause(clock.now())
       members.heard(from)
       standing.heard(from)
+      awaited.heard(message)
     }
     try {
       raft.step(message)
@@ -152,12 +155,12 @@ export class Driver {
         const ready = raft.ready()
         const records = ready.snapshot === null ? null : applier.adopt(ready.snapshot)
         writer.add(ready, records)
+        // The disk can work on the new entries while they are sent, and while the committed ones are applied.
+        if (ready.entries.length > 0 && records === null) this.#startWriting(raft)
         for (const message of ready.messages) outbox.send(raft, message)
         // Before anything is applied: a lease must not outlive the configuration it was granted under, and applying a
         // new one drops it.
         for (const read of ready.reads) reads.settle(read)
-        // The disk can work on the new entries while the committed ones are applied.
-        if (ready.entries.length > 0 && records === null) this.#startWriting(raft)
         applier.apply(raft, ready.committed)
       }
     } catch (error) {

@@ -4,7 +4,7 @@ import type { Message } from '../raft/types.ts'
 import type { Snapshots } from '../snapshots/snapshots.ts'
 import type { PeerWire } from '../transport/peer-wire.ts'
 import type { Transport } from '../transport/transport.ts'
-import type { CommitNews } from './commit-news.ts'
+import type { AppendPacer } from './append-pacer.ts'
 import type { Participation } from './participation.ts'
 
 interface OutboxCollaborators {
@@ -13,7 +13,7 @@ interface OutboxCollaborators {
   readonly transport: Pick<Transport, 'send'>
   readonly snapshots: Pick<Snapshots, 'send'>
   readonly participation: Pick<Participation, 'hasEnded'>
-  readonly news: Pick<CommitNews, 'pass'>
+  readonly pacer: Pick<AppendPacer, 'pass'>
   readonly wire: PeerWire
   readonly metrics: ReplicaMetrics | null
   /** The protocol has learned how the delivery of a snapshot ended, and may have something to do. */
@@ -37,7 +37,7 @@ export class Outbox {
       raft.step(message)
       return
     }
-    this.#with.news.pass(message, () => this.#transmit(raft, message))
+    this.#with.pacer.pass(message, (paced) => this.#transmit(raft, paced))
   }
 
   #transmit(raft: Raft, message: Message): void {

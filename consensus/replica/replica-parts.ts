@@ -16,9 +16,10 @@ import type { LogRecord } from '../state/types.ts'
 import type { StoredState } from '../storage/log-store.ts'
 import { PatientStore } from '../storage/patient-store.ts'
 import { PeerWire } from '../transport/peer-wire.ts'
+import { AppendPacer } from './append-pacer.ts'
 import { Applier } from './applier.ts'
+import { AwaitedFollowers } from './awaited-followers.ts'
 import { Belonging } from './belonging.ts'
-import { CommitNews } from './commit-news.ts'
 import { Driver } from './driver.ts'
 import { yieldToFullDisk } from './full-disk.ts'
 import { Inbox } from './inbox.ts'
@@ -133,19 +134,20 @@ export function composeReplica(
     log,
     step: (raft, message) => driver.step(raft, message),
   })
-  const news = new CommitNews(clock)
+  const awaited = new AwaitedFollowers(clock, raft)
+  const pacer = new AppendPacer(clock, (follower) => awaited.has(follower))
   const outbox = new Outbox({
     wire,
     clusterId,
     transport,
     snapshots,
     participation,
-    news,
+    pacer,
     metrics,
     onReported: pump,
   })
   const outputs = { store, writer, outbox, applier, reads }
-  const inputs = { duties, members, standing, snapshots, clock }
+  const inputs = { duties, members, standing, awaited, snapshots, clock }
   const driver = new Driver({ participation, ...outputs, ...inputs, noticeStatus })
   const accepting = { participation, driver, store, writer, proposals }
   const intake = new ProposalIntake({ ...accepting, wire, clock, state, metrics })
@@ -176,7 +178,8 @@ export function composeReplica(
     writer,
     applier,
     inbox,
-    news,
+    awaited,
+    pacer,
     duties,
     driver,
     status,

@@ -217,7 +217,7 @@ export class Replica {
    */
   #end(): void {
     const error = this.ended ?? noLeader()
-    this.#parts.news.releaseAll()
+    this.#parts.pacer.releaseAll()
     this.#parts.proposals.rejectQueued(error)
     this.#parts.proposals.rejectPending(outcomeUnknown(error))
     this.#parts.reads.rejectAll(error)
@@ -280,9 +280,14 @@ export class Replica {
     return confirmed
   }
 
+  /** `AwaitedFollowers.serves`. */
+  noteServing(peer: string): void {
+    this.#parts.awaited.serves(peer)
+  }
+
   /** Tells a peer the commit index without delay, because a client of that peer is about to read. */
   tellCommit(peer: string): void {
-    this.#parts.news.release(peer)
+    this.#parts.pacer.release(peer)
   }
 
   /** `Applier.waitApplied`: resolves once everything up to `index` is applied here. */

@@ -11,7 +11,11 @@ const SEVEN = [...FIVE, 'f', 'g']
 /** Elects `id` after all other nodes were told that the old leader is gone. */
 function depose(group: RaftGroup, id: string): void {
   for (const [other, { raft }] of group.members) if (other !== id) raft.leaderUnreachable()
+  // A node with a longer log would campaign too.
+  const { drops } = group
+  group.drops = (sent) => (sent.type === 'preVote' && sent.from !== id) || drops(sent)
   for (let tries = 0; tries < 3 && group.raft(id).role !== 'leader'; tries++) group.campaign(id)
+  group.drops = drops
 }
 
 function only(type: MessageType, from: string): (message: Message) => boolean {

@@ -93,3 +93,14 @@ t.test('a rival that cannot win keeps nobody from winning, however often it asks
   }
   t.equal(group.leader(), 'n3')
 })
+
+t.test(
+  'a survivor that lacks the last entry makes the other campaign without a tick of its own',
+  async (t) => {
+    const { group, survivors } = afterDeath(3, ['n2'])
+    for (const id of survivors) group.raft(id).leaderUnreachable()
+    group.tick('n2')
+    group.settle()
+    t.same(leads(group, survivors), ['n3'])
+  },
+)

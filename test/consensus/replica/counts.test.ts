@@ -15,11 +15,12 @@ const leader = await cluster.leader()
 const follower = ids.find((id) => id !== leader) ?? ''
 const client = cluster.client(leader)
 await client.propose(set('k', 'first'))
-await get(cluster.client(follower), 'k')
 t.teardown(() => cluster.close())
 
 /** What the leader sends to one follower, and how often it writes to its disk, while `work` runs and no timeout ends. */
 async function count(work: () => Promise<unknown>): Promise<{ sent: Message[]; syncs: number }> {
+  // A follower that has just passed on a read receives each append at once.
+  await get(cluster.client(follower), 'k')
   const sent: Message[] = []
   cluster.network.drops = ({ kind, to, payload }) => {
     if (kind === 'message' && to === follower) sent.push(overheard(payload))
@@ -108,3 +109,30 @@ t.test('a follower is told the commit index before the answer to a write that it
     [],
   )
 })
+
+t.test(
+  'a follower that the majority does not need shares its appends, and steps in when the other hangs',
+  async (t) => {
+    const other = cluster.member(ids.find((id) => id !== leader && id !== follower) ?? '').store
+    const writeSeries = async (): Promise<void> => {
+      for (let i = 0; i < 50; i++) await client.propose(set('k', `${i}`))
+    }
+    let appends = 0
+    const { sent } = await count(async () => {
+      const overhear = cluster.network.drops
+      cluster.network.drops = (packet) => {
+        const isToOther = packet.kind === 'message' && packet.to !== leader && packet.to !== follower
+        if (isToOther && overheard(packet.payload).entries.length > 0) appends++
+        return overhear(packet)
+      }
+      other.hold('write')
+      await writeSeries()
+      other.release()
+    })
+    const heartbeats = sent.filter(({ type }) => type === 'heartbeat').length
+    t.ok(appends <= 2 + 2 * heartbeats, `${appends} appends`)
+    cluster.member(follower).store.hold('write')
+    await t.resolves(writeSeries())
+    cluster.member(follower).store.release()
+  },
+)
