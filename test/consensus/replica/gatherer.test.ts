@@ -1,12 +1,12 @@
 import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { Gatherer } from '../../../consensus/replica/gatherer.ts'
 
-t.beforeEach(() => mock.timers.enable({ apis: ['setTimeout'] }))
-t.afterEach(() => mock.timers.reset())
-
-function scene() {
+function scene(t: Test) {
+  mock.timers.reset()
+  mock.timers.enable({ apis: ['setTimeout'] })
+  t.teardown(() => mock.timers.reset())
   let now = 0
   let releases = 0
   const gatherer = new Gatherer({ now: () => now }, () => releases++)
@@ -34,7 +34,7 @@ function scene() {
 }
 
 t.test('fewer than eight clients never wait', async (t) => {
-  const { add, finish } = scene()
+  const { add, finish } = scene(t)
   for (const clients of [1, 1, 7, 7, 1]) {
     t.equal(add(1, clients), 1)
     t.equal(add(clients - 1), 1, 'and a batch is released once')
@@ -43,18 +43,18 @@ t.test('fewer than eight clients never wait', async (t) => {
 })
 
 t.test('writes wait for the answers to many others, but only 5 ms', async (t) => {
-  const { add, pass } = scene()
+  const { add, pass } = scene(t)
   t.same([add(3, 8), await pass(4), await pass(1)], [0, 0, 1])
 })
 
 t.test('a full batch waits for nothing', async (t) => {
-  const many = scene()
+  const many = scene(t)
   t.same([many.add(127, 64), many.add(1, 64)], [0, 1])
-  t.equal(scene().add(1, 64, 64 * 1024), 1)
+  t.equal(scene(t).add(1, 64, 64 * 1024), 1)
 })
 
 t.test('those that were held wait for the clients that were answered', async (t) => {
-  const { gatherer, add, pass, finish } = scene()
+  const { gatherer, add, pass, finish } = scene(t)
   add(24)
   gatherer.taken()
   add(40, 24)
@@ -68,7 +68,7 @@ t.test('those that were held wait for the clients that were answered', async (t)
 })
 
 t.test('lingering pauses when the clients keep not coming back', async (t) => {
-  const { add, pass, finish } = scene()
+  const { add, pass, finish } = scene(t)
   const lingered: number[] = []
   for (let batch = 0; batch < 40; batch++) {
     if (add(100 - batch) === 0) lingered.push(batch)
