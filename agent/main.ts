@@ -8,6 +8,8 @@ import { BACKUPS_ARGUMENT } from '../providers/restic/invocation.ts'
 const RELEASE_ARGUMENT = '__release-addresses'
 /** As in providers/networks/invocation.ts, which an agent without such networks does not load. */
 const LINK_ARGUMENT = '__link'
+/** As in providers/projects/data/move/helper/invocation.ts. */
+const MOVE_ARGUMENT = '__move'
 
 // The reader of a pipe may leave early (`constellation kv list | head`). That is no failure.
 process.stdout.on('error', () => {})
@@ -27,6 +29,7 @@ if (process.argv[2] === GUARD_ARGUMENT) void import('../providers/guard/main.ts'
 else if (process.argv[2] === POOLS_ARGUMENT) void import('../providers/pools/main.ts')
 else if (process.argv[2] === BACKUPS_ARGUMENT) void import('../providers/restic/main.ts')
 else if (process.argv[2] === LINK_ARGUMENT) void import('../providers/networks/main.ts')
+else if (process.argv[2] === MOVE_ARGUMENT) void import('../providers/projects/data/move/helper/main.ts')
 else if (process.argv[2] === RELEASE_ARGUMENT) void import('../providers/floating-address/main.ts')
 else
   void import('./run-cli.ts').then(async ({ runCli }) => {

@@ -34,6 +34,11 @@ export class ByteReader {
     }
   }
 
+  /** All further bytes, as they arrive. @throws what the stream throws */
+  async *rest(): AsyncGenerator<Buffer> {
+    while (!(await this.hasEnded())) yield await this.read(this.#rest.length)
+  }
+
   /** The next `length` bytes in one piece. @throws as `pieces` */
   async read(length: number): Promise<Buffer> {
     if (length > this.#rest.length) return Buffer.concat(await Array.fromAsync(this.pieces(length)))

@@ -23,6 +23,15 @@ export class Garbage {
   }
 }
 
+/** Passes a stream on, and frees its buffers as `Garbage` does. */
+export async function* collecting(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const garbage = new Garbage()
+  for await (const chunk of stream) {
+    garbage.add(chunk.length)
+    yield chunk
+  }
+}
+
 /** It is made late, because V8 rejects the code caches of modules that load after a flag has changed. */
 function collector(): NodeJS.GCFunction {
   setFlagsFromString('--expose-gc')

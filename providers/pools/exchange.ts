@@ -57,7 +57,7 @@ export async function* exchange(
   } catch (cause) {
     ended.throwIfAborted()
     if (cause instanceof PoolError) throw cause
-    throw new PoolError('POOL_AWAY', `the helper container for pools does not answer: ${messageOf(cause)}`, {
+    throw new PoolError('POOL_AWAY', `the helper container does not answer: ${messageOf(cause)}`, {
       cause,
     })
   } finally {
@@ -74,8 +74,8 @@ export async function resultOf(answer: AsyncGenerator<Buffer, unknown>): Promise
   }
 }
 
-/** Throws only what the input throws. The reader of the socket learns why a write has failed. */
-async function upload(framed: FramedSocket, input: AsyncIterable<Buffer>): Promise<void> {
+/** Sends a stream and its end. Throws only what the input throws. The reader of the socket learns why a write has failed. */
+export async function upload(framed: FramedSocket, input: AsyncIterable<Buffer>): Promise<void> {
   for await (const bytes of input) {
     if ((await framed.write(FRAMES.data, bytes).catch(() => false)) === false) return
   }

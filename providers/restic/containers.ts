@@ -33,6 +33,8 @@ export interface RootContainersOptions {
   readonly runtimeDir: string
   /** The root of the repository, for a process that was not started with `agent/main.ts`. */
   readonly sources?: string
+  /** What the containers are for, if not for backups. Those of another purpose are left alone. */
+  readonly purpose?: 'moves'
 }
 
 export interface RootContainersCollaborators {
@@ -82,7 +84,7 @@ export class RootContainers {
   async run(order: RootCommand, listeners: Listeners, signal: AbortSignal): Promise<number> {
     const ended = AbortSignal.any([signal, this.#stopping.signal])
     await abortable(this.prepare(), ended)
-    const name = `constellation-restic-${randomBytes(6).toString('hex')}`
+    const name = `constellation-${this.#options.purpose ?? 'restic'}-${randomBytes(6).toString('hex')}`
     const run = this.#run(name, order, listeners, ended)
     this.#running.set(name, run)
     return run.finally(() => {
@@ -103,7 +105,10 @@ export class RootContainers {
     }
     const code = await this.run(order, { onOutput: byLine(onLine), onComplaint }, signal)
     if (code !== 0)
-      throw decodeError(complaint || `the helper container for backups has ended with code ${code}`)
+      throw decodeError(
+        complaint ||
+          `the helper container for ${this.#options.purpose ?? 'backups'} has ended with code ${code}`,
+      )
   }
 
   /** Returns the command for a task of `main.ts`, which sees all files of the host. */
@@ -128,13 +133,26 @@ export class RootContainers {
     await Promise.allSettled(this.#running.values())
   }
 
+  /** The value of `RESTIC_LABEL`. */
+  get #owner(): string {
+    const { node, purpose } = this.#options
+    return purpose ? `${node}/${purpose}` : node
+  }
+
   async #prepare(signal: AbortSignal): Promise<void> {
-    const { node } = this.#options
+    const { node, purpose } = this.#options
     const problem = await hostProgramsProblem(this.#with.engine, signal)
     if (problem !== null)
-      throw new ResticError('RESTIC_UNSUPPORTED', `${node} cannot work with backups: ${problem}`)
+      throw new ResticError(
+        'RESTIC_UNSUPPORTED',
+        purpose ? problem : `${node} cannot work with backups: ${problem}`,
+      )
     const found = await this.#use(signal, (client, abortSignal) =>
-      client.listContainers({ all: true, filters: { label: [`${RESTIC_LABEL}=${node}`] }, abortSignal }),
+      client.listContainers({
+        all: true,
+        filters: { label: [`${RESTIC_LABEL}=${this.#owner}`] },
+        abortSignal,
+      }),
     )
     for (const { Id, Names } of found)
       if (!Names.some((name) => this.#running.has(name.slice(1)))) await this.#remove(Id)
@@ -144,13 +162,12 @@ export class RootContainers {
   }
 
   async #run(name: string, order: RootCommand, listeners: Listeners, signal: AbortSignal): Promise<number> {
-    const { node } = this.#options
     for (const { Type, Source } of order.mounts ?? [])
       if (Type === 'volume') await this.#demandVolume(Source, signal)
     try {
       // A creation that was cut off could finish after the removal.
       await this.#use(NEVER, (client, abortSignal) =>
-        createFromEmptyImage(client, commandDefinition(node, name, order), abortSignal),
+        createFromEmptyImage(client, commandDefinition(this.#owner, name, order), abortSignal),
       )
       signal.throwIfAborted()
       return await this.#attend(name, order, listeners, signal)

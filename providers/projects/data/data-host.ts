@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Project, RestoredBackup } from '../project.ts'
 import type { DataMarks } from './marks.ts'
+import type { MoveHelpers } from './move/helpers.ts'
 import type { MoveAttempt, MoveSteps } from './move/steps.ts'
 import type { Storage } from './storage.ts'
 
@@ -13,6 +14,8 @@ export interface DataHost {
   readonly marks: DataMarks
   readonly log: Logger
   readonly restores: () => HostRestores
+  /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
+  readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }
 }
 
 /** This host's part in the restores of backups. */

@@ -19,6 +19,15 @@ export function homeOf({ homes, formerHomes = [] }: Project, node: string): Home
  * @throws DockerError, ProjectError
  */
 export async function settle(host: DataHost, project: Project, signal: AbortSignal): Promise<ProjectMarks> {
+  return (await updateMarks(host, project, signal)) ?? host.marks.read(project.name, signal)
+}
+
+/** As `settle`, but returns null if the marks have changed, since reading them again takes a container. */
+export async function updateMarks(
+  host: DataHost,
+  project: Project,
+  signal: AbortSignal,
+): Promise<ProjectMarks | null> {
   const { marks, node } = host
   const { name } = project
   const home = homeOf(project, node)
@@ -47,9 +56,12 @@ export async function settle(host: DataHost, project: Project, signal: AbortSign
       })
     else if (isOver) steps.push(() => marks.erase(name, `left-${mark.id}`, signal))
   }
+  let { used } = before
   for (const copy of before.copies) {
     if (copy.isEqual && (hasMoved(copy.id) || isHome(copy.places)))
-      steps.push(() => keepCopy(host, project, copy, signal))
+      steps.push(async () => {
+        used = await keepCopy(host, project, copy, used, signal)
+      })
     else if (outcomeOf(copy.id) !== undefined && !namesAny(copy.places, home))
       steps.push(async () => {
         await deleteCopy(host, name, copy, signal)
@@ -68,7 +80,7 @@ export async function settle(host: DataHost, project: Project, signal: AbortSign
   if (steps.length === 0) return before
   for (const step of steps) await step()
   await syncDisks(signal)
-  return marks.read(name, signal)
+  return null
 }
 
 /** Deletes the volumes and folders of a copy. Absolute paths stay: they are the user's, and could be a file server's. */
@@ -78,6 +90,7 @@ export async function deleteCopy(
   copy: CopyMark,
   signal: AbortSignal,
 ): Promise<void> {
+  await host.moveHelpers?.get().end(project)
   for (const [key, place] of Object.entries(copy.places))
     if (!key.startsWith('path:')) await deletePlace(host, project, place, signal)
 }
@@ -92,6 +105,7 @@ export async function deletePlace(
   const { storage, log } = host
   const stays = (why: string) =>
     log.warn({ project }, `${placeText(place)} of "${project}" stays, since ${why}`)
+  await host.moveHelpers?.peek()?.end(project)
   if ('volume' in place) {
     if (!(await storage.deleteVolume(place.volume, signal))) stays('a container uses it')
     return
@@ -109,15 +123,17 @@ async function keepCopy(
   { marks }: DataHost,
   project: Project,
   copy: CopyMark,
+  before: UsedMark | null,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<UsedMark> {
   const { name, versions, current } = project
-  const { used } = await marks.read(name, signal)
   const items = versions.find(({ number }) => number === current)?.shape.data ?? []
-  await marks.write(name, 'used', usedMark(project, used, copy.places, items), signal)
+  const used = usedMark(project, before, copy.places, items)
+  await marks.write(name, 'used', used, signal)
   // Without either mark nothing would find these data after `remove`.
   await syncDisks(signal)
   await marks.erase(name, `copy-${copy.id}`, signal)
+  return used
 }
 
 /** The mark after `places` have been used for some of these items. */

@@ -320,3 +320,10 @@ function mountOf(place: DataPlace, Target: string, ReadOnly: boolean): Docker.Ho
       : { Type: 'bind' as const, Source: place.path }
   return { Mounts: [{ ...source, Target, ReadOnly }] }
 }
+
+/** The types of dockerode lack the options of this call. */
+export interface InfoClient {
+  info(options: {
+    readonly abortSignal: AbortSignal
+  }): Promise<{ readonly DockerRootDir: string; readonly SecurityOptions?: readonly string[] | null }>
+}

@@ -17,6 +17,9 @@ export interface TarEntry {
   readonly size: number
   /** Mode, owner, group, the target of a link, the numbers of a device, and capabilities. */
   readonly attributes: readonly (string | number)[]
+  readonly modifiedSeconds: number
+  /** In seconds with a fraction; empty unless the archive has it. */
+  readonly ctime: string
   /** Read it whole, or not at all. */
   readonly content: AsyncIterable<Buffer>
 }
@@ -60,7 +63,11 @@ export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<
       extended.get('SCHILY.xattr.security.capability') ?? '',
     ]
     const content = reader.pieces(size)
-    yield { name: name.replace(/\/$/, ''), type, size, attributes, content }
+    const times = {
+      modifiedSeconds: Math.floor(number('mtime', 136, 12)),
+      ctime: extended.get('ctime') ?? '',
+    }
+    yield { name: name.replace(/\/$/, ''), type, size, attributes, ...times, content }
     for await (const _unread of content);
     await reader.read(tarPadding(size).length)
     extended = new Map()

@@ -6,7 +6,7 @@ import { isSplit, projectOf } from '../groups/records.ts'
 import type { ServiceDependency } from '../groups/split.ts'
 import { healthLimitMs } from '../health-limit.ts'
 import { isPooled, recoveryLimitMs } from '../pooled.ts'
-import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
+import { type Assignment, type DataPlace, LABELS, type Move, type Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { Version } from '../version.ts'
@@ -104,6 +104,28 @@ export class CopyContext {
       assignment?.version === null &&
       assignment.prepare.length > 0
     )
+  }
+
+  /** Whether this host has the project's networks while it runs nothing, since creating or removing them later would be downtime. */
+  get keepsNetworks(): boolean {
+    const { project, assignment } = this
+    const isMoving =
+      this.#dataMove !== null && this.#dataMove.step !== 'starting' && project.wanted === 'running'
+    return this.isStandingBy || ((isMoving || this.hasMovedIn) && assignment?.version === null)
+  }
+
+  /** Whether the project is to start here on data that a move has just copied. */
+  get hasMovedIn(): boolean {
+    const { homes, wanted } = this.project
+    const move = this.#dataMove
+    const isCopied = homes.some(({ node, acceptedAt }) => node === this.#node && acceptedAt === undefined)
+    return move?.to === this.#node && move.step === 'starting' && wanted === 'running' && isCopied
+  }
+
+  /** The move of a project without a standby, unless it restores a backup. */
+  get #dataMove(): Move | null {
+    const { move } = this.project
+    return (move?.kind ?? move?.backup) === undefined ? move : null
   }
 
   /** Whether the standby may have taken over in a recovered cluster. This host then gets neither a newer record nor a lease. */

@@ -89,7 +89,7 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
   for (const result of await Promise.allSettled([coming, running, ...prepared.values(), ...replaced]))
     if (result.status === 'rejected') throw result.reason
   const latest = await prepared.get(newest)
-  if (latest !== undefined && context.isStandingBy)
+  if (latest !== undefined && context.keepsNetworks)
     await createNetworksAhead(context, latest.plan, attempt.signal)
   const mounts = (await context.containers.list(attempt.signal)).flatMap((each) => each.mounts)
   await context.versions.keepOnly(versions, [...mounts.map(({ source }) => source), ...context.oneOffs.files])
@@ -158,10 +158,12 @@ async function run(
     prepared.get(beside?.version ?? 0),
   ]).catch((error) => giveUp(context, error, false, signal))
   if (first === undefined) return
-  await createContainersAhead(context, first.plan, signal)
+  // After a move there is no lease to wait for, so one check of the data is enough.
+  const moved = context.hasMovedIn ? await open(first) : undefined
+  await createContainersAhead(context, first.plan, signal, moved?.places)
   if (context.isGuarded && !saved.now.isLeaseWaived) await awaitLease(context, attempt)
   else if (isPooled(context.project)) await unfence(context, attempt)
-  const main = await open(first)
+  const main = moved ?? (await open(first))
   await saved.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null

@@ -40,6 +40,7 @@ const WORKERS = [
   'providers/floating-address/floating-address.ts',
   'providers/floating-address/watchdog.ts',
   'providers/projects/backups/save/uploads.ts',
+  'providers/projects/data/move/helpers.ts',
   'providers/projects/data/move/mover.ts',
   'providers/projects/figures/history.ts',
   'providers/projects/runner/exec/processes.ts',

@@ -90,7 +90,8 @@ export const GITEA: readonly Scene<ProjectSite>[] = [
   },
 ]
 
-async function deploy(site: ProjectSite, release: number): Promise<void> {
+/** Deploys Gitea on n2, which must have its images. */
+export async function deploy(site: ProjectSite, release: number): Promise<void> {
   const [, n2] = site.lab.hosts
   await site.write(
     'gitea',

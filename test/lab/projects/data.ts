@@ -8,7 +8,7 @@ import { endNotifications, forgetPeak, killAgent, memory, receiveNotifications }
 import type { ProjectSite } from './site.ts'
 import { demand, detail, fingerprint, inVault, runsOn, startByCompose } from './vault.ts'
 
-const STEPS = ['preparing', 'stopping', 'copying', 'comparing', 'starting']
+const STEPS = ['preparing', 'copying while it runs', 'stopping', 'copying', 'comparing', 'starting']
 const EXTRA_MEGABYTES_MAX = 100
 
 /** Of the data as plain Compose has had them. */
@@ -129,7 +129,8 @@ async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null
     const outcome = outcomes.at(-1)
     if (move === null) return outcome?.of !== earlier && outcome
     const isCopying = move.step === 'copying'
-    const step = isCopying && /^comparing/.test(move.text) ? 'comparing' : move.step
+    const part = isCopying ? /^comparing/ : /^copying while it runs(?=: )/
+    const step = part.exec(move.text)?.[0] ?? move.step
     if (victim === null || killedIn.includes(step) || (isCopying && move.bytes === 0)) return null
     await killAgent(victim)
     killedIn.push(step)

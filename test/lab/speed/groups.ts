@@ -1,6 +1,7 @@
 import type { Group } from '../projects/groups.ts'
 import { GUARDED_FAILOVER } from './guard.ts'
 import { MEMORY } from './memory.ts'
+import { MOVE } from './move.ts'
 import { PLAN } from './plan.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
 
@@ -19,4 +20,5 @@ export const SPEED_GROUPS: readonly Group[] = [
     scenes: MEMORY,
     isTimed: false,
   },
+  { name: 'speed-move', what: 'the downtime of Gitea in a move without a standby', scenes: MOVE },
 ]

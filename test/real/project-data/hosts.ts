@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -16,6 +16,7 @@ import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../providers/projects/data/survey.ts'
 import type { DataPlace, Project } from '../../../providers/projects/project.ts'
 import type { ProjectShape, Version } from '../../../providers/projects/version.ts'
+import { listing } from '../../providers/projects/data/listing.ts'
 import { RealEngine } from '../docker/engine.ts'
 
 export const NEVER = new AbortController().signal
@@ -30,6 +31,7 @@ export class TestHost implements DataHost {
   readonly storage: Storage
   readonly marks: DataMarks
   readonly data: LocalData
+  moveHelpers: DataHost['moveHelpers']
 
   constructor(node: string, product: RealEngine['product'] = 'docker') {
     this.node = node
@@ -110,20 +112,6 @@ export class TestHost implements DataHost {
       Object.entries(places).map(([key, place]) => [key, listing(Buffer.from(this.pathOf(place)))]),
     )
   }
-}
-
-function listing(path: Buffer, name = '.'): string[] {
-  const stat = fs.lstatSync(path)
-  const content = stat.isFile()
-    ? `${stat.nlink} ${createHash('md5').update(fs.readFileSync(path)).digest('hex')}`
-    : stat.isSymbolicLink() && fs.readlinkSync(path)
-  const children = stat.isDirectory() ? fs.readdirSync(path, 'buffer').sort(Buffer.compare) : []
-  return [
-    `${name} ${stat.mode.toString(8)} ${stat.uid}:${stat.gid} ${content}`,
-    ...children.flatMap((child) =>
-      listing(Buffer.concat([path, Buffer.from('/'), child]), `${name}/${child.toString('latin1')}`),
-    ),
-  ]
 }
 
 /** Fills a folder with all kinds of files, and one of this size. */

@@ -1,10 +1,15 @@
 import type { Socket } from 'node:net'
+import { join } from 'node:path'
 import type { Test } from 'tap'
+import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
+import { MoveHelpers } from '../../../providers/projects/data/move/helpers.ts'
 import { Mover } from '../../../providers/projects/data/move/mover.ts'
 import { MoveSource } from '../../../providers/projects/data/move/source.ts'
+import { Wire } from '../../../providers/projects/data/move/wire.ts'
 import type { ChangeOutcome, Move, Project } from '../../../providers/projects/project.ts'
 import type { MoveReport } from '../../../providers/projects/report.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
+import { FRAMES } from '../../../runtime/framed-socket.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
 import { until } from '../../until.ts'
 import { log, socketPair, type TestHost } from './hosts.ts'
@@ -34,8 +39,35 @@ export class Moves {
     }
   }
 
-  static async start(t: Test, hosts: readonly TestHost[], project: Project): Promise<Moves> {
+  /** @param withHelpers the other hosts behave as those of 0.6.0 */
+  static async start(
+    t: Test,
+    hosts: readonly TestHost[],
+    project: Project,
+    withHelpers: readonly TestHost[] = [],
+  ): Promise<Moves> {
     const moves = new Moves(hosts, project)
+    for (const host of withHelpers) {
+      const folder = join(host.engine.folder, 'moves')
+      const helpers = new MoveHelpers(
+        {
+          node: host.node,
+          stateDir: folder,
+          runtimeDir: folder,
+          sources: join(import.meta.dirname, '../../..'),
+        },
+        {
+          engine: new DockerEngine({ address: { kind: 'unix', path: host.engine.socket } }),
+          log,
+          store: moves.store,
+        },
+      )
+      host.moveHelpers = { get: () => helpers, peek: () => helpers }
+      t.teardown(() => {
+        host.moveHelpers = undefined
+        return helpers.stop()
+      })
+    }
     const parts = [moves.store, ...moves.movers.values()]
     t.teardown(() => Promise.all(parts.map((part) => part.stop())))
     for (const part of parts) await part.start()
@@ -55,10 +87,18 @@ export class Moves {
     far.once('readable', async () => {
       const first: Buffer = far.read() ?? Buffer.alloc(0)
       far.unshift(first)
-      await this.onRequest(/"kind":"(\w+)"/.exec(first.toString())?.[1] ?? '', near)
+      await this.onRequest(/"kind":"([\w-]+)"/.exec(first.toString())?.[1] ?? '', near)
       await source.serve(from, far)
     })
     return near
+  }
+
+  /** Sends n1 a request in the name of a host. */
+  async ask(from: string, kind: string, id: string): Promise<unknown> {
+    const socket = await this.connect(from, 'n1')
+    const wire = new Wire(socket)
+    await wire.writeJson(FRAMES.request, { kind, id, project: this.#project.name, key: 'volume:db' })
+    return wire.readJson().finally(() => socket.destroy())
   }
 
   async set(fields: Partial<Project>): Promise<void> {

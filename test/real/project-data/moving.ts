@@ -2,10 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { Wire } from '../../../providers/projects/data/move/wire.ts'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import type { DataPlace } from '../../../providers/projects/project.ts'
-import { FRAMES } from '../../../runtime/framed-socket.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
@@ -163,12 +161,7 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
 
   t.test('the source serves only its target, and only data at rest', async (t) => {
     const { moves } = await running(t, 'rest')
-    const ask = async (from: string, kind: string, id: string) => {
-      const socket = await moves.connect(from, 'n1')
-      const wire = new Wire(socket)
-      await wire.writeJson(FRAMES.request, { kind, id, project: 'rest', key: 'volume:db' })
-      return wire.readJson().finally(() => socket.destroy())
-    }
+    const ask = moves.ask.bind(moves)
     const unknown = { message: 'n1 knows of no such move' }
     await t.rejects(ask('n2', 'send', 'm1'), unknown)
     const own = await n1.container('rest', 'db', ['rest_db:/a'])

@@ -3,6 +3,7 @@ import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
 import { openingScenarios } from './opening.ts'
+import { passScenarios } from './passes.ts'
 
 t.setTimeout(600_000)
 const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
@@ -12,4 +13,5 @@ await n2.start()
 
 openingScenarios(t, n1, n2)
 findingScenarios(t, n1)
+passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)

@@ -55,8 +55,7 @@ export class ProgressPrinter {
 
 function hostTexts({ copies, move, standby }: RecordDetail): readonly Record<'node' | 'text', string>[] {
   const isPlainMove = (move?.kind ?? move?.backup) === undefined
-  const isCopying =
-    move?.step === 'copying' || (!isPlainMove && move?.step === 'preparing' && move.text !== '')
+  const isCopying = move?.step === 'copying' || (move?.step === 'preparing' && move.text !== '')
   const hosts = copies
     .filter(({ role, state }) => role !== 'spare' || state === 'failed')
     .map(({ node, text }) => ({ node, text }))

@@ -137,7 +137,7 @@ function moveCommand(io: CliIo): Command {
   return forGroup(
     changing(
       'move',
-      'Move a copy to another host. With local data it stops, they are copied and compared, and it starts there; the old host keeps its data. With a standby it stops only to send the last writes, and the old host becomes the standby.',
+      'Move a copy to another host. Local data are copied while it runs. It then stops, the rest is copied and compared, and it starts there; the old host keeps its data. With a standby it stops only to send the last writes, and the old host becomes the standby.',
       'wiki n2',
       'shop n3 --from n1',
       'wiki n2 --existing',

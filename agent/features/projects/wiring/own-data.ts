@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
@@ -16,12 +17,17 @@ import { hasPools } from '../../../../providers/projects/pooled.ts'
 import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
 
 const ownPoolsModule = onFirstUse<typeof import('./own-pools.ts')>(import.meta, './own-pools.ts')
+const helpersModule = onFirstUse<typeof import('../../../../providers/projects/data/move/helpers.ts')>(
+  import.meta,
+  '../../../../providers/projects/data/move/helpers.ts',
+)
 
 /** Names the protocol of the standby's rounds. An incompatible one gets another name. */
 const ROUNDS_PURPOSE = 'project-pool/1'
@@ -46,7 +52,26 @@ export function setUpOwnData(
   const { node, log } = host
   const dataDir = () => host.options().dataDir
   const storage = new Storage(engine, node)
-  const own: DataHost = { node, log, dataDir, storage, restores, marks: new DataMarks(storage, dataDir) }
+  const moveHelpers = onDemand(host, store, {
+    name: 'the helpers of moves',
+    isNeeded: () => false,
+    start: () => {
+      const folder = join(runtimeDirectory(process.env) ?? host.config().dataDir, 'moves')
+      return new (helpersModule().MoveHelpers)(
+        { node, stateDir: folder, runtimeDir: folder },
+        { engine, log, store },
+      )
+    },
+  })
+  const own: DataHost = {
+    moveHelpers,
+    node,
+    log,
+    dataDir,
+    storage,
+    restores,
+    marks: new DataMarks(storage, dataDir),
+  }
   const { get: pools, peek } = onDemand(host, store, {
     name: 'the standby copies',
     isNeeded: () => store.projects.values.values().some(hasPools),

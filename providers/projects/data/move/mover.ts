@@ -7,13 +7,15 @@ import type { PooledProject } from '../../pooled.ts'
 import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
-import { settle } from '../settle.ts'
+import { updateMarks } from '../settle.ts'
 import type { Standbys } from '../standby/standbys.ts'
+import type { Connect } from './source-client.ts'
 import type { MoveAttempt, MoveProgress, MoveSteps } from './steps.ts'
-import { MoveTarget, type TargetCollaborators } from './target.ts'
+import { MoveTarget } from './target.ts'
 import { isLasting } from './wire.ts'
 
-interface MoverCollaborators extends Pick<TargetCollaborators, 'connect'> {
+interface MoverCollaborators {
+  readonly connect: Connect
   readonly store: Pick<ProjectStore, 'projects' | 'moves' | 'refresh' | 'onChange'>
   readonly standbys: () => Pick<Standbys, 'stepsOf'>
 }
@@ -115,7 +117,7 @@ export class Mover {
         await store.refresh(callOf(signal))
         const latest = store.projects.values.get(name)
         if (move && step) await this.#takeStep(project, move, step, signal)
-        else if (latest) await host.marks.alone(name, () => settle(host, latest, signal))
+        else if (latest) await host.marks.alone(name, () => updateMarks(host, latest, signal))
         return
       } catch (err) {
         if (attempt === ATTEMPTS_MIN) host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)
@@ -159,11 +161,11 @@ export class Mover {
   }
 
   #stepsOf(attempt: MoveAttempt): MoveSteps {
-    const { project, move, tell, signal } = attempt
+    const { project, move } = attempt
     if (move.backup) return this.#host.restores().stepsOf(attempt, move.backup)
     if (move.kind)
       return this.#with.standbys().stepsOf(move.kind, { ...attempt, project: project as PooledProject })
-    return new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)
+    return new MoveTarget(this.#host, this.#with.connect, attempt)
   }
 
   async #attempts(

@@ -51,7 +51,15 @@ export async function partsOf(
       key.startsWith('path:') && 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
     parts.push({ key, place, isFile, bytes: 0, within: null })
   }
-  return parts.map((part) => ({ ...part, within: outerOf(part, parts) }))
+  return parts.map((part) => {
+    const within = outerOf(part, parts)
+    // A pass deletes files. An absolute path is the user's, and both hosts might see the same files there.
+    return {
+      ...part,
+      within,
+      hasPasses: host.moveHelpers !== undefined && within === null && !part.key.startsWith('path:'),
+    }
+  })
 }
 
 /** Nothing may write to the data. Before the project has stopped, only the containers of others count. */

@@ -3,6 +3,7 @@ import type { DataPlace } from '../../project.ts'
 import type { DataHost } from '../data-host.ts'
 import { roomAt } from '../file-systems.ts'
 import { placeText } from '../places.ts'
+import type { InfoClient } from '../storage.ts'
 import { refusal } from './parts.ts'
 
 /** What a move leaves free. The log of Raft may lie on the same disk. */
@@ -31,9 +32,4 @@ export async function demandRoom(
         `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there`,
       )
   }
-}
-
-/** The types of dockerode lack the options of this call. */
-interface InfoClient {
-  info(options: { readonly abortSignal: AbortSignal }): Promise<{ readonly DockerRootDir: string }>
 }

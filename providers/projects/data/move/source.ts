@@ -1,7 +1,9 @@
 import type { Socket } from 'node:net'
 import { posix } from 'node:path'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
+import { collecting } from '../../../../runtime/garbage.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
+import { resultOf } from '../../../pools/exchange.ts'
 import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
@@ -9,8 +11,9 @@ import { syncDisks } from '../file-systems.ts'
 import { placeText, splitKey } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
+import type { TreeCall } from './helpers.ts'
 import { demandRest, partsOf, refusal } from './parts.ts'
-import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
+import { HelperFailure, type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 
 interface SourceCollaborators {
   readonly store: Pick<ProjectStore, 'projects' | 'refresh'>
@@ -69,10 +72,10 @@ export class MoveSource {
       if (this.#with.store.projects.values.get(name)?.move?.id !== id) this.#listed.delete(name)
     // Looking takes a container for each path, and the project is stopped meanwhile. Each attempt begins with `list`.
     const known = this.#listed.get(project.name)
-    const isKnown = known?.id === move.id && request.kind !== 'list' && request.kind !== 'measure'
+    const isKnown = known?.id === move.id && request.kind !== 'list' && !isLive(request)
     const parts = isKnown ? known.parts : await partsOf(this.#host, project, move, signal)
     if (request.kind === 'list') this.#listed.set(project.name, { id: move.id, parts })
-    await demandRest(this.#host, project.name, parts, request.kind === 'measure', signal)
+    await demandRest(this.#host, project.name, parts, isLive(request), signal)
     if (request.kind === 'measure') return this.#measured(parts, signal)
     if (request.kind === 'list') return parts
     if (request.kind === 'leave') {
@@ -86,6 +89,14 @@ export class MoveSource {
       await syncDisks(signal)
       return null
     }
+    if (request.kind === 'tree-digest')
+      return String(await resultOf(this.#callHelper(request, parts, { method: 'digest' }, signal)))
+    if (request.kind === 'changes' || request.kind === 'live-changes') {
+      const call = { method: 'changes', args: [isLive(request)], input: wire.read() } as const
+      for await (const chunk of collecting(this.#callHelper(request, parts, call, signal)))
+        await wire.write(FRAMES.data, chunk)
+      return null
+    }
     const part = parts.find(({ key }) => key === request.key)
     if (part === undefined) throw refusal('the move has no such data')
     if ('volume' in part.place && !(await storage.has(part.place, signal)))
@@ -97,10 +108,24 @@ export class MoveSource {
     })
   }
 
+  #callHelper(
+    { project, id }: MoveWireRequest,
+    parts: readonly MovedItem[],
+    call: TreeCall,
+    signal: AbortSignal,
+  ): AsyncGenerator<Buffer, unknown> {
+    const { moveHelpers, node } = this.#host
+    if (moveHelpers === undefined) throw new HelperFailure(`${node} has no helper`)
+    const places = Object.fromEntries(
+      parts.filter(({ hasPasses }) => hasPasses).map(({ key, place }) => [key, place]),
+    )
+    return moveHelpers.get().call({ project, id, places, isSource: true }, call, signal)
+  }
+
   #moveOf(from: string, { project: name, id, kind }: MoveWireRequest): { project: Project; move: Move } {
     const project = this.#with.store.projects.values.get(name)
     const move = project?.move
-    const steps = kind === 'measure' ? ['preparing', 'stopping', 'copying'] : ['copying']
+    const steps = isLive({ kind }) ? ['preparing', 'stopping', 'copying'] : ['copying']
     const isOurs = move?.id === id && move?.from === this.#host.node && move.to === this.#with.nameOf(from)
     if (!project || !move || !isOurs || !steps.includes(move.step))
       throw refusal(`${this.#host.node} knows of no such move`)
@@ -124,6 +149,11 @@ export class MoveSource {
     }
     return measured
   }
+}
+
+/** Whether a request may be made while the project runs. */
+function isLive({ kind }: Pick<MoveWireRequest, 'kind'>): boolean {
+  return kind === 'measure' || kind === 'live-changes'
 }
 
 /** The name of the top entry in the tar of a part. A file is unpacked beside others, so it needs its own. */

@@ -1,30 +1,23 @@
-import type { Socket } from 'node:net'
 import { posix } from 'node:path'
-import { addAbortSignal } from 'node:stream'
-import { FRAMES } from '../../../../runtime/framed-socket.ts'
+import { isDeepStrictEqual } from 'node:util'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
-import { sizeText } from '../../../../runtime/text.ts'
+import { shorten, sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace, Move, Project } from '../../project.ts'
 import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
-import type { ProjectMarks } from '../marks.ts'
-import { leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
+import type { CopyMark, ProjectMarks } from '../marks.ts'
+import { type DataLocations, leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
 import { demandMounted } from '../presence.ts'
 import { deleteCopy, settle } from '../settle.ts'
 import { digestOf } from '../tar.ts'
 import { refusal } from './parts.ts'
+import { Passes } from './passes.ts'
 import { demandRoom } from './room.ts'
 import { demandDocker, topOf } from './source.ts'
-import type { MoveProgress, MoveSteps } from './steps.ts'
-import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
-
-export interface TargetCollaborators {
-  /** Opens a socket to a host, by its name. */
-  readonly connect: (node: string, signal: AbortSignal) => Promise<Socket>
-  /** Hears of progress very often. */
-  readonly tell: (progress: MoveProgress) => void
-}
+import { type Connect, SourceClient } from './source-client.ts'
+import type { MoveAttempt, MoveProgress, MoveSteps } from './steps.ts'
+import { HelperFailure, type MovedItem } from './wire.ts'
 
 /** A part, and where its copy lies. */
 interface Copy {
@@ -40,39 +33,39 @@ const ROOM_CHECK_BYTES = 64 * 2 ** 20
  */
 export class MoveTarget implements MoveSteps {
   readonly #host: DataHost
-  readonly #with: TargetCollaborators
+  readonly #source: SourceClient
+  readonly #onProgress: MoveAttempt['tell']
   readonly #project: Project
   readonly #move: Move
   readonly #signal: AbortSignal
   #bytes = 0
 
-  constructor(
-    host: DataHost,
-    collaborators: TargetCollaborators,
-    project: Project,
-    move: Move,
-    signal: AbortSignal,
-  ) {
+  constructor(host: DataHost, connect: Connect, attempt: MoveAttempt) {
     this.#host = host
-    this.#with = collaborators
-    this.#project = project
-    this.#move = move
-    this.#signal = signal
+    this.#source = new SourceClient(connect, attempt)
+    this.#onProgress = attempt.tell
+    this.#project = attempt.project
+    this.#move = attempt.move
+    this.#signal = attempt.signal
   }
 
-  /** Whether this host could take the data. It changes nothing. */
+  /** Checks that this host can take the data, and copies what it can while the project runs. */
   async check(): Promise<MoveProgress> {
     await demandDocker(this.#host, this.#project.name, this.#move, this.#signal)
-    const copies = this.#copiesOf(await this.#ask('measure'))
+    const copies = this.#copiesOf(await this.#source.ask('measure'))
     const marks = await this.#settle()
-    if (!marks.copies.some(({ id }) => id === this.#move.id)) await this.#demandFree(copies, marks)
+    const earlier = marks.copies.find(({ id }) => id === this.#move.id)
+    const fresh = copies.filter(({ part }) => !earlier?.places[part.key])
+    await this.#demandFree(fresh, marks)
     await demandRoom(
       this.#host,
-      copies.map(({ part, place }) => ({ place, bytes: part.bytes })),
+      fresh.map(({ part, place }) => ({ place, bytes: part.bytes })),
       this.#signal,
     )
+    const why = earlier?.isEqual ? null : await this.#copyLive(copies, earlier)
     const bytes = copies.reduce((sum, { part }) => sum + part.bytes, 0)
-    return { state: 'checked', text: `${this.#host.node} can take ${sizeText(bytes)}`, bytes, places: {} }
+    const text = `${this.#host.node} can take ${sizeText(bytes)}${why === null ? '' : `, but only after the stop (${why})`}`
+    return { state: 'checked', text, bytes, places: {} }
   }
 
   /** Copies, compares, and has the source mark its data as outdated. */
@@ -81,32 +74,102 @@ export class MoveTarget implements MoveSteps {
     const signal = this.#signal
     const { name } = this.#project
     const { id, from } = this.#move
-    const copies = this.#copiesOf(await this.#ask('list'))
+    const [parts, marks] = await Promise.all([this.#source.ask('list'), this.#settle()])
+    const copies = this.#copiesOf(parts)
     const outermost = copies.filter(({ part }) => part.within === null)
-    const places = Object.fromEntries(copies.map(({ part, place }) => [part.key, place]))
-    const marks = await this.#settle()
+    const places = placesOf(copies)
     const earlier = marks.copies.find((copy) => copy.id === id)
-    const mark = async (isEqual: boolean) => {
-      await host.marks.alone(name, () =>
-        host.marks.write(name, `copy-${id}`, { id, places, isEqual }, signal),
-      )
-      await syncDisks(signal)
-    }
+    let rest = outermost
     // An equal copy is never touched again: its report may be on its way, and the project about to start on it.
     if (!earlier?.isEqual) {
-      if (earlier === undefined) await this.#demandFree(copies, marks)
-      else await deleteCopy(host, name, earlier, signal)
-      await mark(false)
-      for (const copy of outermost) await this.#fetch(copy)
+      await this.#demandFree(
+        copies.filter(({ part }) => !earlier?.places[part.key]),
+        marks,
+      )
+      if (earlier !== undefined && (await this.#copyChanges(copies, earlier)))
+        rest = outermost.filter(({ part }) => !part.hasPasses)
+      else if (earlier !== undefined) await deleteCopy(host, name, earlier, signal)
+      if (rest.length > 0) await this.#mark(places, false)
+      for (const copy of rest) await this.#fetch(copy)
       this.#tell('comparing', `writing ${sizeText(this.#bytes)} to the disk`)
       await syncDisks(signal)
     }
-    for (const copy of outermost) await this.#compare(copy)
+    for (const copy of rest) await this.#compare(copy)
     await host.marks.alone(name, () => host.marks.reuse(name, marks.left, Object.values(places), signal))
-    await mark(true)
-    await this.#ask('leave')
+    await this.#mark(places, true)
+    await this.#source.ask('leave')
     const old = Object.fromEntries(outermost.map(({ part }) => [part.key, part.place]))
     return { state: 'equal', text: leftBehindText(from, old), bytes: this.#bytes, places }
+  }
+
+  /** Returns why the helpers cannot copy; null if they have copied, or have nothing to copy. */
+  async #copyLive(copies: readonly Copy[], earlier: CopyMark | undefined): Promise<string | null> {
+    const { storage, marks } = this.#host
+    const { name } = this.#project
+    const signal = this.#signal
+    const early = copies.filter(({ part }) => part.hasPasses)
+    const passes = this.#passesOf(early, 'copying while it runs')
+    if (passes === null) return null
+    const mark = await this.#mark({ ...earlier?.places, ...placesOf(early) }, false)
+    for (const { part, place } of early) await storage.create(place, volumeLabels(name, part.key), signal)
+    const why = await this.#failureOf(() => passes.catchUp())
+    if (why !== null) {
+      await deleteCopy(this.#host, name, mark, signal)
+      await marks.alone(name, () => marks.erase(name, `copy-${mark.id}`, signal))
+    }
+    await syncDisks(signal)
+    return why
+  }
+
+  /** Completes and compares what was copied before. Returns false if all has to be copied again. */
+  async #copyChanges(copies: readonly Copy[], earlier: CopyMark): Promise<boolean> {
+    const early = copies.filter(({ part }) => part.hasPasses)
+    const places = placesOf(copies)
+    const hasSameParts =
+      early.every(({ part }) => part.key in earlier.places) &&
+      Object.entries(earlier.places).every(([key, place]) => isDeepStrictEqual(places[key], place))
+    const passes = hasSameParts ? this.#passesOf(early, 'copying what has changed') : null
+    if (passes === null) return false
+    return (
+      (await this.#failureOf(() => passes.finish(() => this.#tell('comparing', 'comparing the data')))) ===
+      null
+    )
+  }
+
+  #passesOf(copies: readonly Copy[], what: string): Passes | null {
+    const { moveHelpers } = this.#host
+    if (moveHelpers === undefined || copies.length === 0) return null
+    this.#tell('copying', what)
+    const order = {
+      project: this.#project.name,
+      id: this.#move.id,
+      places: placesOf(copies),
+      isSource: false,
+    }
+    const counted = (stream: AsyncIterable<Buffer>) => this.#counted(stream, copies, what)
+    return new Passes(order, { helpers: moveHelpers.get(), source: this.#source, counted }, this.#signal)
+  }
+
+  /** Returns the message of a HelperFailure; null after a success. */
+  async #failureOf(work: () => Promise<void>): Promise<string | null> {
+    try {
+      await work()
+      return null
+    } catch (err) {
+      if (!(err instanceof HelperFailure)) throw err
+      const project = this.#project.name
+      this.#host.log.warn({ err, project }, `all data of "${project}" are copied while it is stopped`)
+      return shorten(err.message, 300)
+    }
+  }
+
+  async #mark(places: DataLocations, isEqual: boolean): Promise<CopyMark> {
+    const { marks } = this.#host
+    const { name } = this.#project
+    const mark = { id: this.#move.id, places, isEqual }
+    await marks.alone(name, () => marks.write(name, `copy-${mark.id}`, mark, this.#signal))
+    await syncDisks(this.#signal)
+    return mark
   }
 
   #copiesOf(parts: readonly MovedItem[]): readonly Copy[] {
@@ -146,21 +209,25 @@ export class MoveTarget implements MoveSteps {
       volumeLabels(this.#project.name, part.key),
       signal,
     )
-    await this.#request({ kind: 'send', key: part.key }, (wire) => {
-      const tar = this.#counted(wire.read(), { part, place })
+    await this.#source.request({ kind: 'send', key: part.key }, (wire) => {
+      const tar = this.#counted(wire.read(), [{ part, place }], `copying ${itemText(part.key)}`)
       return folder === null ? storage.write(place, tar, signal) : storage.writeInto(folder, tar, signal)
     })
   }
 
-  async *#counted(tar: AsyncIterable<Buffer>, { part, place }: Copy): AsyncGenerator<Buffer> {
+  async *#counted(tar: AsyncIterable<Buffer>, copies: readonly Copy[], what: string): AsyncGenerator<Buffer> {
     let checkedAt = this.#bytes
     for await (const chunk of tar) {
       this.#bytes += chunk.length
       if (this.#bytes - checkedAt >= ROOM_CHECK_BYTES) {
         checkedAt = this.#bytes
-        await demandRoom(this.#host, [{ place, bytes: 0 }], this.#signal)
+        await demandRoom(
+          this.#host,
+          copies.map(({ place }) => ({ place, bytes: 0 })),
+          this.#signal,
+        )
       }
-      this.#tell('copying', `copying ${itemText(part.key)}: ${sizeText(this.#bytes)} so far`)
+      this.#tell('copying', `${what}: ${sizeText(this.#bytes)} so far`)
       yield chunk
     }
   }
@@ -170,7 +237,10 @@ export class MoveTarget implements MoveSteps {
     this.#tell('comparing', `comparing ${itemText(part.key)}`)
     if ('volume' in place && !(await storage.has(place, this.#signal)))
       throw refusal(`${placeText(place)} has gone from ${node}`)
-    const both = [this.#ask('digest', part.key), storage.read(place, topOf(part), this.#signal, digestOf)]
+    const both = [
+      this.#source.ask('digest', part.key),
+      storage.read(place, topOf(part), this.#signal, digestOf),
+    ]
     // Both must have ended before another attempt deletes what is being read.
     await Promise.allSettled(both)
     const [theirs, ours] = await Promise.all(both)
@@ -185,24 +255,10 @@ export class MoveTarget implements MoveSteps {
   }
 
   #tell(state: MoveProgress['state'], text: string): void {
-    this.#with.tell({ state, text, bytes: this.#bytes, places: {} })
+    this.#onProgress({ state, text, bytes: this.#bytes, places: {} })
   }
+}
 
-  #ask<Kind extends keyof MoveResults>(kind: Kind, key = ''): Promise<MoveResults[Kind]> {
-    return this.#request({ kind, key }, (wire) => wire.readJson() as Promise<MoveResults[Kind]>)
-  }
-
-  async #request<T>(
-    request: Pick<MoveWireRequest, 'kind' | 'key'>,
-    read: (wire: Wire) => Promise<T>,
-  ): Promise<T> {
-    const socket = await this.#with.connect(this.#move.from, this.#signal)
-    try {
-      const wire = new Wire(addAbortSignal(this.#signal, socket))
-      await wire.writeJson(FRAMES.request, { ...request, project: this.#project.name, id: this.#move.id })
-      return await read(wire)
-    } finally {
-      socket.destroy()
-    }
-  }
+function placesOf(copies: readonly Copy[]): DataLocations {
+  return Object.fromEntries(copies.map(({ part, place }) => [part.key, place]))
 }

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { messageOf } from '../../../../runtime/errors.ts'
+import { CodedError, messageOf } from '../../../../runtime/errors.ts'
 import { FRAMES, FramedSocket } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import { ProjectError } from '../../errors.ts'
@@ -20,6 +20,8 @@ export interface MovedItem {
   readonly bytes: number
   /** The part that it lies in, and so travels with. */
   readonly within: { readonly key: string; readonly subpath: string } | null
+  /** The source offers it in passes, which begin while the project runs. Releases before 0.7.0 do not. */
+  readonly hasPasses?: boolean
 }
 
 /** What the source answers to each kind of request. */
@@ -30,6 +32,10 @@ export interface MoveResults {
   /** After the data frames, which hold a tar. */
   readonly send: null
   readonly digest: string
+  /** These two take `Tree.index` in data frames, and give `Tree.changes`, for all parts that have passes. */
+  readonly 'live-changes': null
+  readonly changes: null
+  readonly 'tree-digest': string
   /** The source has marked its data as outdated. */
   readonly leave: null
 }
@@ -43,20 +49,32 @@ export interface MoveWireRequest<Kind extends keyof MoveResults = keyof MoveResu
   readonly key?: string
 }
 
-/** One end of the socket of a move. Its reads throw ProjectError for an error frame. */
+/** The helper container of either host cannot copy the data. The engine's archive API may still do that. */
+export class HelperFailure extends CodedError<'PRJ_HELPER'> {
+  override readonly name = 'HelperFailure'
+
+  constructor(message: string, options?: ErrorOptions) {
+    super('PRJ_HELPER', message, options)
+  }
+}
+
+/** One end of the socket of a move. Its reads throw ProjectError or HelperFailure for an error frame. */
 export class Wire extends FramedSocket {
   constructor(socket: Socket, stallMs = STALL_MS) {
-    super(
-      socket,
-      stallMs,
-      ({ message, isLasting }) =>
-        new ProjectError(isLasting === true ? 'PRJ_REFUSED' : 'PRJ_FAILED', String(message)),
+    super(socket, stallMs, ({ message, isLasting, isOfHelper }) =>
+      isOfHelper === true
+        ? new HelperFailure(String(message))
+        : new ProjectError(isLasting === true ? 'PRJ_REFUSED' : 'PRJ_FAILED', String(message)),
     )
   }
 
   /** Tells the other end what was thrown, and whether another try could help. */
   writeError(error: unknown): Promise<void> {
-    return this.writeJson(FRAMES.error, { message: messageOf(error), isLasting: isLasting(error) })
+    return this.writeJson(FRAMES.error, {
+      message: messageOf(error),
+      isLasting: isLasting(error),
+      isOfHelper: error instanceof HelperFailure,
+    })
   }
 }
 

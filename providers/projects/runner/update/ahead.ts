@@ -1,9 +1,11 @@
 /*
  * In a failover or a switchover, all that the new holder does before its containers start is downtime. So a standby has the project's
  * networks already, and a new holder creates its containers while it waits for the lease. Neither step fails a task: the update
- * creates what is missing, and reports why it cannot.
+ * creates what is missing, and reports why it cannot. The target of a move takes the same steps.
  */
+
 import { messageOf } from '../../../../runtime/errors.ts'
+import type { DataLocations } from '../../data/places.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataItem } from '../../version.ts'
 import type { CopyContext } from '../copy-context.ts'
@@ -27,21 +29,25 @@ export function createNetworksAhead(
   })
 }
 
-/** Creates the containers of a guarded project, or of one with a standby, on a host that has none. It does not start them. */
+/**
+ * Creates the containers of a project that is guarded, has a standby or has just moved here, on a host that has none. It does not start them.
+ * @param opened the locations of the data, if the caller has checked them
+ */
 export async function createContainersAhead(
   context: CopyContext,
   plan: VersionPlan,
   signal: AbortSignal,
+  opened?: DataLocations,
 ): Promise<void> {
   const { name, project, containers } = context
-  if (!(isPooled(project) || context.isGuarded) || project.current === null) return
+  if (!(isPooled(project) || context.isGuarded || context.hasMovedIn) || project.current === null) return
   // The engine mounts a volume when it creates a container, and the old holder may still have that file system mounted.
   if (context.isGuarded && plan.version.shape.data.some(mayBeInUseElsewhere))
     return createNetworksAhead(context, plan, signal)
   const services = plan.services.filter((each) => each.replicas > 0 && !isCreatedInOrder(plan, each))
   if (services.length === 0) return
   await ifPossible(context, plan, signal, async () => {
-    const places = await context.openData(plan.version, signal)
+    const places = opened ?? (await context.openData(plan.version, signal))
     await renewNetworks(context, plan, UNATTENDED, signal)
     const bindings = {
       project: name,

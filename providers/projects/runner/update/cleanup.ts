@@ -43,14 +43,16 @@ export async function removeCopy(context: CopyContext, signal: AbortSignal): Pro
   const leaving = all.filter(
     (each) => each.inputs !== null || (context.tracked(each) && !back.includes(each)),
   )
-  // No other host can take the requests of a project with a standby yet, so waiting for the Traefiks would only add downtime.
-  await (context.isStandingBy ? context.steer(leaving, 'none') : context.drain(leaving, signal))
+  // While no other host can take the requests of a project with a standby or in a move, waiting for the Traefiks only adds downtime.
+  const isAlone =
+    context.isStandingBy || (context.keepsNetworks && !context.with.isServedElsewhere(context.project))
+  await (isAlone ? context.steer(leaving, 'none') : context.drain(leaving, signal))
   await context.remove(leaving, signal)
   context.isDrained = false
   await giveBack(context, back, signal)
   await context.saved.change({ containers: {}, done: [] })
   await context.steer([], null)
-  if (!context.isStandingBy) await removeNetworks(context, [], signal)
+  if (!context.keepsNetworks) await removeNetworks(context, [], signal)
 }
 
 /** Removes the containers of plain Compose that the copy has replaced. */

@@ -55,7 +55,7 @@ async function runCompose(
 }
 
 /**
- * Returns the service, with early health checks if its data come from a snapshot. On empty data, an early check could pass against
+ * Returns the service, with early health checks if its data come from a snapshot or a move. On empty data, an early check could pass against
  * the temporary server with which a database image initialises itself.
  */
 async function withEarlyChecks(
@@ -64,7 +64,11 @@ async function withEarlyChecks(
   signal: AbortSignal,
 ): Promise<ServicePlan> {
   const { engine, hasStartInterval } = context.with
-  if (context.project.standby?.epochs.at(-1)?.base == null || !hasStartInterval()) return service
+  const isMoved =
+    context.hasMovedIn &&
+    service.data.every(({ key }) => context.project.homes.some(({ places }) => key in places))
+  const hasData = isMoved || context.project.standby?.epochs.at(-1)?.base != null
+  if (!hasData || !hasStartInterval()) return service
   const { Config } = await engine.use(signal, (client, abortSignal) =>
     client.getImage(service.definition.image ?? '').inspect({ abortSignal } as object),
   )

@@ -1,0 +1,47 @@
+import { rmSync } from 'node:fs'
+import { createServer, type Server, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { messageOf } from '../../../runtime/errors.ts'
+import { FRAMES, FramedSocket } from '../../../runtime/framed-socket.ts'
+import { PoolError, type PoolErrorCode } from '../errors.ts'
+import { HELPER_PATHS } from '../invocation.ts'
+import { HEARTBEAT_MS, type HelperCall, type HelperRequest, SOCKET_NAME } from '../protocol.ts'
+
+/** A frozen agent must not keep a snapshot busy for ever. */
+const STALL_MS = 300_000
+
+type Answer = (request: HelperRequest, call: HelperCall) => Promise<unknown>
+
+function codeOf(error: unknown): PoolErrorCode {
+  if (error instanceof PoolError) return error.code
+  return (error as NodeJS.ErrnoException).code === 'ENOSPC' ? 'POOL_NO_ROOM' : 'POOL_FAILED'
+}
+
+async function serve(socket: Socket, answer: Answer): Promise<void> {
+  const framed = new FramedSocket(socket, STALL_MS, () => new Error('the agent has given up'))
+  const closed = new AbortController()
+  socket.once('close', () => closed.abort())
+  const output = (bytes: Buffer): Promise<void> => framed.write(FRAMES.data, bytes)
+  const heartbeat = setInterval(() => {
+    if (socket.writableLength === 0) output(Buffer.alloc(0)).catch(() => {})
+  }, HEARTBEAT_MS)
+  try {
+    const request = (await framed.readJson()) as HelperRequest
+    const result = await answer(request, { signal: closed.signal, input: framed.read(), output })
+    await framed.writeJson(FRAMES.result, { result })
+  } catch (error) {
+    await framed.writeJson(FRAMES.error, { code: codeOf(error), message: messageOf(error) }).catch(() => {})
+  } finally {
+    clearInterval(heartbeat)
+    // The agent closes first. Otherwise one of its writes could fail before it has read the answer.
+    socket.setTimeout(5 * HEARTBEAT_MS)
+  }
+}
+
+/** Answers the calls of `../exchange.ts` on the socket of a helper container. */
+export function serveCalls(answer: Answer): Server {
+  const path = join(HELPER_PATHS.socket, SOCKET_NAME)
+  rmSync(path, { force: true })
+  // The folder of the socket keeps other users out.
+  return createServer((socket) => void serve(socket, answer)).listen({ path, writableAll: true })
+}

@@ -1,0 +1,109 @@
+/*
+ * One pass of a move is `apply(changes(index()))`, with `changes` on the source and the others on the target. A pass starts from whatever
+ * the target has, so it repairs what an interrupted pass or a running project has left wrong. Only equal results of `digest` prove a copy.
+ */
+
+import { createHash } from 'node:crypto'
+import { lstatSync, rmdirSync, unlinkSync } from 'node:fs'
+import { posix } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import { ByteReader } from '../../../../../runtime/byte-reader.ts'
+import type { HelperCall } from '../../../../pools/protocol.ts'
+import { FOLDER_MARK, SCAN_LIMITS, Scanner } from './scanner.ts'
+import { pack, unpack } from './tar-program.ts'
+
+const ITEMS_PER_CHUNK = 500
+
+/** The data of one move on one host, with a subfolder for each volume or folder. Call one method at a time. All throw Error. */
+export class Tree {
+  readonly #folder: string
+  readonly #scanner: Scanner
+  /** The names in the last index. */
+  #indexed = new Set<string>()
+
+  constructor(folder: string, limits = SCAN_LIMITS) {
+    this.#folder = folder
+    this.#scanner = new Scanner(folder, limits)
+  }
+
+  /** Outputs the name and the digest of each entry. */
+  async index({ output, signal }: HelperCall): Promise<void> {
+    const entries = await this.#scanner.scan('quiet', signal)
+    this.#indexed = new Set(entries.map(({ name }) => name))
+    await writeList(
+      entries.map(({ name, digest }) => [name, digest]),
+      output,
+    )
+  }
+
+  /** Takes the index of the target. Outputs the names that the target must delete, and then an archive of what it lacks. */
+  async changes({ input, output, signal }: HelperCall, isLive: boolean): Promise<void> {
+    const entries = await this.#scanner.scan(isLive ? 'live' : 'stopped', signal)
+    const theirs = new Map(await Array.fromAsync(readList<[string, string]>(new ByteReader(input))))
+    // An archive keeps hard links only if it has all names of the file.
+    const changed = new Set(
+      entries.filter(({ name, digest }) => theirs.get(name) !== digest).map(({ firstName }) => firstName),
+    )
+    const touchedFolders = new Set<string>()
+    for (const { name, firstName, digest } of entries) {
+      const areFolders = digest.startsWith(FOLDER_MARK) && theirs.get(name)?.startsWith(FOLDER_MARK)
+      if (areFolders || !changed.has(firstName)) theirs.delete(name)
+      else touchedFolders.add(posix.dirname(name))
+    }
+    const deleted = [...theirs.keys()].reverse()
+    for (const name of deleted) touchedFolders.add(posix.dirname(name))
+    // A folder whose entries change on the target needs its time back.
+    const sent = entries.filter(({ name, firstName }) => changed.has(firstName) || touchedFolders.has(name))
+    await writeList(deleted, output)
+    const run = { folder: this.#folder, signal, onComplaint: isLive ? ignore : undefined }
+    for await (const chunk of pack(
+      sent.map(({ name }) => name),
+      '--sparse',
+      run,
+    ))
+      await output(chunk)
+  }
+
+  /** Takes the output of `changes` for the last index. */
+  async apply({ input, signal }: HelperCall): Promise<void> {
+    const reader = new ByteReader(input)
+    for await (const name of readList<string>(reader)) {
+      if (!this.#indexed.delete(name)) throw new Error(`${JSON.stringify(name)} is not in the index`)
+      const path = this.#scanner.pathOf(name)
+      const stats = lstatSync(path, { bigint: true })
+      this.#scanner.forget(stats)
+      if (stats.isDirectory()) rmdirSync(path)
+      else unlinkSync(path)
+      await setImmediate(null, { signal })
+    }
+    await unpack(reader.rest(), { folder: this.#folder, signal })
+  }
+
+  /** Returns a digest of all entries. On the source it counts only after `changes` of the stopped project. */
+  async digest({ signal }: HelperCall): Promise<string> {
+    const hash = createHash('sha256')
+    for (const { name, digest } of await this.#scanner.scan('quiet', signal))
+      hash.update(`${name}\0${digest}\0`)
+    return hash.digest('hex')
+  }
+}
+
+/** A list travels as JSON arrays, each after its length in bytes. A length of zero ends it. */
+async function writeList(items: readonly unknown[], output: HelperCall['output']): Promise<void> {
+  for (let at = 0; at < items.length; at += ITEMS_PER_CHUNK) {
+    const chunk = Buffer.from(`\0\0\0\0${JSON.stringify(items.slice(at, at + ITEMS_PER_CHUNK))}`)
+    chunk.writeUInt32BE(chunk.length - 4)
+    await output(chunk)
+  }
+  await output(Buffer.alloc(4))
+}
+
+async function* readList<Item>(reader: ByteReader): AsyncGenerator<Item> {
+  for (;;) {
+    const length = (await reader.read(4)).readUInt32BE()
+    if (length === 0) return
+    yield* JSON.parse((await reader.read(length)).toString())
+  }
+}
+
+function ignore(): void {}

@@ -1,0 +1,43 @@
+import type { Socket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
+import { FRAMES } from '../../../../runtime/framed-socket.ts'
+import { upload } from '../../../pools/exchange.ts'
+import type { MoveAttempt } from './steps.ts'
+import { type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
+
+/** Opens a socket to a host, by its name. */
+export type Connect = (node: string, signal: AbortSignal) => Promise<Socket>
+
+/** Sends the requests of a target to `MoveSource`. Methods throw as the reads of `Wire`, or the error of a socket. */
+export class SourceClient {
+  readonly #connect: Connect
+  readonly #attempt: MoveAttempt
+
+  constructor(connect: Connect, attempt: MoveAttempt) {
+    this.#connect = connect
+    this.#attempt = attempt
+  }
+
+  /** Makes a request whose answer has no data. */
+  ask<Kind extends keyof MoveResults>(kind: Kind, key = ''): Promise<MoveResults[Kind]> {
+    return this.request({ kind, key }, (wire) => wire.readJson() as Promise<MoveResults[Kind]>)
+  }
+
+  /** Makes a request, followed by `input`, and lets `read` take the answer. */
+  async request<T>(
+    request: Pick<MoveWireRequest, 'kind' | 'key'>,
+    read: (wire: Wire) => Promise<T>,
+    input?: AsyncIterable<Buffer>,
+  ): Promise<T> {
+    const { project, move, signal } = this.#attempt
+    const socket = await this.#connect(move.from, signal)
+    try {
+      const wire = new Wire(addAbortSignal(signal, socket))
+      await wire.writeJson(FRAMES.request, { ...request, project: project.name, id: move.id })
+      if (input !== undefined) upload(wire, input).catch((error) => socket.destroy(error))
+      return await read(wire)
+    } finally {
+      socket.destroy()
+    }
+  }
+}
