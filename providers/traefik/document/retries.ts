@@ -16,12 +16,13 @@ const RETRY = { attempts: 10, initialInterval: '10ms' }
 
 /**
  * The dial timeout is longer than a round trip between continents. A request on a kept connection to a silent host hangs, so
- * idle connections end after a second: only as many are kept as were just in use. `maxIdleConnsPerHost` is the default of the
+ * idle connections end after half a second: only as many are kept as were just in use. An update also waits for their end before it
+ * stops an old container. `maxIdleConnsPerHost` is the default of the
  * static configuration. A transport without it keeps two, and a busy site would run out of ports.
  */
 const TRANSPORT = {
   maxIdleConnsPerHost: 200,
-  forwardingTimeouts: { dialTimeout: '400ms', idleConnTimeout: '1s' },
+  forwardingTimeouts: { dialTimeout: '400ms', idleConnTimeout: '500ms' },
 }
 
 /** What `providers.traefik.retries` did to each HTTP router and load balancer: null if it added its part, else why not. */
