@@ -16,7 +16,7 @@ const ROUND_MS = 6000
 /** The private MiB of a host, as this group has measured them for release 0.6.0. The target is a fifth less. */
 const EARLIER_MIB = { site: 65.4, helpers: 130.3 }
 /** Prints a paragraph for each process: its name, its first argument, and its memory. Some may end meanwhile. */
-const LIST = `for file in $(grep -lxE 'constellation|.*MainThread|traefik|dockerd|containerd(-shim)?' /proc/[0-9]*/comm); do
+const LIST = `for file in $(grep -lxE 'constellation|bash|.*MainThread|traefik|dockerd|containerd(-shim)?' /proc/[0-9]*/comm); do
   cd "\${file%/comm}" && echo $(basename "$(readlink exe)") $(cut -d '' -f 2 cmdline) && cat smaps_rollup || :; echo
 done`
 
@@ -56,7 +56,12 @@ export const MEMORY: readonly Scene<ProjectSite>[] = [
       )
       await notes.armed()
       const [, holder] = await measure(site)
-      deepEqual(holder?.ours, ['agent', 'guard', 'link', 'pools'])
+      ok(holder)
+      // Only the host with the floating address has a watchdog.
+      deepEqual(
+        holder.ours.filter((name) => name !== 'watchdog'),
+        ['agent', 'guard', 'link', 'pools'],
+      )
       requireLess(holder.privateMib, EARLIER_MIB.helpers)
     },
   },
@@ -101,9 +106,11 @@ async function usageOn(host: Host): Promise<Usage[]> {
     const [program = '', argument = ''] = text.split(/\s/)
     const mib = (field: string): number =>
       Number(new RegExp(`^${field}: +(\\d+)`, 'm').exec(text)?.[1]) / 1024
-    const isOurs = program === 'constellation'
+    const isWatchdog = program === 'bash' && argument === '--norc'
+    const isOurs = program === 'constellation' || isWatchdog
+    const role = isWatchdog ? 'watchdog' : argument.replace('__', '')
     return {
-      name: isOurs ? argument.replace('__', '') : program,
+      name: isOurs ? role : program,
       isOurs,
       resident: mib('Rss') + mib('Swap'),
       private: mib('Anonymous') + mib('Swap'),

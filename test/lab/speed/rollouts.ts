@@ -1,9 +1,12 @@
 /* How long `deploy` takes for the site of the guide, from typing the command until it has ended and the new copies answer. */
+
+import { median } from '../../real/thirty/table.ts'
 import { asAdmin, SITE } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { swarm } from '../projects/swarm.ts'
 import { ROUTE } from '../projects/visited.ts'
+import { timed } from '../row.ts'
 import { eventually, type Scene } from '../scenes.ts'
 
 const FIRST_DEPLOY_MS_MAX = 5000
@@ -156,15 +159,8 @@ async function withoutFailure(
   if (failed + posts > 0) throw new Error(`requests have failed: ${JSON.stringify(results)}`)
 }
 
-async function timed(act: () => Promise<unknown>): Promise<number> {
-  const from = nowMs()
-  await act()
-  return nowMs() - from
-}
-
 function tellMedian({ options }: ProjectSite, what: string, times: readonly number[]): number {
   const seconds = (ms: number): string => (ms / 1000).toFixed(2)
-  const median = times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)] as number
-  options.tell(`${what}: ${seconds(median)} s (${times.map(seconds).join(', ')})`)
-  return median
+  options.tell(`${what}: ${seconds(median(times))} s (${times.map(seconds).join(', ')})`)
+  return median(times)
 }
