@@ -180,7 +180,7 @@ async function managed(t: Test, host: Host): Promise<void> {
   )
   // As under the release before, the agent has made no secret and Traefik shows none.
   await host.must(
-    `rm ${SECRET_FILE}; sed -i /X-Constellation/d ${FOLDER}/traefik.yml; : >${FOLDER}/custom.yml`,
+    `rm ${SECRET_FILE}; sed -i /X-Constellation-Certificates/d ${FOLDER}/traefik.yml; : >${FOLDER}/custom.yml`,
   )
   const before = await host.must(STATE)
   t.match(await host.must('constellation setup --dry-run'), /Would replace the container/)
