@@ -21,8 +21,8 @@ const HEAP_FLAGS = [
 const RESTING_SHARE = 0.1
 /** It is busy once it has worked this much more than that share, and until it has made up for it. */
 const BUSY_MS = 150
-/** This bound lets a process rest five seconds after any load. */
-const EXCESS_MS_MAX = 500
+/** This bound lets a process rest half a minute after any load. Sooner, it would have to grow again for each burst of requests. */
+const EXCESS_MS_MAX = 3000
 /** The longest time between two looks at a busy process. */
 const LOOK_MS = 2000
 /** The pauses of collections and trims grow with the process, and in a large one a few megabytes do not matter. */

@@ -12,13 +12,13 @@ function run(text: string, ...flags: string[]): Promise<{ stdout: string; stderr
   return promisify(execFile)(process.execPath, args, { env: {}, timeout: 25_000 })
 }
 
-t.test('a process is busy soon after a load begins, and rests five seconds after it', async (t) => {
+t.test('a process is busy soon after a load begins, and rests half a minute after it', async (t) => {
   const isBusy = loadMeter()
   t.equal(isBusy(180_000, 3_420_000), false, 'an hour of heartbeats')
   t.equal(isBusy(100, 0), false, 'one collection')
   t.equal(isBusy(100, 0), true)
   t.equal(isBusy(3_600_000, 0), true)
-  t.equal(isBusy(0, 4900), true)
+  t.equal(isBusy(0, 29_900), true)
   t.equal(isBusy(0, 200), false)
 })
 
