@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { onPath, pathOfAgent } from '../../../../runtime/program.ts'
 import { readUpTo } from '../../../../runtime/read.ts'
 import type { EngineAddress } from '../../../docker/engine/types.ts'
@@ -13,6 +14,8 @@ export interface ComposeProgram {
   readonly args: readonly string[]
   /** Such as `2.29.7`, or `dev` for some builds. */
   readonly version: string
+  /** The file of the plugin behind `docker compose`. `docker` starts that file twice for each command, so a direct call costs less. */
+  readonly plugin?: string
 }
 
 /** One run of Compose. */
@@ -43,19 +46,32 @@ const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
 const SIGNALLED = [130, 137, 143]
 /** A `DOCKER_CONFIG` that does not exist, so that no user's contexts, proxies or plugins apply. */
 const NO_CONFIG = '/nonexistent'
+const NO_ENGINE = 'unix:///nonexistent'
+const PLUGIN_PATH = '{{range .ClientInfo.Plugins}}{{if eq .Name "compose"}}{{.Path}}{{end}}{{end}}'
 
 /** Finds `docker compose`, or else `docker-compose`, on the PATH. Returns null if neither is Compose 2 or later. */
 export async function findCompose(signal: AbortSignal): Promise<ComposeProgram | null> {
   for (const [name, ...args] of [['docker', 'compose'], ['docker-compose']] as const) {
     const program = await onPath(name)
     if (program === null) continue
-    const call = { args: [...args, 'version', '--short'], cwd: '/' }
-    const result = await run(program, call, {}, signal).catch(() => null)
-    signal.throwIfAborted()
-    const version = result?.isOk ? result.out.trim().replace(/^v/, '') : ''
-    if (version !== '' && !/^[01]\./.test(version)) return { program, args, version }
+    const version = await versionOf(program, args, signal)
+    if (version === '' || /^[01]\./.test(version)) continue
+    const plugin = name === 'docker' ? await outputOf(program, ['info', '--format', PLUGIN_PATH], signal) : ''
+    const runsAlone = plugin.startsWith('/') && (await versionOf(plugin, [], signal)) === version
+    return { program, args, version, ...(runsAlone && { plugin }) }
   }
   return null
+}
+
+async function versionOf(program: string, args: readonly string[], signal: AbortSignal): Promise<string> {
+  return (await outputOf(program, [...args, 'version', '--short'], signal)).replace(/^v/, '')
+}
+
+/** Returns what a program prints without an engine, or an empty text if it fails. */
+async function outputOf(program: string, args: readonly string[], signal: AbortSignal): Promise<string> {
+  const result = await run(program, { args, cwd: '/' }, { DOCKER_HOST: NO_ENGINE }, signal).catch(() => null)
+  signal.throwIfAborted()
+  return result?.isOk ? result.out.trim() : ''
 }
 
 /** The address of an engine as Docker's programs take it. */
@@ -65,10 +81,19 @@ export function dockerHostOf(engine: EngineAddress): string {
 }
 
 /** Binds a Compose to an engine. */
-export function composeAt({ program, args }: ComposeProgram, engine: EngineAddress): Compose {
+export function composeAt({ plugin, ...found }: ComposeProgram, engine: EngineAddress): Compose {
   const DOCKER_HOST = dockerHostOf(engine)
-  return (call, signal) =>
-    run(program, { ...call, args: [...args, '--ansi', 'never', ...call.args] }, { DOCKER_HOST }, signal)
+  return (call, signal) => {
+    // An upgrade of Docker may move the plugin while the agent runs.
+    const { program, args } =
+      plugin !== undefined && existsSync(plugin) ? { program: plugin, args: [] } : found
+    return run(
+      program,
+      { ...call, args: [...args, '--ansi', 'never', ...call.args] },
+      { DOCKER_HOST },
+      signal,
+    )
+  }
 }
 
 async function run(
