@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { composeAt } from '../../../../../providers/projects/runner/plan/compose-program.ts'
+import { composeAt, findCompose } from '../../../../../providers/projects/runner/plan/compose-program.ts'
 import { readOrEmpty } from '../../../../../runtime/read.ts'
 import { until } from '../../../../until.ts'
 
@@ -30,4 +30,28 @@ t.test('an abort also ends the plugin that docker has started', async (t) => {
   await t.rejects(run, { name: 'AbortError' })
   const pid = readOrEmpty(join(cwd, 'pid')).trim()
   await t.resolves(until(() => readOrEmpty(`/proc/${pid}/cmdline`) === ''))
+})
+
+t.test('the plugin is called directly, unless it cannot run alone or has gone', async (t) => {
+  const cwd = t.testdir()
+  const plugin = join(cwd, 'plugin')
+  const write = (name: string, cases: string) =>
+    writeFileSync(join(cwd, name), `#!/bin/sh\ncase "$*" in ${cases};; *) exit 1; esac`, { mode: 0o755 })
+  const found = async () => {
+    const program = await findCompose(NEVER)
+    const compose = program && composeAt(program, { kind: 'unix', path: '/e.sock' })
+    return async () => (await compose?.({ args: ['up'], cwd }, NEVER))?.out
+  }
+  t.intercept(process, 'env', { value: { ...process.env, PATH: cwd } })
+  write(
+    'docker',
+    `info*) echo '${plugin}';; 'compose version --short') echo 2.1;; 'compose --ansi never up') echo docker`,
+  )
+  write('plugin', `'--ansi never up') echo plugin`)
+  t.equal(await (await found())(), 'docker\n')
+  write('plugin', `'version --short') echo v2.1;; '--ansi never up') echo plugin`)
+  const up = await found()
+  t.equal(await up(), 'plugin\n')
+  rmSync(plugin)
+  t.equal(await up(), 'docker\n')
 })
