@@ -3,12 +3,39 @@ import { readdirSync, readFileSync } from 'node:fs'
 /** Unit of the times in /proc, which is fixed in Linux. */
 export const TICKS_PER_SECOND = 100
 
-/** User and system time of a process, in seconds (proc(5), fields 14 and 15). */
+/** `PF_KTHREAD` in the flags of a process. */
+const KERNEL_THREAD = 0x200000
+
+/** A process and the CPU time that it has used so far, from /proc/PID/stat. */
+export interface ProcessTimes {
+  readonly name: string
+  readonly parent: number
+  /** With the pid it identifies the process, because pids are used again. */
+  readonly startTicks: number
+  readonly ownSeconds: number
+  /** The time of its children that have ended, with their children. */
+  readonly childSeconds: number
+}
+
+/** Reads /proc/PID/stat. @throws Error if the process has ended */
+export function processTimes(pid: number): ProcessTimes & { readonly isKernelThread: boolean } {
+  const [, name = '', rest = ''] = /\((.*)\) (.*)/s.exec(readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? []
+  const fields = rest.split(' ')
+  // proc(5) counts the fields from 1, and the first after the name is number 3.
+  const field = (number: number): number => Number(fields[number - 3])
+  return {
+    name,
+    parent: field(4),
+    isKernelThread: (field(9) & KERNEL_THREAD) !== 0,
+    startTicks: field(22),
+    ownSeconds: (field(14) + field(15)) / TICKS_PER_SECOND,
+    childSeconds: (field(16) + field(17)) / TICKS_PER_SECOND,
+  }
+}
+
+/** User and system time of a process, in seconds. */
 export function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ')
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
+  return processTimes(pid).ownSeconds
 }
 
 /** As `cpuSeconds` but to the nanosecond, for the threads that still run. */

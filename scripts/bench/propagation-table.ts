@@ -11,11 +11,9 @@ export interface Sample {
   readonly eventToAll: number
 }
 
-/** All changes with one number of agents, and the load average of the machine before and after them. */
+/** All changes with one number of agents. */
 export interface Measured {
   readonly nodes: number
-  readonly loadBefore: number
-  readonly loadAfter: number
   readonly samples: readonly Sample[]
 }
 
@@ -38,11 +36,7 @@ export function tableText(results: readonly Measured[]): string {
       lines.push(`| ${nodes} | ${title} | \`${of[0]?.event}\` | ${cells.join(' | ')} |`)
     }
   }
-  const loads = results.map(
-    ({ nodes, loadBefore, loadAfter }) =>
-      `${nodes} nodes: ${loadBefore.toFixed(1)} before, ${loadAfter.toFixed(1)} after`,
-  )
-  return [...lines, '', 'Each cell: p50, max. Load average of the machine: ', ...loads].join('\n')
+  return [...lines, '', 'Each cell: p50, max.'].join('\n')
 }
 
 function durations(values: readonly number[]): string {

@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { constants, loadavg, tmpdir } from 'node:os'
+import { constants, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -115,7 +115,6 @@ async function measure(
   const agents = Array.from({ length: nodes }, (_, i) =>
     agentOf(i, nodes, { folder, keyFile, program, engine }),
   )
-  const loadBefore = loadavg()[0] ?? Number.NaN
   try {
     for (const agent of agents) {
       running.add(agent)
@@ -139,7 +138,7 @@ async function measure(
         await delay(APART_MS)
       }
     }
-    return { nodes, loadBefore, loadAfter: loadavg()[0] ?? Number.NaN, samples }
+    return { nodes, samples }
   } finally {
     await endAgents()
   }

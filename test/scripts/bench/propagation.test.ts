@@ -89,7 +89,6 @@ t.test('the table has the median and the maximum of each change', async (t) => {
     eventToFirst: value * 2,
     eventToAll: value * 3,
   })
-  const text = tableText([{ nodes: 3, loadBefore: 1, loadAfter: 2.25, samples: [1, 2, 9].map(sample) }])
+  const text = tableText([{ nodes: 3, samples: [1, 2, 9].map(sample) }])
   t.match(text, '| 3 | `docker kill` | `die` | 2, 9 ms | 4, 18 ms | 6, 27 ms | 8, 36 ms |')
-  t.match(text, '3 nodes: 1.0 before, 2.3 after')
 })
