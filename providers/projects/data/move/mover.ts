@@ -9,6 +9,7 @@ import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
 import { updateMarks } from '../settle.ts'
 import type { Standbys } from '../standby/standbys.ts'
+import { ATTEMPTS_MIN, Patience } from './patience.ts'
 import type { Connect } from './source-client.ts'
 import type { MoveAttempt, MoveProgress, MoveSteps } from './steps.ts'
 import { MoveTarget } from './target.ts'
@@ -35,7 +36,6 @@ interface Task {
 }
 
 const TIMES: MoverTimes = { retryMs: 1_000, patienceMs: { preparing: 20_000, copying: 120_000 } }
-const ATTEMPTS_MIN = 4
 const CALL_MS = 10_000
 const PROGRESS_MS = 1_000
 const SETTLE_RETRY_MS = 5_000
@@ -175,18 +175,21 @@ export class Mover {
     tell: (progress: MoveProgress) => void,
     signal: AbortSignal,
   ): Promise<MoveProgress> {
-    let failedAtMs: number | undefined
+    const patience = new Patience(this.#times.patienceMs[step])
+    const onProgress = (progress: MoveProgress): void => {
+      // In the other step the project is stopped, and must not wait longer.
+      if (step === 'preparing' && progress.bytes > 0) patience.renew()
+      tell(progress)
+    }
     for (let attempt = 1; ; attempt++) {
-      const target = this.#stepsOf({ project, move, tell, signal })
+      const target = this.#stepsOf({ project, move, tell: onProgress, signal })
       try {
         return await (step === 'preparing' ? target.check() : target.copy())
       } catch (err) {
         signal.throwIfAborted()
         const text = shorten(messageOf(err), 1_000)
-        failedAtMs ??= performance.now()
-        const isLate =
-          attempt >= ATTEMPTS_MIN && performance.now() - failedAtMs > this.#times.patienceMs[step]
-        if (isLasting(err) || isLate) return { state: 'failed', text, bytes: 0, places: {} }
+        if (isLasting(err) || patience.endsWithFailure(performance.now()))
+          return { state: 'failed', text, bytes: 0, places: {} }
         if (attempt <= ATTEMPTS_MIN)
           this.#host.log.warn(
             { err, project: project.name },
