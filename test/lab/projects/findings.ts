@@ -150,10 +150,12 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
     async play(site) {
       const [n1] = site.lab.hosts
       const image = `${REGISTRY}/private`
+      // The image gets a layer of its own. n3 has loaded that of nginx, and could not inspect it: https://github.com/moby/moby/issues/51566
+      const base = 'FROM scratch\\nCOPY --from=nginx / /\\nEXPOSE 80\\nCMD ["nginx", "-g", "daemon off;"]'
       const publish = (release: number) =>
         asAdmin(
           n1,
-          `printf 'FROM nginx\\nENV BUILD=${release}' | docker build -q -t ${image} -; docker push -q ${image}; docker rmi ${image}`,
+          `printf '${base}\\nENV BUILD=${release}' | docker build -q -t ${image} -; docker push -q ${image}; docker rmi ${image}`,
         )
       const builds = async () => {
         const each = `for id in $(docker ps -q --filter label=constellation.project=private); do docker exec $id sh -c 'echo $BUILD' || :; done`
