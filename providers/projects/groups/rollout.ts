@@ -8,8 +8,6 @@ import { upstreamOf } from './dependencies.ts'
 import { isStoppingToRegroup } from './records.ts'
 import { whyMayRunTwice } from './regrouping.ts'
 
-const HEAD_START_MS = 30_000
-
 /** Returns the scheduler's view for a record, with that record's timers. */
 export type ViewOfGroup = (record: Project) => SchedulerView
 
@@ -91,15 +89,19 @@ function advanceStop(groups: readonly Project[], viewOf: ViewOfGroup): readonly 
 
 /**
  * Where nothing runs yet, the copies do not wait for each other, since those that form a cluster may not get healthy alone. Copies
- * without data of their own may all try to migrate one database, so the first starts alone until it is ready or `HEAD_START_MS` is over.
+ * without data of their own may all try to migrate one database, so the first starts alone until it is ready. Nothing tells a migration
+ * from a wait for the other copies, so each gets half of the first copy's time limit.
  */
 function withAllStarting(record: Project, cluster: SchedulerView): Project {
   const { rollout } = record
   if (rollout?.step !== 'updating' || !(rollout.from === null || rollout.wasStopped || rollout.regrouping))
     return record
-  const isFirstAlone = !modeOf(record).hasDataPerCopy && (rollout.updated?.length ?? 0) < 2
-  if (isFirstAlone && cluster.lasted(`head start ${rollout.to}`) < HEAD_START_MS) return record
-  return { ...record, rollout: { ...rollout, updated: copiesOf(record).map(({ node }) => node) } }
+  const nodes = copiesOf(record).map(({ node }) => node)
+  // An only copy gets its turn even if its host is lost, because a standby takes over only a copy that should run.
+  const isFirstAlone =
+    nodes.length > 1 && !modeOf(record).hasDataPerCopy && (rollout.updated?.length ?? 0) < 2
+  if (isFirstAlone && cluster.lasted(`head start ${rollout.to}`) < record.healthyWithinMs / 2) return record
+  return { ...record, rollout: { ...rollout, updated: nodes } }
 }
 
 function hasFailed({ rollout, failed = [] }: Project, version: number): boolean {

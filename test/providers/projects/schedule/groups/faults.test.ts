@@ -72,7 +72,7 @@ t.test('the standby finishes a change of groups whose holder dies at any moment'
     await model.deploy(composeOf(), { services: { web: copies(3) } })
     await model.pass(seconds)
     model.set('n1', 'off')
-    await model.pass(60)
+    await model.pass(30)
     t.same([model.record().current, model.hostsOf('db'), model.hostsOf('web').length], [2, ['n2'], 3])
   }
 })
@@ -174,15 +174,17 @@ t.test('after a start, a service waits for the dependencies of a job that does n
   t.same(model.hostsOf('web'), ['n2'])
 })
 
-t.test('the first copy starts alone, but the others do not wait for it longer than 30 s', async (t) => {
-  const model = new GroupsModel()
-  await model.changeSecret()
-  await model.deploy(composeOf(), { placement: on('n1'), services: { web: copies(3) } })
-  const begun = () => model.record('shop--web').rollout.updated?.length
-  await model.until(begun)
-  for (const copy of model.copies) if (copy.record.name === 'shop--web') copy.work = () => {}
-  await model.pass(25)
-  t.equal(begun(), 1)
-  await model.pass(10)
-  t.equal(begun(), 3)
-})
+for (const seconds of [20, 120, 600])
+  t.test(`the first copy starts alone for half of --healthy-within ${seconds}s`, async (t) => {
+    const model = new GroupsModel()
+    await model.changeSecret()
+    const wish = { placement: on('n1'), services: { web: copies(3) }, healthyWithinMs: seconds * 1000 }
+    await model.deploy(composeOf(), wish)
+    const begun = () => model.record('shop--web').rollout.updated?.length
+    await model.until(begun)
+    for (const copy of model.copies) if (copy.record.name === 'shop--web') copy.work = () => {}
+    await model.pass(seconds / 2 - 5)
+    t.equal(begun(), 1)
+    await model.pass(10)
+    t.equal(begun(), 3)
+  })
