@@ -21,6 +21,7 @@ export const SPLIT_GROUPS: readonly Group[] = [
   {
     name: 'split-miniflux',
     what: 'Miniflux on three hosts through power cuts, killed agents and updates',
+    isTimed: true,
     scenes: FAULTS,
   },
   {
@@ -34,5 +35,10 @@ export const SPLIT_GROUPS: readonly Group[] = [
     what: 'three RabbitMQ nodes keep a quorum queue through a power cut',
     scenes: RABBITMQ,
   },
-  { name: 'split-lines', what: 'Miniflux with packet loss and delay, and behind NAT', scenes: LINES },
+  {
+    name: 'split-lines',
+    what: 'Miniflux with packet loss and delay, and behind NAT',
+    isTimed: true,
+    scenes: LINES,
+  },
 ]
