@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import { ProjectFence } from '../../../../../agent/features/docker/guard/project-fence.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
+import { REPLICA_DEFAULTS } from '../../../../../consensus/replica/replica-options.ts'
 import { projectLeaseHolder } from '../../../../../providers/guard/fence.ts'
 import { type LeaseTiming, PROJECT_TIMING } from '../../../../../providers/guard/timing.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
@@ -24,9 +25,9 @@ const TIMING = {
 const SHOP = new Set(['shop'])
 
 /** Three hosts. No runner stops their copies, so only the guards do. */
-async function site(t: Test) {
+async function site(t: Test, options: { tickMs?: number } = {}) {
   const cluster = new TestCluster()
-  const ids = await cluster.found(3)
+  const ids = await cluster.found(3, options)
   const hosts = new Map(ids.map((id) => [id, new GuardedHost()]))
   const host = (id: string) => hosts.get(id) as GuardedHost
   const stops: (() => Promise<void>)[] = []
@@ -199,7 +200,8 @@ t.test('with the real times of two releases, on one host and on two', async (t) 
     t.test(
       `a copy outlasts ${what}, and is killed before a host of the other release starts it`,
       async (t) => {
-        const { cluster, host, agent, twice } = await site(t)
+        // With short ticks, a leader takes each stall of 100 ms for a pause, and gives the session its full time again.
+        const { cluster, host, agent, twice } = await site(t, { tickMs: REPLICA_DEFAULTS.tickMs })
         host('a').ignoresStop = true
         const first = await agent('a', cluster.client('a'), before)
         await first.run()
