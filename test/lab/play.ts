@@ -65,6 +65,7 @@ export async function play(lab: Lab, row: Row, { rounds, isShort, tell }: PlayOp
 export function messageOf(thrown: unknown): string {
   if (thrown instanceof SuppressedError)
     return `${messageOf(thrown.suppressed)}; then ${messageOf(thrown.error)}`
+  if (thrown instanceof AggregateError) return thrown.errors.map(messageOf).join('; ')
   if (!(thrown instanceof Error)) return String(thrown)
   return thrown.cause === undefined ? thrown.message : `${thrown.message}: ${messageOf(thrown.cause)}`
 }

@@ -2,7 +2,7 @@ import t from 'tap'
 import type { Contender } from './contender.ts'
 import { constellation } from './contenders/constellation.ts'
 import { failingForMs } from './invariants.ts'
-import { outageOf, type Visit } from './machines/visitor.ts'
+import { outageOf, servedForMs, type Visit } from './machines/visitor.ts'
 import type { Played } from './play.ts'
 import type { Figures, Row } from './row.ts'
 import { ROWS } from './rows/all.ts'
@@ -97,4 +97,10 @@ t.test('the table has a column for each contender, and the problems below it', a
     'cable, constellation: 4 failed in 0.30 s, but the target is: at most 3 failed',
     'cable, peer: stuck',
   ])
+})
+
+t.test('the visitor is served although one of the newest requests is still on its way', async (t) => {
+  t.equal(servedForMs(visits('x......').toSpliced(5, 1)), 3000)
+  t.equal(servedForMs(visits('.....').toSpliced(2, 1)), 1000, 'the missing request may still fail')
+  t.ok(servedForMs(visits('.....x')) < 0)
 })

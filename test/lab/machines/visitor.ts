@@ -102,18 +102,10 @@ export class Visitor {
     return this.#posts.filter(({ result }) => result.startsWith('2'))
   }
 
-  /** Waits until the requests of the last `forMs` have all ended, and with success. They all begin after this call. */
+  /** Waits until all requests of `forMs` have succeeded, and no later one has failed. They all begin after this call. */
   async served(forMs: number, within = 60_000): Promise<void> {
     const since = nowMs()
-    const isServed = (): boolean => {
-      const visits = this.between(since)
-      // Requests are numbered without a gap, so a missing one is still on its way.
-      const lastBad = visits.findLastIndex(
-        ({ result, number }, i) => result !== '200' || (i > 0 && visits[i - 1]?.number !== number - 1),
-      )
-      return (visits.at(-1)?.at ?? 0) - (visits[lastBad + 1]?.at ?? Number.POSITIVE_INFINITY) >= forMs
-    }
-    await until(isServed, {
+    await until(() => servedForMs(this.between(since)) >= forMs, {
       within,
       why: () => ['the visitor is served', outageOf(this.between(nowMs() - 5000))],
     })
@@ -161,4 +153,18 @@ export function outageOf(visits: readonly Visit[]): Outage {
     silenceMs: marks.reduce((longest, at, i) => Math.max(longest, at - (marks[i - 1] ?? at)), 0),
     results,
   }
+}
+
+/**
+ * The longest time since the last failure in which all requests have succeeded; negative if none has. Requests are numbered without a gap,
+ * so a missing one is still on its way. While Traefik retries some requests, one of the newest is always missing.
+ */
+export function servedForMs(visits: readonly Pick<Visit, 'number' | 'at' | 'result'>[]): number {
+  const good = visits.slice(visits.findLastIndex(({ result }) => result !== '200') + 1)
+  let [from, longestMs] = [0, Number.NEGATIVE_INFINITY]
+  for (const [i, { number, at }] of good.entries()) {
+    if (good[i - 1]?.number !== number - 1) from = at
+    longestMs = Math.max(longestMs, at - from)
+  }
+  return longestMs
 }
