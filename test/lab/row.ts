@@ -41,7 +41,10 @@ export interface Row {
   readonly causes?: readonly string[]
   /** It has one round, whatever `--rounds` says. */
   readonly isOnce?: true
-  /** Its target is a time that the work of other contenders would lengthen. So they play it in turns, while the others rest. */
+  /**
+   * Its target depends on a time that the work of other contenders would lengthen. So they play it in turns, while the others rest.
+   * A handover of the address is such a time: it must end within the second after which the visitor repeats a SYN.
+   */
   readonly isTimed?: true
   /** The name of the contender that plays it in the short form. */
   readonly short?: 'constellation' | 'access' | 'tunnels'

@@ -74,6 +74,7 @@ export const EVENTS: readonly Row[] = [
     name: 'agent',
     what: 'the agent of the address holder restarts',
     target: NONE_FAILS,
+    isTimed: true,
     short: 'tunnels',
     async play(lab) {
       const holder = await lab.holder()

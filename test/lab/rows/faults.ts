@@ -34,6 +34,7 @@ const SCENARIOS: readonly Row[] = [
     causes: ['traefik-refused'],
     isFor: ({ access }) => access === 'on',
     short: 'access',
+    isTimed: true,
     play: spoilHolder('s/Bearer [^"]*/Bearer 00000000-0000-4000-8000-000000000000/', ['traefik-refused']),
   },
   {

@@ -69,6 +69,7 @@ const UPDATES: readonly Row[] = [
 
 export const TRAEFIK_UPDATES: readonly Row[] = UPDATES.map((row) => ({
   ...row,
+  isTimed: true,
   isFor: ({ access }) => access !== undefined,
 }))
 
