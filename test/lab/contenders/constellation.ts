@@ -50,7 +50,12 @@ export function constellation(access: 'off' | 'on', edit = (step: Step) => step)
 }
 
 /** Removes the service of `NAME.example.com` with `command`, and its routers too. They would otherwise be a finding for `providers.traefik.grace`. */
-export async function removeService(lab: Lab, host: Host, name: string, command: string): Promise<void> {
+export async function removeService(
+  lab: Pick<Lab, 'whole'>,
+  host: Host,
+  name: string,
+  command: string,
+): Promise<void> {
   await host.must(`constellation settings set providers.traefik.grace 0s; ${command}`)
   await until(async () => !(await ask(host, '/api/v1/traefik')).includes(`${name}.example.com`))
   await lab.whole()

@@ -1,5 +1,6 @@
 /* The guide's case: the visitors come to a rented server, and the containers run behind routers that forward no port. */
 import type { Host } from '../../real/hosts/host.ts'
+import { removeService } from '../contenders/constellation.ts'
 import { asAdmin, SITE } from '../lab.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { type RentedSite, reboot } from './site.ts'
@@ -45,10 +46,11 @@ export const STANDARD: readonly Scene<RentedSite>[] = [
   },
   {
     what: 'a port that is published at home answers too',
-    async play({ homes: [home], members }) {
+    async play(site) {
+      const [home] = site.homes
       await home.must(PUBLISHED)
-      for (const host of members) await answers(host, 'published.example.com')
-      await home.must('docker rm -f published')
+      for (const host of site.members) await answers(host, 'published.example.com')
+      await removeService({ whole: () => site.well() }, home, 'published', 'docker rm -f published')
     },
   },
 ]
