@@ -1,5 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Nodes } from './nodes.ts'
+import { IS_ON_ETCD } from '../real/etcd-servers.ts'
+import { perform } from './kv-client.ts'
+import type { Nodes, Place } from './nodes.ts'
 
 const INTERVAL_MS = 250
 /**
@@ -51,9 +53,16 @@ export class Leadership {
     while (!this.#stop.signal.aborted) {
       const from = performance.now()
       const found = await nodes.leading().catch(() => null)
-      const leader = found?.place.name ?? ''
+      const leader = found !== null && (await reachesLog(found.place)) ? found.place.name : ''
       this.#looks.push({ from, to: performance.now(), term: found?.term ?? 0, leader })
       await delay(INTERVAL_MS, undefined, { signal: this.#stop.signal }).catch(() => {})
     }
   }
+}
+
+/** An agent goes on leading while etcd elects, and afterwards gives every session its time again. Only a read shows such a stall. */
+async function reachesLog({ agent }: Place): Promise<boolean> {
+  if (!IS_ON_ETCD) return true
+  const target = { port: agent.ports.http, node: agent.name, client: 'leadership' }
+  return (await perform(target, 'leadership', { f: 'get' }, 'consistent')).outcome === 'ok'
 }
