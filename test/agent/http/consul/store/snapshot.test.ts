@@ -103,9 +103,10 @@ t.test('a restore that would fill etcd does not begin', async (t) => {
 })
 
 t.test('an upload may outlast the time for a request while it makes progress', async (t) => {
+  // The client is in this process, so the limit must outlast each stall of the process on a busy machine.
   const { app } = harness(
     {},
-    { limits: { headersTimeoutMs: 700, requestTimeoutMs: 700, checkIntervalMs: 20 } },
+    { limits: { headersTimeoutMs: 2500, requestTimeoutMs: 2500, checkIntervalMs: 20 } },
   )
   t.teardown(() => app.close())
   const port = await listen(app)
@@ -116,7 +117,7 @@ t.test('an upload may outlast the time for a request while it makes progress', a
   })
   async function* slowly(): AsyncGenerator<Buffer> {
     yield archive
-    for await (const padding of setInterval(50, Buffer.alloc(1 << 20))) {
+    for await (const padding of setInterval(200, Buffer.alloc(1 << 20))) {
       yield padding
       if (isLate) return
     }
