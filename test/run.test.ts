@@ -44,6 +44,7 @@ t.test('each file is in the short run or in the long one, and runs when it is na
       'left out by --except:\n  test/a/short.test.ts\n\nfiles left to `npm run test:long`: 1\n\n1 passed',
     ],
     [['test/a/*.ts'], ['test/a/long.test.ts', 'test/a/short.test.ts'], '.test.ts\n\n2 passed'],
+    [['test/a'], ['test/a/long.test.ts', 'test/a/short.test.ts'], '.test.ts\n\n2 passed'],
   ] as const) {
     await t.test(`npm test -- ${args}`, async (t) => {
       const { status, output } = runTests(t, files, [...args])

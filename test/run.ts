@@ -13,12 +13,12 @@
  * Files with real agents have a process each.
  */
 import { spawn } from 'node:child_process'
-import { globSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync, statSync } from 'node:fs'
 import { join, matchesGlob } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Report, readReports } from './report.ts'
 
-const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--except PATTERN ...] [FILE or PATTERN ...]
+const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--except PATTERN ...] [FILE, FOLDER or PATTERN ...]
 
   npm test                                       all files without the line "// @long"
   npm run test:long                              all files with it
@@ -65,7 +65,7 @@ else process.exitCode = await main()
 
 async function main(): Promise<number> {
   const isNamed = positionals.length > 0
-  const found = globSync(isNamed ? positionals : ['test/**/*.test.ts']).sort()
+  const found = globSync((isNamed ? positionals : ['test']).map(patternOf)).sort()
   const suite = isNamed ? found : found.filter((file) => isLong(file) === values.long)
   const excepted = suite.filter((file) => values.except.some((pattern) => matchesGlob(file, pattern)))
   const files = suite.filter((file) => !excepted.includes(file))
@@ -118,6 +118,12 @@ async function main(): Promise<number> {
   const sum = (name: 'passed' | 'failed') => last.reduce((total, report) => total + report[name], 0)
   print('', `${sum('passed')} passed, ${sum('failed') || (isInterrupted ? 1 : 0)} failed`)
   return sum('failed') > 0 || isInterrupted ? 1 : 0
+}
+
+/** A folder stands for all test files below it. */
+function patternOf(argument: string): string {
+  const isFolder = statSync(argument, { throwIfNoEntry: false })?.isDirectory()
+  return isFolder ? join(argument, '**/*.test.ts') : argument
 }
 
 function isLong(file: string): boolean {
