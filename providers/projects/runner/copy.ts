@@ -11,7 +11,9 @@ import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
+import type { ProjectContainer } from './containers.ts'
 import { CopyContext, type CopyOptions } from './copy-context.ts'
+import { endOf } from './decisions.ts'
 import { isTransient, NoData } from './errors.ts'
 import { explain, Interruptions } from './exec/interruptions.ts'
 import type { JobOrder } from './exec/job-run.ts'
@@ -22,6 +24,7 @@ import { removeNetworks } from './networks/networks.ts'
 import { type CopyCondition, Supervisor } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
 import { dropPlain } from './update/cleanup.ts'
+import { failsUpdate } from './update/late-crash.ts'
 
 const RETRY = { firstMs: 500, maxMs: 15_000 }
 
@@ -44,6 +47,8 @@ export class Copy {
   #doing = 'preparing'
   /** Why the last attempt failed, if it will be retried. */
   #lastFailure: CopyCondition | null = null
+  /** The last crash that has failed an update, in this task. */
+  #crashed: ProjectContainer | null = null
   /** A new task aborts the interruption in progress, and waits for its end. */
   readonly #interruptions: Interruptions
 
@@ -68,7 +73,12 @@ export class Copy {
         this.#loop.wake()
       }
     }
-    this.#supervisor = new Supervisor(this.#context, { onChange, onLoss })
+    const onCrash = (container: ProjectContainer): void => {
+      if (!failsUpdate(this.#context, container)) return
+      this.#crashed = container
+      onChange()
+    }
+    this.#supervisor = new Supervisor(this.#context, { onChange, onLoss, onCrash })
     const busyWith = (): string | null =>
       this.#isChecked || options.saved.now.failed?.task === this.#task
         ? null
@@ -121,6 +131,7 @@ export class Copy {
       this.#context.extendedLimitMs = null
       this.#context.progress.clear()
       this.#context.headway = {}
+      this.#crashed = null
       this.#lastFailure = null
       this.#attempt.abort()
       this.#loop.wake()
@@ -316,6 +327,8 @@ export class Copy {
   #condition(): CopyCondition | null {
     const { reached, failed } = this.#context.saved.now
     if (failed?.task === this.#task) return { state: 'failed', text: failed.text }
+    if (this.#crashed !== null && failsUpdate(this.#context, this.#crashed))
+      return { state: 'sick', text: `"${this.#crashed.service}" ${endOf(this.#crashed)}` }
     if (reached !== this.#task) return this.#lastFailure ?? { state: 'working', text: this.#doing }
     if (this.#interruptions.condition !== null) return this.#interruptions.condition
     return (this.#lastFailure?.state === 'working' ? null : this.#lastFailure) ?? this.#supervisor.condition

@@ -21,6 +21,8 @@ interface SupervisorListeners {
   readonly onChange: () => void
   /** Containers that should run do not exist any more. */
   readonly onLoss: (ids: readonly string[]) => void
+  /** A container has exited with an error, and will be restarted. */
+  readonly onCrash: (container: ProjectContainer) => void
 }
 
 /** The recent history of one container. Times are monotonic milliseconds. */
@@ -264,6 +266,7 @@ export class Supervisor {
       history.notBeforeMs = endedMs + restartPauseMs(history.attempts++)
       const level = history.attempts <= CRASHES_SICK ? 'warn' : 'debug'
       log[level]({ project: context.name }, `"${container.name}" ${endOf(container)}, and is started again`)
+      if (container.exitCode !== 0) this.#listeners.onCrash(container)
     }
     const waitedMs = timers.now() - (history.troubledSinceMs ?? timers.now())
     // After a crash, a container does not wait for other groups, whose agent may merely be down.

@@ -10,7 +10,16 @@ import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
 import { networks } from './networks.ts'
 import { standby, unprepared } from './standby.ts'
-import { beside, dependencies, interrupted, outdated, overlapping, rolling, stopFirst } from './updates.ts'
+import {
+  beside,
+  dependencies,
+  interrupted,
+  lateCrash,
+  outdated,
+  overlapping,
+  rolling,
+  stopFirst,
+} from './updates.ts'
 
 const SCENARIOS = {
   dependencies,
@@ -18,6 +27,7 @@ const SCENARIOS = {
   networks,
   rolling,
   overlapping,
+  'late-crash': lateCrash,
   beside,
   outdated,
   'stop-first': stopFirst,

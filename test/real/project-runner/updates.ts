@@ -49,29 +49,54 @@ export async function outdated(t: Test, bench: Bench): Promise<void> {
   t.same(await bench.running(), ['web 3'])
 }
 
+async function roll(bench: Bench, compose: string): Promise<void> {
+  const to = await bench.add(compose)
+  const strategy = { kind: 'rolling' } as const
+  await bench.change({ rollout: { from: to - 1, to, strategy, step: 'updating', sinceMs: 0, reason: null } })
+  await bench.assign(to)
+}
+
+/** One crash of a new container counts for as long as other hosts update, although the container has been healthy. */
+export async function lateCrash(t: Test, bench: Bench): Promise<void> {
+  const fragile = (mark: number) => ({
+    ...script(`: ${mark}; until rm /crash 2>/dev/null; do sleep 0.1; done; sleep 0.5; exit 3`),
+    restart: 'always',
+  })
+  const version = (mark: number) => file({ web: { ...fragile(mark), ...ROUTED }, worker: fragile(0) })
+  const crash = async (service: string) => {
+    const { startedAt } = await bench.of(service)
+    await bench.shell(service, ': > /crash')
+    await until(async () => (await bench.of(service)).startedAt !== startedAt, { within: 60_000 })
+    return bench.report
+  }
+  await bench.run(await bench.add(version(1)))
+  await roll(bench, version(2))
+  await bench.reported(({ state }) => state === 'ready')
+  await crash('worker')
+  await t.resolves(
+    bench.reported(({ state }) => state === 'ready'),
+    'the worker is not new',
+  )
+  t.has(await crash('web'), { state: 'sick', text: '"web" has ended with exit code 3' })
+  await bench.change({ rollout: null, current: 2 })
+  await t.resolves(
+    bench.reported(({ state }) => state === 'ready'),
+    'after the rollout, one crash is no sickness',
+  )
+}
+
 /** The next host may begin while this one still watches its container, unless the update interrupts the copy. */
 export async function overlapping(t: Test, bench: Bench): Promise<void> {
-  const roll = async (compose: string): Promise<void> => {
-    const to = await bench.add(compose)
-    await bench.change({
-      rollout: {
-        from: to - 1,
-        to,
-        strategy: { kind: 'rolling' },
-        step: 'updating',
-        sinceMs: 0,
-        reason: null,
-      },
-    })
-    await bench.assign(to)
-  }
   const ready = () => bench.reported(({ state }) => state === 'ready')
   await bench.run(await bench.add(web(1)))
-  await roll(web(2, { healthcheck: undefined }))
+  await roll(bench, web(2, { healthcheck: undefined }))
   t.notOk((await bench.reported(({ isStartedBeside }) => isStartedBeside === true)).isProven)
   t.same(bench.steps, ['start web 2 (none)'], 'the new container has no requests yet')
   t.has(await ready(), { isStartedBeside: true, isProven: true })
-  await roll(file({ web: server(3, ROUTED) }, { networks: { default: { labels: { changed: 'yes' } } } }))
+  await roll(
+    bench,
+    file({ web: server(3, ROUTED) }, { networks: { default: { labels: { changed: 'yes' } } } }),
+  )
   t.notOk((await ready()).isStartedBeside, 'a changed network stops the old container first')
 }
 
