@@ -24,8 +24,8 @@ export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] 
 /**
  * The records of projects replace those of the cluster. But files that no record names are deleted within seconds, so the cluster
  * keeps its own record of a project where that of the snapshot could not run. It also keeps that of a project with a standby, because
- * an old record may name a former holder, or volumes from before a conversion, and that of a project whose data a backup has replaced.
- * The groups of a split project are kept or replaced together.
+ * an old record may name a former holder, or volumes from before a conversion, and that of a project whose data a backup has replaced
+ * or that moves. The groups of a split project are kept or replaced together.
  */
 export function decideProjects(
   part: readonly KeyRecord[],
@@ -50,9 +50,14 @@ export function decideProjects(
   const regrouped = ours.filter(({ name, partOf }) => partOf && earlier.has(partOf) && !earlier.has(name))
   const isAmong = (some: readonly Project[], record: Project): boolean =>
     some.some((each) => projectOf(each) === projectOf(record))
-  const others = ours.filter((project) => !isAmong([...pooled, ...refilled, ...regrouped], project))
+  const moving = ours.filter(
+    (project) =>
+      isOwn && !isAmong([...pooled, ...refilled], project) && isMoving(earlier.get(project.name), project),
+  )
+  const held = [...pooled, ...refilled, ...regrouped, ...moving]
+  const others = ours.filter((project) => !isAmong(held, project))
   const spared = others.filter(({ name }) => broken.has(name))
-  const kept = [...spared, ...pooled, ...refilled, ...regrouped]
+  const kept = [...spared, ...held]
   const isKept = (record: KeyRecord): boolean =>
     kept.some(({ name }) => name === nameOf(record)) ||
     projectsIn([record]).some((each) => isAmong(kept, each))
@@ -83,6 +88,7 @@ export function decideProjects(
         'kept as they are, because of a restore from a backup',
         refilled.map(({ name }) => name),
       ),
+      ...named('kept as they are, because of a move', [...new Set(moving.map(projectOf))]),
       ...named('kept as they are, because they have new groups', [...new Set(regrouped.map(projectOf))]),
       ...named(
         'dropped from this cluster',
@@ -106,6 +112,13 @@ export function decideProjects(
         projectsIn(taken).filter(({ standby }) => isOwn && standby),
         (names) =>
           `${names} may have changed to the standby after the snapshot: if \`constellation projects NAME\` finds newer data there, run \`constellation projects takeover NAME\``,
+      ),
+      ...warning(
+        others.filter(
+          (project) => !isAmong(spared, project) && hasMovedSince(earlier.get(project.name), project),
+        ),
+        (names) =>
+          `the data of ${names} moved after the snapshot, and nothing starts on the old data: run \`constellation projects move NAME HOST --existing\` with the host that has the newer data`,
       ),
       ...warning(
         dropped,
@@ -138,6 +151,20 @@ function isRestoredSince(saved: Project | undefined, present: Project): boolean 
   const restoresOf = ({ homes, formerHomes = [] }: Project): ReadonlySet<string> =>
     new Set([...homes, ...formerHomes].flatMap(({ restoredBy }) => restoredBy ?? []))
   return saved !== undefined && !restoresOf(present).isSubsetOf(restoresOf(saved))
+}
+
+/** Tells whether the old record would drop a move without an outcome, so that nobody tidies up, or would resume a move that has ended. */
+function isMoving(saved: Project | undefined, present: Project): boolean {
+  return Boolean(present.move || (saved?.move && saved.homes.length > 0))
+}
+
+/** Tells whether a move has outdated data that the old record names. */
+function hasMovedSince(saved: Project | undefined, present: Project): boolean {
+  if (saved === undefined || saved.homes.length === 0) return false
+  return present.outcomes.some(
+    ({ of, result }) =>
+      typeof of === 'string' && result === 'done' && !saved.outcomes.some((each) => each.of === of),
+  )
 }
 
 /** Leaves out a verification, and ends the restore of a backup, which would otherwise replace the data again. */

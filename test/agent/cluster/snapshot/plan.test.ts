@@ -463,6 +463,23 @@ t.test('no record comes back that would undo or repeat the restore of a backup',
   t.same(projectsAfter([], { present: verification }), ['v'], 'its run still has to remove it')
 })
 
+t.test('a restore neither drops a move nor resumes one, and warns of data that have moved', async (t) => {
+  const shop = (bundle: string, more: object = {}) =>
+    project('shop', bundle, KEY, {}, { outcomes: [], homes: [{ node: 'n1', places: {} }], ...more })
+  const own = (more: object = {}) => ({ present: shop('now', more), isOwn: true })
+  const move = { id: 'm', from: 'n1', to: 'n2', step: 'preparing', sinceMs: 1 }
+  const moved = (result = 'done') => ({ outcomes: [{ of: 'm', result, text: '', atMs: 2 }] })
+  t.same(projectsAfter(shop('old'), own({ move })), ['now'])
+  t.same(projectsAfter([], own({ move })), ['now'])
+  t.same(projectsAfter(shop('old', { move }), own(moved())), ['now'])
+  t.same(projectsAfter(shop('old', { move, homes: [] }), own(moved())), ['old'], 'it has no data')
+  const warnings = (saved: object, now: object) => plan(shop('old', saved), own(now)).report.warnings.join()
+  t.match(warnings({}, moved()), /"shop" moved after the snapshot.*--existing/)
+  t.equal(warnings(moved(), moved()), '')
+  t.equal(warnings({}, moved('failed')), '')
+  t.equal(warnings({ homes: [] }, moved()), '')
+})
+
 t.test('the groups of a project are kept or replaced together', async (t) => {
   const shop = (bundle: string, more: object = {}) => [
     ...project('shop', bundle, KEY, {}, more),
