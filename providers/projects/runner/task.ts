@@ -135,7 +135,7 @@ async function admit(context: CopyContext, version: Version, { tell, signal }: A
 }
 
 async function rest(context: CopyContext, attempt: Attempt): Promise<void> {
-  if (context.saved.now.running !== null) attempt.tell('draining and stopping')
+  if (context.saved.now.running !== null) attempt.tell('stopping')
   await removeCopy(context, attempt.signal)
   await context.saved.change({ running: null, places: {}, downMs: null })
   await unfence(context, attempt)

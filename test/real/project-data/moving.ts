@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import type { DataPlace } from '../../../providers/projects/project.ts'
+import { sizeText } from '../../../runtime/text.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
@@ -57,7 +58,9 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       3e6,
       'db:1',
     )
-    t.match(await moves.step('m1', n2, 'preparing'), { state: 'checked', text: 'n2 can take 9 MB' })
+    const checked = await moves.step('m1', n2, 'preparing')
+    t.match(checked, { state: 'checked', text: 'n2 can take the data' })
+    t.equal(sizeText(checked.bytes), '9 MB')
     t.same(await n2.volumes('whole_'), [], 'checking makes nothing')
     const report = await moves.move('m1', n2)
     t.same(n2.contents(report.places), contents, safety('the copy is equal'))

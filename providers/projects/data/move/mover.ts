@@ -193,10 +193,10 @@ export class Mover {
         if (attempt <= ATTEMPTS_MIN)
           this.#host.log.warn(
             { err, project: project.name },
-            `a step of the move of "${project.name}" starts over`,
+            `a step of the move of "${project.name}" is tried again`,
           )
         if (step === 'copying')
-          tell({ state: 'copying', text: `starting over: ${text}`, bytes: 0, places: {} })
+          tell({ state: 'copying', text: `trying again: ${text}`, bytes: 0, places: {} })
         await pause(this.#times.retryMs, signal)
       }
     }

@@ -64,7 +64,7 @@ export class MoveTarget implements MoveSteps {
     )
     const why = earlier?.isEqual ? null : await this.#copyLive(copies, earlier)
     const bytes = copies.reduce((sum, { part }) => sum + part.bytes, 0)
-    const text = `${this.#host.node} can take ${sizeText(bytes)}${why === null ? '' : `, but only after the stop (${why})`}`
+    const text = `${this.#host.node} can take the data${why === null ? '' : `, but only after the stop (${why})`}`
     return { state: 'checked', text, bytes, places: {} }
   }
 
