@@ -1,4 +1,4 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
 import { systemClock } from '../../../runtime/clock.ts'
@@ -198,7 +198,8 @@ t.test('a client becomes a learner and then a voter when a voter dies and no lea
   t.same(cluster.fatal, [])
 })
 
-t.test('a client that becomes a member is read from its own log only when that is as far', async (t) => {
+/** Makes the client d a member, and cuts its log off soon after that has begun. */
+async function withLogBehind(t: Test) {
   const { cluster } = await grown(t, 4, { learnersMax: 0 })
   t.equal(role(cluster, 'd'), 'client')
   const leader = await cluster.leader()
@@ -222,14 +223,24 @@ t.test('a client that becomes a member is read from its own log only when that i
   await until(
     async () => {
       await write()
-      return client.status().lastLogIndex >= enough
+      const { appliedIndex, lastLogIndex, role } = client.status()
+      return role !== 'client' || (lastLogIndex >= enough && appliedIndex > lastLogIndex)
     },
-    { why: 'its log has begun' },
+    { why: 'its log has begun, and the feed is ahead of it' },
   )
+  return { cluster, client, write, written: () => `${n}` }
+}
+
+t.test('a client that becomes a member is read from its own log only when that is as far', async (t) => {
+  let scene = await withLogBehind(t)
+  // Just before the cut the log is as far as the feed, and a check in that moment rightly switches to it.
+  for (let tries = 1; tries < 5 && role(scene.cluster, 'd') !== 'client'; tries++)
+    scene = await withLogBehind(t)
+  const { cluster, client, write, written } = scene
   // Long enough for a few checks of which copy counts.
   for (const end = performance.now() + 700; performance.now() < end; ) await write()
   t.equal(role(cluster, 'd'), 'client')
-  t.equal(await get(client, 'n'), `${n}`)
+  t.equal(await get(client, 'n'), written())
   cluster.network.drops = () => false
   await until(
     async () => {
@@ -239,7 +250,7 @@ t.test('a client that becomes a member is read from its own log only when that i
     { why: 'it is a member' },
   )
   t.equal(client.status().feed, undefined)
-  t.equal(await get(client, 'n'), `${n}`)
+  t.equal(await get(client, 'n'), written())
 })
 
 t.test('a client is started again without a log and is fed again, and never founds a cluster', async (t) => {
