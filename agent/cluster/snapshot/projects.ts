@@ -9,6 +9,7 @@ import type { Version } from '../../../providers/projects/version.ts'
 import { counted } from '../../../runtime/words.ts'
 import { PROJECTS_PREFIX } from '../../security/secrets/names.ts'
 import { named, type PartOutcome, quoted, type RestoreTarget } from './decision.ts'
+import { keptProjects } from './kept-projects.ts'
 import type { Readable } from './secrets.ts'
 
 interface ProjectsVerdict extends PartOutcome {
@@ -23,9 +24,8 @@ export function sealedNamesIn(records: readonly KeyRecord[]): readonly string[] 
 
 /**
  * The records of projects replace those of the cluster. But files that no record names are deleted within seconds, so the cluster
- * keeps its own record of a project where that of the snapshot could not run. It also keeps that of a project with a standby, because
- * an old record may name a former holder, or volumes from before a conversion, and that of a project whose data a backup has replaced
- * or that moves. The groups of a split project are kept or replaced together.
+ * keeps its own record of a project where that of the snapshot could not run. `keptProjects` has the other reasons to keep one.
+ * The groups of a split project are kept or replaced together.
  */
 export function decideProjects(
   part: readonly KeyRecord[],
@@ -38,23 +38,10 @@ export function decideProjects(
   const canRun = (project: Project): boolean =>
     !isRemoved(project) && sealedNamesOf(project, liveVersions(project)).every(readable.value)
   const broken = new Set(theirs.filter((project) => !canRun(project)).map(({ name }) => name))
-  const pooled = projectsIn(present).filter(
-    ({ name, standby }) => standby ?? theirs.find((each) => each.name === name)?.standby,
-  )
-  const earlier = new Map(projectsIn(part).map((project) => [project.name, project]))
-  const isPooled = ({ name }: Project): boolean => pooled.some((each) => each.name === name)
-  const refilled = projectsIn(present).filter(
-    (project) => !isPooled(project) && isRestoredSince(earlier.get(project.name), project),
-  )
-  // An old record would leave the containers and the data of a newer group without an owner.
-  const regrouped = ours.filter(({ name, partOf }) => partOf && earlier.has(partOf) && !earlier.has(name))
   const isAmong = (some: readonly Project[], record: Project): boolean =>
     some.some((each) => projectOf(each) === projectOf(record))
-  const moving = ours.filter(
-    (project) =>
-      isOwn && !isAmong([...pooled, ...refilled], project) && isMoving(earlier.get(project.name), project),
-  )
-  const held = [...pooled, ...refilled, ...regrouped, ...moving]
+  const reasons = keptProjects(projectsIn(present), projectsIn(part), isOwn)
+  const held = reasons.flatMap(({ projects }) => projects)
   const others = ours.filter((project) => !isAmong(held, project))
   const spared = others.filter(({ name }) => broken.has(name))
   const kept = [...spared, ...held]
@@ -80,16 +67,9 @@ export function decideProjects(
         'not restored, because the version in the snapshot could not run',
         spared.map(({ name }) => name),
       ),
-      ...named(
-        'kept as they are, because with a standby only the present record says where the data are',
-        pooled.map(({ name }) => name),
+      ...reasons.flatMap(({ why, projects }) =>
+        named(`kept as they are, ${why}`, [...new Set(projects.map(projectOf))]),
       ),
-      ...named(
-        'kept as they are, because of a restore from a backup',
-        refilled.map(({ name }) => name),
-      ),
-      ...named('kept as they are, because of a move', [...new Set(moving.map(projectOf))]),
-      ...named('kept as they are, because they have new groups', [...new Set(regrouped.map(projectOf))]),
       ...named(
         'dropped from this cluster',
         dropped.map(({ name }) => name),
@@ -114,13 +94,6 @@ export function decideProjects(
           `${names} may have changed to the standby after the snapshot: if \`constellation projects NAME\` finds newer data there, run \`constellation projects takeover NAME\``,
       ),
       ...warning(
-        others.filter(
-          (project) => !isAmong(spared, project) && hasMovedSince(earlier.get(project.name), project),
-        ),
-        (names) =>
-          `the data of ${names} moved after the snapshot, and nothing starts on the old data: run \`constellation projects move NAME HOST --existing\` with the host that has the newer data`,
-      ),
-      ...warning(
         dropped,
         (names) =>
           `the snapshot lacks ${names}: the containers run on, but nothing replaces or updates them until you deploy again`,
@@ -143,28 +116,6 @@ function broughtUpToDate(record: KeyRecord, present: readonly Project[]): KeyRec
     ...(standby && { standby: { ...standby, inheritedUntilMs: Date.now() } }),
   }
   return { ...record, value: Buffer.from(JSON.stringify(next)) }
-}
-
-/** Tells whether only the present record knows how far the restore of a backup has got, or where it has put the data. */
-function isRestoredSince(saved: Project | undefined, present: Project): boolean {
-  if (present.move?.backup || saved?.move?.backup || isVerification(present)) return true
-  const restoresOf = ({ homes, formerHomes = [] }: Project): ReadonlySet<string> =>
-    new Set([...homes, ...formerHomes].flatMap(({ restoredBy }) => restoredBy ?? []))
-  return saved !== undefined && !restoresOf(present).isSubsetOf(restoresOf(saved))
-}
-
-/** Tells whether the old record would drop a move without an outcome, so that nobody tidies up, or would resume a move that has ended. */
-function isMoving(saved: Project | undefined, present: Project): boolean {
-  return Boolean(present.move || (saved?.move && saved.homes.length > 0))
-}
-
-/** Tells whether a move has outdated data that the old record names. */
-function hasMovedSince(saved: Project | undefined, present: Project): boolean {
-  if (saved === undefined || saved.homes.length === 0) return false
-  return present.outcomes.some(
-    ({ of, result }) =>
-      typeof of === 'string' && result === 'done' && !saved.outcomes.some((each) => each.of === of),
-  )
 }
 
 /** Leaves out a verification, and ends the restore of a backup, which would otherwise replace the data again. */

@@ -87,12 +87,21 @@ export const DATA: readonly Scene<ProjectSite>[] = [
     },
   },
   {
-    what: 'a snapshot from before a move does not start it on the old data, and the remedy works',
+    what: 'a snapshot from before a move leaves it running on the newer data',
     async play(site) {
-      const [, n2, n3] = site.lab.hosts
+      const [, , n3] = site.lab.hosts
       await site.command('snapshot save /tmp/before.snap')
       await site.command('projects move vault n3 --yes --detach')
       await runsOn(site, n3)
+      demand(await site.command('snapshot restore /tmp/before.snap'), /because of a move: "vault"/)
+      await demandWhole(site, n3)
+    },
+  },
+  {
+    what: 'after `remove`, that snapshot does not start it on the old data, and the remedy works',
+    async play(site) {
+      const [, n2, n3] = site.lab.hosts
+      await site.command('projects remove vault --yes')
       await site.command('snapshot restore /tmp/before.snap')
       const text = await refusal(site, n2)
       const [remedy] = /(?<=sudo constellation )projects move vault n3 --existing/.exec(text) ?? []

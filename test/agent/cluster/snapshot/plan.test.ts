@@ -463,7 +463,7 @@ t.test('no record comes back that would undo or repeat the restore of a backup',
   t.same(projectsAfter([], { present: verification }), ['v'], 'its run still has to remove it')
 })
 
-t.test('a restore neither drops a move nor resumes one, and warns of data that have moved', async (t) => {
+t.test('a restore neither drops, resumes nor undoes a move', async (t) => {
   const shop = (bundle: string, more: object = {}) =>
     project('shop', bundle, KEY, {}, { outcomes: [], homes: [{ node: 'n1', places: {} }], ...more })
   const own = (more: object = {}) => ({ present: shop('now', more), isOwn: true })
@@ -473,11 +473,14 @@ t.test('a restore neither drops a move nor resumes one, and warns of data that h
   t.same(projectsAfter([], own({ move })), ['now'])
   t.same(projectsAfter(shop('old', { move }), own(moved())), ['now'])
   t.same(projectsAfter(shop('old', { move, homes: [] }), own(moved())), ['old'], 'it has no data')
-  const warnings = (saved: object, now: object) => plan(shop('old', saved), own(now)).report.warnings.join()
-  t.match(warnings({}, moved()), /"shop" moved after the snapshot.*--existing/)
-  t.equal(warnings(moved(), moved()), '')
-  t.equal(warnings({}, moved('failed')), '')
-  t.equal(warnings({ homes: [] }, moved()), '')
+  t.same(projectsAfter(shop('old'), own(moved())), ['now'])
+  t.match(JSON.stringify(plan(shop('old'), own(moved())).report), /because of a move: ..shop/)
+  t.same(projectsAfter(shop('old', moved()), own(moved())), ['old'], 'the move came before the snapshot')
+  t.same(projectsAfter(shop('old'), own(moved('failed'))), ['old'])
+  t.same(projectsAfter(shop('old'), own({ ...moved('failed'), homes: [{ node: 'n2', places: {} }] })), [
+    'now',
+  ])
+  t.same(projectsAfter(shop('old', { homes: [] }), own(moved())), ['old'])
 })
 
 t.test('the groups of a project are kept or replaced together', async (t) => {
