@@ -13,6 +13,7 @@ import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
 import type { ProjectContainer } from './containers.ts'
 import { CopyContext, type CopyOptions } from './copy-context.ts'
+import { reportOf } from './copy-report.ts'
 import { endOf } from './decisions.ts'
 import { isTransient, NoData } from './errors.ts'
 import { explain, Interruptions } from './exec/interruptions.ts'
@@ -299,29 +300,8 @@ export class Copy {
 
   /** The report for the scheduler; null without an assignment, and until a restarted agent has inspected the containers. */
   get report(): CopyReport | null {
-    const { assignment, name, saved } = this.#context
     const condition = this.#condition()
-    if (assignment === undefined || condition === null) return null
-    const { running, prepared, data, places, downMs } = saved.now
-    const isFencedOff =
-      this.#context.isLeaseRequired && this.#context.with.fence.standing(name) === 'must-stop'
-    const facts = { running: isFencedOff ? null : running, prepared, data, places, downMs }
-    const { awaited, progress, extendedLimitMs } = this.#context
-    const waits = condition.state === 'working' && {
-      ...(progress.size > 0 &&
-        saved.now.reached !== this.#task && { progress: Object.fromEntries(progress) }),
-      ...(awaited.size > 0 && { awaited: [...awaited] }),
-      ...(extendedLimitMs !== null && { healthyWithinMs: extendedLimitMs }),
-    }
-    return {
-      project: name,
-      node: this.#node,
-      generation: assignment.generation,
-      ...condition,
-      ...facts,
-      ...waits,
-      ...this.#context.headway,
-    }
+    return condition && reportOf(this.#context, { node: this.#node, task: this.#task, condition })
   }
 
   #condition(): CopyCondition | null {

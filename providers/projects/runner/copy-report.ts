@@ -1,0 +1,34 @@
+import type { CopyReport } from '../report.ts'
+import type { CopyContext } from './copy-context.ts'
+import type { CopyCondition } from './supervisor.ts'
+
+/** Returns what the scheduler learns about a copy that is in this condition; null if the copy has no assignment. */
+export function reportOf(
+  context: CopyContext,
+  {
+    node,
+    task,
+    condition,
+  }: { readonly node: string; readonly task: string; readonly condition: CopyCondition },
+): CopyReport | null {
+  const { assignment, name, saved } = context
+  if (assignment === undefined) return null
+  const { running, prepared, data, places, downMs } = saved.now
+  const isFencedOff = context.isLeaseRequired && context.with.fence.standing(name) === 'must-stop'
+  const facts = { running: isFencedOff ? null : running, prepared, data, places, downMs }
+  const { awaited, progress, extendedLimitMs } = context
+  const waits = condition.state === 'working' && {
+    ...(progress.size > 0 && saved.now.reached !== task && { progress: Object.fromEntries(progress) }),
+    ...(awaited.size > 0 && { awaited: [...awaited] }),
+    ...(extendedLimitMs !== null && { healthyWithinMs: extendedLimitMs }),
+  }
+  return {
+    project: name,
+    node,
+    generation: assignment.generation,
+    ...condition,
+    ...facts,
+    ...waits,
+    ...context.headway,
+  }
+}
