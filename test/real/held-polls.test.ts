@@ -81,6 +81,8 @@ t.test('held polls', { timeout: 110_000, skip: NO_TRAEFIK }, async (t) => {
 
   await t.test('an agent that stops answers at once, and leaves Traefik its routes', async (t) => {
     await traefik.serves('own')
+    // A poll without `?wait` gets the last change only after `settle`. Until then that change would end the held poll.
+    await until(async () => (await n1.ask('/api/v1/traefik')).text.includes('Host(`late`)'))
     const before = await n1.ask('/api/v1/traefik')
     const held = poll(n1, before.headers.etag)
     await n1.status()

@@ -151,13 +151,14 @@ t.test('the guard on a real Docker engine', { timeout: 240_000 }, async (t) => {
       t.ok(await runs('deaf'), 'the other lease still holds')
       writeFileSync(join(folder, DEADLINES_FILE), 'damaged')
       await ends('deaf')
-      t.same([await runs('job'), await runs('other')], [false, true])
+      t.equal(await runs('job'), false, 'the engine has not restarted the copy')
+      t.equal(await runs('other'), true, 'a container without a lease runs on')
     },
   )
 
   await t.test('an agent that ends with nothing to guard leaves no guard', async (t) => {
     guard = await agent('2')
     await guard.stop()
-    t.same(await guards(), [])
+    t.same(await guards(), [], 'no guard is left')
   })
 })
