@@ -19,17 +19,18 @@ import { GROUP_SETS, inTurns, needsDisks } from './groups.ts'
 import { DATA_DIRS, Lab, PROJECTS_DIR } from './lab.ts'
 import { dockerHostsUnavailable, mixedHosts } from './machines/docker-hosts.ts'
 import { laptopOf } from './machines/laptop.ts'
-import { messageOf, play } from './play.ts'
+import { messageOf, type Played, play } from './play.ts'
 import type { Group } from './projects/groups.ts'
 import { playProjects } from './projects/play.ts'
 import { ProjectSite, type SiteOptions } from './projects/site.ts'
 import { playRented, RENTED } from './rented/play.ts'
 import { reportJson, reportText, verdictsOf } from './report.ts'
+import type { Row } from './row.ts'
 import { ROWS } from './rows/all.ts'
-import { installed, plays, runAll } from './run.ts'
+import { installed, type Plan, playSideBySide, plays } from './run.ts'
 import type { Outcome } from './scenes.ts'
 import { DATABASES } from './standby/compose.ts'
-import { figuresText } from './table.ts'
+import { figuresText, type Judged, judge } from './table.ts'
 
 interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly contender?: readonly string[]
@@ -110,19 +111,36 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (before?.isQuiet === false) tell(`there will be ${busyText(before)}`)
   const otherWork = THIS_MACHINE.watch()
   const site = { ...options, rounds, isShort, tell }
-  // The rows need both cores, so they come late: CI runs the package trials beside the first half of the lab.
+  // The rows suffer most from other work, so they come late: CI runs the package trials beside the first half of the lab.
   // To save time, the short form plays all groups on the same hosts.
   const projects = isShort
     ? await onNewHosts(groups, shared, site)
     : await inTurns(groups, options.jobs, (group) => onNewHosts([group], shared, site))
   if (isEnding) return
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
-  await closeLabs()
-  const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
+  const judged = await playRows({ contenders, rows, rounds, isShort, shared, labs, tell }, options.jobs)
+  if (isEnding) return
   const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
+  // A scene that the signal has cut short would read like a fault of the product.
+  if (isEnding) return
   const results = { rounds, rows: judged, certificates, rented, projects, otherWork: otherWork() }
   print(options.json ? reportJson(results) : reportText(results, contenders, isShort))
   process.exitCode = verdictsOf(results).flat().length === 0 ? 0 : 1
+}
+
+/** Plays the rows for `jobs` contenders at a time. `access` comes last, because the scenes about certificates take over its hosts. */
+async function playRows(plan: Plan, jobs: number): Promise<Judged[]> {
+  const waiting = plan.contenders.toSorted((a, b) => Number(a === ACCESS) - Number(b === ACCESS))
+  const turns: Map<Row, Map<string, Played>>[] = []
+  while (waiting.length > 0) {
+    await closeLabs()
+    if (isEnding) return []
+    turns.push(await playSideBySide({ ...plan, contenders: waiting.splice(0, jobs) }))
+  }
+  return plan.rows.flatMap((row) => {
+    const played = new Map(turns.flatMap((turn) => [...(turn.get(row) ?? [])]))
+    return played.size === 0 ? [] : judge(row, played, plan.contenders, plan.isShort)
+  })
 }
 
 /** Plays groups on three hosts of their own. Hosts that cannot be set up are one failure, so that a long run goes on. */
@@ -230,7 +248,12 @@ try {
       ),
     )
     .option('--rounds <count>', 'rounds of each event', count, 5)
-    .option('--jobs <count>', 'groups of scenes at a time; a group that judges a time runs alone', count, 1)
+    .option(
+      '--jobs <count>',
+      'groups of scenes, or contenders, at a time; what judges a time runs alone',
+      count,
+      1,
+    )
     .option('--minutes <count>', 'duration of standby-chaos', count, 30)
     .option('--seed <number>', 'repeat the faults of an earlier standby-chaos', count)
     .addOption(

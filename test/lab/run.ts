@@ -2,7 +2,7 @@ import type { Contender } from './contender.ts'
 import { Lab } from './lab.ts'
 import { messageOf, type Played, play } from './play.ts'
 import type { Row } from './row.ts'
-import { figuresText, type Judged, judge } from './table.ts'
+import { figuresText } from './table.ts'
 
 /** What to run. `shared` is the folder with the package. */
 export interface Plan {
@@ -24,10 +24,10 @@ export function plays(contender: Contender, row: Row, isShort: boolean): boolean
 
 /**
  * Gives each contender a lab of its own, and plays the rows in all labs side by side, so that they have the same load.
- * The caller closes `plan.labs`.
+ * Returns the results of each row by the name of the contender. The caller closes `plan.labs`.
  * @throws Error if a lab cannot be opened, or a contender cannot be installed
  */
-export async function runAll(plan: Plan): Promise<Judged[]> {
+export async function playSideBySide(plan: Plan): Promise<Map<Row, Map<string, Played>>> {
   const { contenders, rows, isShort, tell } = plan
   const opened = await Promise.allSettled(contenders.map((contender) => installed(contender, plan)))
   const labs = opened.map((result) => {
@@ -61,9 +61,7 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
 
   // Each lab has a queue of its own. They meet only for a row that burdens the whole machine, or that needs a quiet one.
   let queues = labs.map(() => Promise.resolve())
-  // The short form plays the timed rows first, so that no lab has to wait for the others later.
-  const first = rows.filter(({ isTimed }) => isTimed && isShort)
-  for (const row of new Set([...first, ...rows])) {
+  for (const row of rows) {
     if (row.isTimed) {
       await Promise.all(queues)
       for (const lab of labs) {
@@ -82,9 +80,7 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
     if (burden !== undefined) await Promise.all(queues).finally(() => burden.stop())
   }
   await Promise.all(queues)
-  return [...results]
-    .filter(([, played]) => played.size > 0)
-    .map(([row, played]) => judge(row, played, contenders, isShort))
+  return results
 }
 
 /** Opens a lab, adds it to `plan.labs`, and sets the contender up. @throws Error if that fails */
