@@ -7,6 +7,16 @@ import { type ResticPart, SNAPSHOT_ROOT } from './repository.ts'
 import type { RunRestic } from './runner.ts'
 
 const TARGET = '/tmp/restore'
+/**
+ * Shell code that syncs each second while restic downloads, so that the last sync has little left to write. The kernel reports a failed
+ * write to only one sync, so each of them must succeed.
+ */
+const SYNCING = {
+  before: `{ trap 'ended=1' TERM
+  while sleep 1 & wait $!; do sync --file-system /written || exit; [ -z "$ended" ] || break; done
+} & syncing=$!`,
+  after: 'kill $syncing 2>/dev/null; wait $syncing && sync --file-system /written',
+} as const
 
 /** Looks parts up in a snapshot, because restic reports success when it restores a path that the snapshot lacks. */
 export async function requireParts(run: RunRestic, id: string, parts: readonly ResticPart[]): Promise<void> {
@@ -38,7 +48,7 @@ export async function writeParts(
       args: ['restore', '--no-lock', `--target=${TARGET}`, `--include=${pattern}`, '--', id],
       mounts: [mountOf(place, TARGET + root), mountOf(place, '/written')],
       capabilities: CAPABILITIES.write,
-      after: 'sync --file-system /written',
+      ...SYNCING,
       fatal: /^ignoring error/m,
       // restic 0.14 prints no progress.
       onWritten: (bytes) => {

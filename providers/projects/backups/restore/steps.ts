@@ -5,7 +5,7 @@ import { abridged } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import type { PathSwap, ResticPart, TransferListener } from '../../../restic/repository.ts'
 import { demandRest, refusal } from '../../data/move/parts.ts'
-import { demandRoom } from '../../data/move/room.ts'
+import { roomCheckOf } from '../../data/move/room.ts'
 import type { MoveProgress, MoveSteps } from '../../data/move/steps.ts'
 import { type DataLocations, leftBehindText, placeText, volumeLabels } from '../../data/places.ts'
 import { homeOf } from '../../data/settle.ts'
@@ -153,10 +153,11 @@ async function requireRoom(
   { host, backup: { bytes }, signal }: RestoreAttempt,
   parts: readonly ResticPart[],
 ): Promise<void> {
-  if (parts.length > 0)
-    await Promise.any(parts.map(({ place }) => demandRoom(host, [{ place, bytes }], signal))).catch(
-      ({ errors }) => Promise.reject(errors[0]),
-    )
+  if (parts.length === 0) return
+  const check = await roomCheckOf(host, signal)
+  await Promise.any(parts.map(({ place }) => check([{ place, bytes }]))).catch(({ errors }) =>
+    Promise.reject(errors[0]),
+  )
 }
 
 /** Aborts `work` before it fills a disk, on which the running project and the Raft log may lie too. */
@@ -165,14 +166,10 @@ async function whileRoomLasts(
   parts: readonly ResticPart[],
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
+  const check = await roomCheckOf(host, signal)
   const full = new AbortController()
   const watch = fixedDelayLoop(ROOM_CHECK_MS, {
-    step: (until) =>
-      demandRoom(
-        host,
-        parts.map(({ place }) => ({ place, bytes: 0 })),
-        until,
-      ),
+    step: () => check(parts.map(({ place }) => ({ place, bytes: 0 }))),
     failed: (error) => error instanceof ProjectError && full.abort(error),
   })
   watch.start()

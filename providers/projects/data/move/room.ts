@@ -9,27 +9,43 @@ import { refusal } from './parts.ts'
 /** What a move leaves free. The log of Raft may lie on the same disk. */
 const RESERVE_BYTES = 128 * 2 ** 20
 
+interface RoomNeed {
+  readonly place: DataPlace
+  readonly bytes: number
+}
+
 /**
  * Checks the file systems that the agent may see; it trusts the others.
  * @throws ProjectError `PRJ_REFUSED` unless each has room for its share of `needs`; DockerError
  */
 export async function demandRoom(
-  { storage, node }: DataHost,
-  needs: readonly { readonly place: DataPlace; readonly bytes: number }[],
+  host: DataHost,
+  needs: readonly RoomNeed[],
   signal: AbortSignal,
 ): Promise<void> {
+  const check = await roomCheckOf(host, signal)
+  await check(needs)
+}
+
+/** Returns `demandRoom` for repeated use. It asks the engine only once, because the engine starts several programs for each answer. @throws DockerError */
+export async function roomCheckOf(
+  { storage, node }: DataHost,
+  signal: AbortSignal,
+): Promise<(needs: readonly RoomNeed[]) => Promise<void>> {
   const { DockerRootDir } = await storage.call(signal, (docker, abortSignal) =>
     (docker as unknown as InfoClient).info({ abortSignal }),
   )
-  const needed = new Map<number, number>()
-  for (const { place, bytes } of needs) {
-    const room = await roomAt('path' in place ? place.path : DockerRootDir)
-    if (room === null) continue
-    const sum = (needed.get(room.device) ?? RESERVE_BYTES) + bytes
-    needed.set(room.device, sum)
-    if (sum > room.bytes)
-      throw refusal(
-        `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there`,
-      )
+  return async (needs) => {
+    const needed = new Map<number, number>()
+    for (const { place, bytes } of needs) {
+      const room = await roomAt('path' in place ? place.path : DockerRootDir)
+      if (room === null) continue
+      const sum = (needed.get(room.device) ?? RESERVE_BYTES) + bytes
+      needed.set(room.device, sum)
+      if (sum > room.bytes)
+        throw refusal(
+          `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there`,
+        )
+    }
   }
 }
