@@ -131,17 +131,11 @@ export async function watch(
         return { result, text, project, lastLines: await lastLinesOf(api, name, verdict, signal) }
       }
     }
-    await pause(pauseMsOf(project, nowMs - beganMs, pollMs), signal)
+    // Most changes end within seconds, and then each pause counts.
+    await pause(Math.min(pollMs, FIRST_POLL_MS + (nowMs - beganMs) / 200), signal)
     answer = await look(api, name, signal)
   }
   return open('only the watching has stopped, and the cluster goes on')
-}
-
-function pauseMsOf(project: ProjectDetail | null, watchedMs: number, pollMs: number): number {
-  // Visitors wait while data move, and each poll takes processor time from that. With a standby, the agent also asks its two hosts.
-  if (project?.move) return project.standby ? 2 * pollMs : pollMs
-  // Most other changes end within seconds, and then each pause counts.
-  return Math.min(pollMs, FIRST_POLL_MS + watchedMs / 200)
 }
 
 function howFar({ summary }: ProjectDetail): string {

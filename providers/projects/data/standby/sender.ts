@@ -1,5 +1,4 @@
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
-import { collecting } from '../../../../runtime/garbage.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../pooled.ts'
@@ -60,7 +59,7 @@ export async function sendSnapshot(
   let end: SnapshotEnd = null
   pool.sending.add(offer)
   try {
-    for await (const chunk of collecting(pool.files.send(offer.name, offer.parent, signal)))
+    for await (const chunk of pool.files.send(offer.name, offer.parent, signal))
       await wire.write(FRAMES.data, chunk)
   } catch (error) {
     if (!isBadIncrement(error)) throw error

@@ -42,10 +42,9 @@ async function runCompose(
   await context.versions.create(async () => {
     await createNetworks(context, plan, [...scales.keys()], signal)
     const networks = new Set((await context.containers.networks(signal)).map(({ name }) => name))
-    const cgroupParent = await context.with.data.cgroupParentOf(context.project, signal)
     const model = { services: {}, networks: {}, volumes: {} }
     for (const [planned, scale] of scales) {
-      const service = inCgroup(await withEarlyChecks(context, planned, signal), cgroupParent)
+      const service = await inCgroupOfPool(context, await withEarlyChecks(context, planned, signal), signal)
       const addressed = await withAddresses(context, plan, withNameServer(context, plan, service))
       const part = creationOf(plan, addressed, bindings, { scale, networks })
       for (const section of ['services', 'networks', 'volumes'] as const)
@@ -78,7 +77,12 @@ async function withEarlyChecks(
 }
 
 /** Returns the service with the control group that snapshots freeze, unless the file chooses its own. */
-function inCgroup(service: ServicePlan, parent: string | null): ServicePlan {
+async function inCgroupOfPool(
+  context: CopyContext,
+  service: ServicePlan,
+  signal: AbortSignal,
+): Promise<ServicePlan> {
+  const parent = await context.with.data.cgroupParentOf(context.project, signal)
   return parent === null
     ? service
     : { ...service, definition: { cgroup_parent: parent, ...service.definition } }
