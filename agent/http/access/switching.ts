@@ -1,9 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply } from 'fastify'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { askEach } from '../../../discovery/mesh/reports.ts'
 import { PERMISSION_DENIED } from '../../../runtime/consul-texts.ts'
-import { waitFor } from '../../../runtime/wait.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { pause, waitFor } from '../../../runtime/wait.ts'
 import { announced, expectedMembers, isOlder } from '../../security/access/announcement.ts'
+import { NOT_ENFORCING } from '../../security/access/cluster-boundary.ts'
 import { conflict } from '../../security/access/errors.ts'
 import { takeProof } from '../../security/access/recovery.ts'
 import { BUILT_IN_TOKEN } from '../../security/access/state/built-in.ts'
@@ -19,6 +22,10 @@ import { tokenAt } from './tokens.ts'
 
 /** How long a switch waits for the living nodes to say that they follow it. */
 const FOLLOW_MS = 5_000
+/** How long `enable` then waits for them to accept the requests of this node. */
+const ACCEPT_MS = 2_000
+const ASK_AGAIN_MS = 100
+const ASKED_AT_ONCE = 32
 
 /** A new token that may do everything. */
 interface Made {
@@ -69,13 +76,15 @@ export async function enable(
     ...roles.map((id) => records.role.get(id)),
     ...identities,
   ]
+  const switched = await followed(context, after.onSince('access') ?? 0)
+  await awaitAcceptance(context)
   return {
     accessor: token.id,
     secret,
     anonymous: open.flatMap((each) => each?.name ?? []),
     earlierTokens:
       [...records.token.values()].filter((each) => each.secretHash !== '' && isValidAt(each, now)).length - 1,
-    ...(await followed(context, after.onSince('access') ?? 0)),
+    ...switched,
   }
 }
 
@@ -137,6 +146,25 @@ async function followed(context: AccessContext, onSince: number): Promise<Switch
     FOLLOW_MS,
   )
   return { pending: behind().map(({ name }) => name) }
+}
+
+/**
+ * A node with access control refuses the requests of this node until gossip tells it that this node has switched too, so the user's next
+ * command could fail. Any other answer ends the wait, also the answer that no such report exists. Never rejects.
+ */
+async function awaitAcceptance({ membership, reports }: AccessContext): Promise<void> {
+  const signal = AbortSignal.timeout(ACCEPT_MS)
+  const others = membership
+    .members()
+    .filter(({ id, status }) => status === 'alive' && id !== membership.local().id)
+  const refuses = ({ id }: Member): Promise<boolean> =>
+    reports.ask(id, 'none', null, { timeoutMs: ACCEPT_MS, signal }).then(
+      () => false,
+      (error) => messageOf(error).includes(NOT_ENFORCING),
+    )
+  await askEach(others, ASKED_AT_ONCE, async (member) => {
+    while (!signal.aborted && (await refuses(member))) await pause(ASK_AGAIN_MS, signal)
+  })
 }
 
 function members({ membership, consensus }: AccessContext): readonly Member[] {

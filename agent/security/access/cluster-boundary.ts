@@ -18,6 +18,9 @@ const OPEN_CHANNELS: ReadonlySet<string> = new Set([
   'relay',
 ])
 
+/** This refusal crosses the network as text, and agents of other releases send and match these words. Do not reword them. */
+export const NOT_ENFORCING = 'the asking node does not enforce access control yet'
+
 /**
  * Decides what this node exchanges with a peer. The cluster key alone does not make a peer one of ours: a host whose data was
  * wiped still has it, and knows no rules. Both ends decide, each from what the other announces in gossip.
@@ -50,7 +53,7 @@ export class ClusterBoundary {
     const isOn = own !== undefined && announced(own).onSince > 0
     // A node changes keys only with rules that a leader has confirmed, and it needs them to stay connected.
     const isBehind = isOn && direction === 'in' && channel !== 'keyring' && !this.#isClosed(peer)
-    return isBehind ? 'the asking node does not enforce access control yet' : null
+    return isBehind ? NOT_ENFORCING : null
   }
 
   /** Whether the services and events of a peer count here. Without access control on either side, they always do. */
