@@ -9,6 +9,7 @@ import { type Logger, pino } from 'pino'
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import { DnsServer, type DnsServerOptions } from '../../../discovery/dns/server.ts'
+import { reservePorts } from '../../real/ports.ts'
 import { FakeCatalog } from './fixtures.ts'
 
 const catalog = new FakeCatalog([
@@ -212,8 +213,11 @@ t.test('a busy port is an error that names it and the setting; nothing stays ope
     message: new RegExp(`port ${port} .*dns\\.listen`),
   })
 
+  // A UDP port that the kernel chooses may be the TCP port of a connection of another test.
+  const ports = reservePorts()
+  t.teardown(() => ports.release())
   const taken = dgram.createSocket('udp4')
-  taken.bind(0, '127.0.0.1')
+  taken.bind(await ports.next(), '127.0.0.1')
   await once(taken, 'listening')
   const half = { host: '127.0.0.1', port: taken.address().port }
   const third = new DnsServer({ listen: half, domain: 'constellation', datacenter: 'dc1' }, { catalog, log })
