@@ -86,6 +86,10 @@ export interface Home {
   readonly acceptedAt?: string
   /** The id of the move that has restored these data from a backup. */
   readonly restoredBy?: string
+  /** The id of the move that has brought these data. Its copy takes the names of the Compose file once the record says this. */
+  readonly movedBy?: string
+  /** The id of a restore whose start has failed. These are the data that it had replaced, and the host puts them back. */
+  readonly undoneRestore?: string
 }
 
 /** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */
@@ -291,6 +295,8 @@ export interface Project {
   readonly partOf?: string
   /** Of a group: the number of each copy, by its host. */
   readonly copyNumbers?: Readonly<Record<string, number>>
+  /** Where the Compose file lies on each host on which a user has deployed it, by the name of the host. */
+  readonly folders?: Readonly<Record<string, string>>
   readonly follows?: FollowedSource
   /** Of the main group. */
   readonly autoUpdate?: AutoUpdate

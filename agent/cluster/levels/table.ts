@@ -24,12 +24,17 @@ export const LEVEL = {
   builds: 6,
   /** It knows canaries with steps. An older scheduler would return to the first share, and never roll back. */
   canarySteps: 6,
+  /**
+   * It keeps data under the names of the Compose file, and undoes a move or a restore whose start fails. An older host would start a
+   * project on the data that are still under such a name.
+   */
+  dataNames: 7,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 
 /** The level of this release. */
-export const OWN_LEVEL: Level = LEVEL.schedules
+export const OWN_LEVEL: Level = LEVEL.dataNames
 
 /** The first release of each level. */
 const RELEASES: Readonly<Record<Level, string>> = {
@@ -39,6 +44,7 @@ const RELEASES: Readonly<Record<Level, string>> = {
   4: '0.4.0',
   5: '0.5.0',
   6: '0.6.0',
+  7: '0.8.0',
 }
 
 /** The keys that may be written only at a level, by prefix, the highest level first. */

@@ -13,6 +13,11 @@ export interface DataHost {
   readonly storage: Storage
   readonly marks: DataMarks
   readonly log: Logger
+  /**
+   * Tells whether data may get the names of the Compose file, and then keeps releases before 0.8.0 out of the cluster for good. It is
+   * false while a member runs such a release, and on a host that cannot rename data. Absent means false. @throws ConsensusError
+   */
+  readonly mayName?: (signal: AbortSignal) => Promise<boolean>
   readonly restores: () => HostRestores
   /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
   readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }

@@ -38,6 +38,20 @@ export interface LeftMark {
   readonly isFinal: boolean
 }
 
+/**
+ * Replaced data that this host has taken from under the names of the Compose file, and keeps beside them. The project never uses them
+ * again unless a user asks for that. The mark is written first, so a place may not exist yet, or no longer.
+ */
+export interface KeptMark {
+  /** Of the move or restore that has replaced them. */
+  readonly id: string
+  readonly at: string
+  /** Where they are now, such as the volume `shop_db_replaced_ID` or the folder `/srv/media.replaced-ID`. */
+  readonly places: DataLocations
+  /** Where they were, by the same keys. */
+  readonly names: DataLocations
+}
+
 /** What this host has made as the target of a move. */
 export interface CopyMark {
   readonly id: string
@@ -72,13 +86,21 @@ export interface ProjectMarks {
   readonly disks: DisksMark['disks']
   /** Oldest first. */
   readonly left: readonly LeftMark[]
+  /** Oldest first. */
+  readonly kept: readonly KeptMark[]
   readonly copies: readonly CopyMark[]
   /** In the order of their states. */
   readonly restores: readonly RestoreMark[]
 }
 
-type Mark = UsedMark | DisksMark | LeftMark | CopyMark | RestoreMark
-type MarkName = 'used' | 'disks' | `left-${string}` | `copy-${string}` | `restore-${string}`
+type Mark = UsedMark | DisksMark | LeftMark | KeptMark | CopyMark | RestoreMark
+type MarkName =
+  | 'used'
+  | 'disks'
+  | `left-${string}`
+  | `kept-${string}`
+  | `copy-${string}`
+  | `restore-${string}`
 
 /** No project has a dot in its name. */
 const FOLDER = '.marks'
@@ -126,6 +148,7 @@ export class DataMarks {
       used: named<UsedMark>('used.')[0] ?? null,
       disks: named<DisksMark>('disks.')[0]?.disks ?? {},
       left: named<LeftMark>('left-').sort((a, b) => compareText(a.at, b.at)),
+      kept: named<KeptMark>('kept-').sort((a, b) => compareText(a.at, b.at)),
       copies: named<CopyMark>('copy-'),
       restores: RESTORE_STATES.flatMap((state) =>
         named<RestoreMark>('restore-').filter((mark) => mark.state === state),
