@@ -1,7 +1,7 @@
 /* The containers run the databases of this machine's `/usr`. Their scripts initialise in the same steps as the official images. */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, copyFileSync, existsSync, mkdirSync, symlinkSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { dumpOf } from '../../../providers/projects/backups/dumps/recipes.ts'
 import { until } from '../../until.ts'
@@ -31,6 +31,21 @@ if [ ! -d /data/my ]; then
   kill $!; wait
 fi
 exec mariadbd $server`
+/** The recipe prefers the names of MariaDB's programs, which `/usr` has too, so here they lead to those of MySQL. */
+const MYSQL = `mkdir -p /tmp/bin
+ln -sf /usr/src/clients/bin/mysql /tmp/bin/mariadb
+ln -sf /usr/src/clients/bin/mysqldump /tmp/bin/mariadb-dump
+server='--no-defaults --datadir=/data/my --socket=/tmp/mysql.sock --mysqlx=OFF --innodb-redo-log-capacity=8M'
+if [ ! -d /data/my ]; then
+  mysqld $server --initialize-insecure
+  mysqld $server --skip-networking &
+  until mysql -uroot -e 'DO 1'; do sleep 0.2; done
+  mysql -uroot -e "CREATE DATABASE shop; CREATE USER app IDENTIFIED BY 'of-the-app'; GRANT ALL ON shop.* TO app;
+    GRANT ALL ON \\\`-it's *\\\`.* TO app; CREATE TABLE shop.seed (n int); SET PASSWORD = '$(cat /run/secrets/key)'"
+  kill $!; wait
+fi
+exec mysqld $server`
+const RANDOM_ROOT = { MYSQL_RANDOM_ROOT_PASSWORD: '1', MYSQL_USER: 'app', MYSQL_PASSWORD: 'of-the-app' }
 const TABLES = 'CREATE TABLE a (n int); CREATE TABLE z (n int);'
 const WRITE = 'BEGIN; INSERT INTO a VALUES (1); INSERT INTO z VALUES (1); COMMIT;'
 
@@ -111,7 +126,7 @@ t.test('postgres', { timeout: 300_000 }, async (t) => {
 
 for (const [name, environment] of Object.entries({
   mariadb: { MARIADB_ROOT_PASSWORD_FILE: '/run/secrets/key', MYSQL_HOST: 'db' },
-  'random-root': { MYSQL_RANDOM_ROOT_PASSWORD: '1', MYSQL_USER: 'app', MYSQL_PASSWORD: 'of-the-app' },
+  'random-root': RANDOM_ROOT,
 })) {
   t.test(name, { timeout: 300_000 }, async (t) => {
     const client = 'MYSQL_PWD=$(cat /run/secrets/key) mariadb -h localhost -uroot -NB $1'
@@ -135,6 +150,57 @@ for (const [name, environment] of Object.entries({
     const before = await sql(all)
     await restore('mariadb')
     t.equal(await sql(all), before)
+  })
+}
+
+/** The installation on the `PATH` that has this program. MariaDB uses the names `mysqld` and `mysqldump` too, so they prove nothing. */
+function prefixWith(program: string): string | undefined {
+  const folder = process.env.PATH?.split(delimiter).find((each) => existsSync(join(each, program)))
+  return folder === undefined ? undefined : dirname(folder)
+}
+
+const [server, clients] = [prefixWith('ibd2sdi'), prefixWith('mysql_config_editor')]
+const skip = server && clients ? false : "needs Oracle's MySQL: mysql-server and mysql-client of conda-forge"
+if (server && clients) {
+  // The container that loads a dump gets no host folders but those of the system. These mounts end with the test's namespace.
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', '/usr/src'])
+  execFileSync('mount', ['--mkdir', '--bind', server, '/usr/src/server'])
+  execFileSync('mount', ['--mkdir', '--bind', clients, '/usr/src/clients'])
+}
+for (const [name, login] of Object.entries({
+  mysql: { MYSQL_ROOT_PASSWORD_FILE: '/run/secrets/key' },
+  'mysql-random-root': RANDOM_ROOT,
+})) {
+  t.test(name, { timeout: 300_000, skip }, async (t) => {
+    const client = 'MYSQL_PWD=$(cat /run/secrets/key) mysql -uroot -NB $1'
+    const ready = 'MYSQL_PWD=of-the-app mysql -h 127.0.0.1 -u app -e "DO 1"'
+    const { bench, sql, restore } = await database(
+      t,
+      { start: MYSQL, client, ready },
+      {
+        user: 'nobody',
+        environment: { ...login, PATH: '/tmp/bin:/usr/src/server/bin:/usr/src/clients/bin:/usr/bin' },
+      },
+    )
+    await sql("DROP TABLE seed; CREATE DATABASE `-it's *`; CREATE TABLE notes SELECT x'00ff0d0a' AS b;")
+    const all = "SHOW DATABASES; SHOW TABLES LIKE 'seed'; SELECT hex(b) FROM notes;"
+    const before = await sql(all)
+    t.match((await bench.dump(dumpOf('db', 'mysql', undefined))).toString(), /INSERT INTO `notes`/)
+    await restore('mysql')
+    t.equal(await sql(all), before)
+
+    const dumpWith = async (script: string): Promise<Buffer> => {
+      await bench.shell(
+        'db',
+        `cd /tmp/bin; rm mariadb-dump; echo '${script}' >mariadb-dump; chmod +x mariadb-dump`,
+      )
+      return bench.dump(dumpOf('db', 'mysql', undefined))
+    }
+    await t.rejects(
+      dumpWith('/usr/src/clients/bin/mysqldump "$@" | grep -v shop'),
+      /lacks the database `shop`/,
+    )
+    await t.rejects(dumpWith('/usr/src/clients/bin/mysqldump "$@"; echo broken >&2; exit 2'), /broken/)
   })
 }
 

@@ -73,7 +73,11 @@ if [ -n "$(setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIA
   MYSQL_PWD=$(setting MARIADB_PASSWORD MYSQL_PASSWORD)
 fi
 export MYSQL_PWD
-login() { "$@" --protocol=socket --host=localhost --user="$user" --max-allowed-packet=1G --default-character-set=utf8mb4; }
+login() {
+  tool=$1
+  shift
+  "$tool" --protocol=socket --host=localhost --user="$user" --max-allowed-packet=1G --default-character-set=utf8mb4 "$@"
+}
 sql() { login "$program" -NBre "$1" </dev/null; }
 probe="SELECT 'ready' FROM DUAL WHERE NOT @@skip_networking"
 own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"`
@@ -81,22 +85,40 @@ own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"`
 /**
  * A transaction gives a consistent view of InnoDB only, so other tables need a lock. The load keeps the new `healthcheck` user,
  * whose random password the image has written to the data folder.
+ *
+ * For a user who cannot see the schema `mysql`, MySQL's `--all-databases` prints nothing and succeeds. So such a user names the
+ * databases, and every dump must have a `USE` line for each database that the server lists.
  */
 export const MARIADB = {
   command: `${MARIADB_LOGIN}
 require_ready
+names=$(sql "SELECT schema_name FROM information_schema.schemata WHERE schema_name $own AND schema_name NOT REGEXP '^(#mysql50#|ndbinfo$)'")
+newline='
+'
 lock=--lock-all-tables
+set -- --all-databases
 if [ "$user" != root ]; then
   lock=--lock-tables
   folder=$(sql "SELECT @@datadir")
   seen=$(sql "SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name $own")
   all=$(cd "$folder" && ls -d -- */ | grep -Evc '^(mysql|sys|performance_schema|lost.found|#.*)/')
   [ "$seen" -ge "$all" ] || fail "the user $user cannot read all databases; give the service the password of root, or use --stop"
+  set -f
+  IFS=$newline
+  set -- --databases -- $names
 fi
 others=$(sql "SELECT COUNT(*) FROM information_schema.tables WHERE engine NOT IN ('InnoDB', 'MEMORY') AND table_schema $own")
 [ "$others" != 0 ] || lock=--single-transaction
-case $("$dumper" --help) in *set-gtid-purged*) set -- --set-gtid-purged=OFF ;; esac
-login "$dumper" --all-databases --routines --events --hex-blob --no-tablespaces "$lock" "$@"`,
+case $("$dumper" --help) in *set-gtid-purged*) set -- --set-gtid-purged=OFF "$@" ;; esac
+exec 3>&1
+dumped=$({
+  { login "$dumper" --routines --events --hex-blob --no-tablespaces --quote-names "$lock" "$@" && echo complete >&4; } |
+    LC_ALL=C sed '/^USE /w /dev/fd/4' >&3
+} 4>&1)
+case $newline$dumped$newline in *"$newline"complete"$newline"*) ;; *) exit 1 ;; esac
+printf '%s\\n' "$names" | sed '/^$/d; s/\`/&&/g; s/.*/\`&\`/' | while IFS= read -r name; do
+  case $dumped in *"USE $name;"*) ;; *) fail "the dump lacks the database $name; check the options of $dumper, or use --stop" ;; esac
+done`,
   load: `${MARIADB_LOGIN}
 await
 [ "$user" != root ] || sql "SET GLOBAL max_allowed_packet = 1073741824"
