@@ -24,7 +24,7 @@ export function advanceMove(project: Project, cluster: SchedulerView): Project {
   })
   if (move.step === 'copying' && report?.state === 'equal') {
     const homes = project.homes.map((home) =>
-      home.node === move.from ? { node: move.to, places: report.places } : home,
+      home.node === move.from ? { node: move.to, places: report.places, movedBy: move.id } : home,
     )
     return withHostReplaced({ ...to('starting'), homes }, move.from, move.to)
   }

@@ -181,7 +181,7 @@ export function switched(
   const starting: PooledProject = {
     ...project,
     ...(isTakeover(move) && versionOfCopy(project, report.epoch?.base ?? '')),
-    homes: [{ node: to, places: report.places }],
+    homes: [{ node: to, places: report.places, ...(move.kind === 'release' && { movedBy: move.id }) }],
     move: { ...move, step: 'starting', sinceMs: cluster.nowMs },
     rollout: rollout && {
       ...rollout,
