@@ -1,7 +1,8 @@
 import type { Command } from 'commander'
 import { suggest } from '../../runtime/suggest.ts'
 
-const NAME_FIRST = new WeakSet<Command>()
+/** For each group whose things may stand before the verb: its `list`, and the verbs that no thing could ever be called. */
+const NAME_FIRST = new WeakMap<Command, { readonly list: Command; readonly reserved: readonly string[] }>()
 
 /** The subcommand with this name or alias. */
 export function childOf(command: Command, name: string): Command | undefined {
@@ -28,9 +29,16 @@ export function didYouMean(command: Command, word: string, others: readonly stri
 /**
  * Lets the name of a `thing` stand before the verb: `projects shop logs` is `projects logs shop`. Without a verb it is `list`. The
  * verb checks all words.
+ * @param reserved the verbs that always mean the verb. A thing that is called like any other verb, which a later release has added,
+ * can still be shown and stand before a reserved verb, so such a verb must take the name of a thing.
  */
-export function withNameFirst(group: Command, list: Command, thing: string): Command {
-  NAME_FIRST.add(group)
+export function withNameFirst(
+  group: Command,
+  list: Command,
+  thing: string,
+  reserved: readonly string[] = group.commands.flatMap((verb) => [verb.name(), ...verb.aliases()]),
+): Command {
+  NAME_FIRST.set(group, { list, reserved })
   return group
     .argument(`[${thing}]`, `show this ${thing}; its name may also stand before a command`)
     .allowUnknownOption()
@@ -46,8 +54,21 @@ export function withNameFirst(group: Command, list: Command, thing: string): Com
 export function withVerbFirst(program: Command, args: readonly string[]): readonly string[] {
   const [first = '', name = '', verb = '', ...rest] = args
   const group = childOf(program, first)
-  if (group === undefined || !NAME_FIRST.has(group) || name.startsWith('-')) return args
-  return childOf(group, verb) && !childOf(group, name) ? [first, verb, name, ...rest] : args
+  const { list, reserved = [] } = (group && NAME_FIRST.get(group)) ?? {}
+  if (group === undefined || list === undefined || name.startsWith('-') || reserved.includes(name))
+    return args
+  if (!childOf(group, name)) return childOf(group, verb) ? [first, verb, name, ...rest] : args
+  if (reserved.includes(verb)) return [first, verb, name, ...rest]
+  return areOptionsOf(list, args.slice(2)) ? [first, list.name(), ...args.slice(1)] : args
+}
+
+/** Tells whether all words are options of a command, or their values. */
+function areOptionsOf(command: Command, [word, ...rest]: readonly string[]): boolean {
+  if (word === undefined) return true
+  const option = command.options.find(({ short, long }) => [short, long].includes(word.replace(/=.*/s, '')))
+  return (
+    option !== undefined && areOptionsOf(command, rest.slice(Number(option.required && !word.includes('='))))
+  )
 }
 
 /** Either word may be meant as the verb. A short one resembles a verb by chance, as "shop" does "stop". */

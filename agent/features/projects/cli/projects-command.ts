@@ -17,6 +17,11 @@ import { snapshotsCommand, takeoverCommand } from './standby-commands.ts'
 import { copies, projectName, whole } from './values.ts'
 import type { ProjectWatchOptions } from './watch.ts'
 
+/** The verbs of 0.7.0. Never add one: a project that is called like a later verb must keep working as `projects NAME`. */
+const RESERVED =
+  `list top history logs rollback promote scale move jobs takeover snapshots backup backups restore exec run forward
+  restart stop start outdated unfollow remove`.split(/\s+/)
+
 const changes = () => import('./changes.ts')
 
 /** `constellation projects`: what `deploy` has started. */
@@ -50,7 +55,7 @@ export function projectsCommand(io: CliIo): Command {
     removeCommand,
   ])
     group.addCommand(build(io))
-  return withNameFirst(group, list, 'project')
+  return withNameFirst(group, list, 'project', RESERVED)
 }
 
 function listCommand(io: CliIo): Command {

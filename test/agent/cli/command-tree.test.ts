@@ -1,0 +1,28 @@
+import { Command } from 'commander'
+import t from 'tap'
+import { withNameFirst, withVerbFirst } from '../../../agent/cli/command-tree.ts'
+
+t.test(
+  'a thing that is called like a later verb is still shown, and stands before older verbs',
+  async (t) => {
+    const list = new Command('list').option('--json').option('--token <token>')
+    const group = new Command('projects').addCommand(list)
+    for (const verb of ['logs', 'data', 'release']) group.addCommand(new Command(verb))
+    const program = new Command().addCommand(withNameFirst(group, list, 'project', ['list', 'logs']))
+    for (const [typed, meant] of Object.entries({
+      data: 'list data',
+      'release --json --token shop': 'list release --json --token shop',
+      'data --token=x': 'list data --token=x',
+      'data logs web': 'logs data web',
+      'shop data': 'data shop',
+      'data shop': 'data shop',
+      'data --json shop': 'data --json shop',
+      'data data': 'data data',
+      'release data': 'release data',
+      'data --help': 'data --help',
+      logs: 'logs',
+      'logs data': 'logs data',
+    }))
+      t.equal(withVerbFirst(program, ['projects', ...typed.split(' ')]).join(' '), `projects ${meant}`, typed)
+  },
+)
