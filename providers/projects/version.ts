@@ -88,6 +88,8 @@ export interface ServiceShape {
   readonly ports: readonly string[]
   /** All that the files mount into it. A `VOLUME` of its image at one of these targets makes no volume. */
   readonly mounts?: readonly MountShape[]
+  /** The keys of the volumes and absolute paths that it mounts only read-only. Absent if there is none, and in versions from before 0.8.0. */
+  readonly onlyReads?: readonly string[]
   /** The services whose addresses it may keep. They form no circle with `depends_on`. Absent in the versions of 0.2.0. */
   readonly reliesOn?: readonly string[]
   /** The `uid`, `gid` and `mode` of its secrets and configs are applied. The versions of 0.2.0 go on without. */

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Project, RestoredBackup } from '../project.ts'
+import type { ProjectStore } from '../store.ts'
 import type { DataMarks } from './marks.ts'
 import type { MoveHelpers } from './move/helpers.ts'
 import type { MoveAttempt, MoveSteps } from './move/steps.ts'
@@ -18,6 +19,8 @@ export interface DataHost {
    * false while a member runs such a release, and on a host that cannot rename data. Absent means false. @throws ConsensusError
    */
   readonly mayName?: (signal: AbortSignal) => Promise<boolean>
+  /** The records, which tell who else uses a place. Without them, only containers count. */
+  readonly records?: Pick<ProjectStore, 'projects' | 'backups'>
   readonly restores: () => HostRestores
   /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
   readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }

@@ -66,12 +66,12 @@ export function presentSecrets({ secrets, restoredSecrets }: Version, cluster: C
 
 /** Tells whether two versions would run the same containers. The host from which an image originates is ignored. */
 export function isSameContent(a: VersionContent, b: VersionContent): boolean {
-  // `reliesOn` and `memoryBytes` are ignored: earlier releases did not store them, and their absence alone must not create a new version.
+  // `reliesOn`, `memoryBytes` and `onlyReads` are ignored: earlier releases did not store them, and their absence alone must not create a new version.
   const essence = ({ shape, restoredSecrets: _held, ...content }: VersionContent): unknown => ({
     ...content,
     shape: {
       ...shape,
-      services: shape.services.map(({ reliesOn: _, memoryBytes: __, ...service }) => service),
+      services: shape.services.map(({ reliesOn: _, memoryBytes: __, onlyReads: ___, ...service }) => service),
     },
     images: Object.fromEntries(
       Object.entries(content.images).map(([name, { reference }]) => [name, reference]),

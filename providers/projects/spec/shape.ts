@@ -76,12 +76,25 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       ...(schedule && { schedule }),
       ports,
       mounts,
+      ...onlyReadsOf(service, context),
       reliesOn,
       ...owners,
       ...(memoryBytes > 0 && { memoryBytes }),
       ...(parallelism !== undefined && { parallelism }),
     }
   })
+}
+
+function onlyReadsOf({ name }: LoadedService, { volumes, data }: Context): Pick<ServiceShape, 'onlyReads'> {
+  const keysOf = (isReadOnly: boolean) =>
+    volumes.flatMap((volume) =>
+      volume.service === name && volume.isReadOnly === isReadOnly ? (data.itemOf.get(volume)?.key ?? []) : [],
+    )
+  const written = keysOf(false)
+  const onlyReads = [...new Set(keysOf(true))].filter(
+    (key) => /^(path|volume):/.test(key) && !written.includes(key),
+  )
+  return onlyReads.length > 0 ? { onlyReads } : {}
 }
 
 function mountsOf({ name, tree }: LoadedService, { volumes, data }: Context): readonly MountShape[] {

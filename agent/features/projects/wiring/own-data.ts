@@ -70,6 +70,7 @@ export function setUpOwnData(
     dataDir,
     storage,
     restores,
+    records: store,
     marks: new DataMarks(storage, dataDir),
   }
   const { get: pools, peek } = onDemand(host, store, {

@@ -1,0 +1,106 @@
+/* Pure functions that list what containers, the records of projects and backup policies use on a host. */
+
+import { posix } from 'node:path'
+import type Docker from 'dockerode'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { parseTarget } from '../../../restic/target.ts'
+import type { BackupPolicy } from '../../backups/policy.ts'
+import { projectOf } from '../../groups/records.ts'
+import { type DataPlace, LABELS, type Project } from '../../project.ts'
+import { liveVersions } from '../../record.ts'
+import type { ProjectShape } from '../../version.ts'
+import { holds, usualPlace } from '../places.ts'
+
+/** One volume or path that somebody uses. */
+export interface PlaceUse {
+  readonly kind: 'container' | 'project' | 'repository'
+  /** Of the container, of the project, or of the backup policy. */
+  readonly name: string
+  /** The record or the Compose project to which a container belongs. */
+  readonly project: string | null
+  readonly mount: DataPlace
+  readonly isWriter: boolean
+  readonly isRunning: boolean
+}
+
+type Container = Pick<Docker.ContainerInfo, 'Names' | 'Labels' | 'Mounts' | 'State'>
+
+/** The containers with these labels work on data for the agent, or only keep volumes from being pruned. */
+const HELPER_LABELS = ['anchor', 'data-access', 'load', 'pools', 'restic'].map(
+  (name) => `io.constellation.${name}`,
+)
+
+export function usesOfContainers(containers: readonly Container[]): readonly PlaceUse[] {
+  return containers.flatMap(({ Names, Labels, Mounts, State }) => {
+    const labels = Labels ?? {}
+    if (HELPER_LABELS.some((label) => label in labels)) return []
+    return (Mounts ?? [])
+      .filter(({ Type }) => Type === 'volume' || Type === 'bind')
+      .map(({ Type, Name = '', Source, RW }) => ({
+        kind: 'container' as const,
+        name: Names[0]?.slice(1) ?? '',
+        project: labels[LABELS.project] ?? labels[COMPOSE_LABELS.project] ?? null,
+        mount: Type === 'volume' ? { volume: Name } : { path: Source },
+        isWriter: RW,
+        isRunning: !['created', 'exited', 'dead'].includes(State),
+      }))
+  })
+}
+
+/**
+ * Returns what a project mounts on a host whenever it runs there. A stopped project and a scheduled job have no containers that tell.
+ * @param seen what the containers of the host mount, which shows the read-only mounts of a version from before 0.8.0
+ */
+export function usesOfRecord(
+  record: Project,
+  { node, dataDir }: { readonly node: string; readonly dataDir: string },
+  seen: readonly PlaceUse[] = [],
+): readonly PlaceUse[] {
+  const { name, homes, assignments } = record
+  const home = homes.find((each) => each.node === node)
+  const { on } = record.placement
+  const mayBeChosen = assignments.length === 0 && (on.kind !== 'nodes' || on.nodes.includes(node))
+  const isAssigned = assignments.some((each) => each.node === node)
+  const hasLocal = home !== undefined || (homes.length === 0 && isAssigned)
+  const hasOthers = home !== undefined || isAssigned || (homes.length === 0 && mayBeChosen)
+  const uses = liveVersions(record).flatMap(({ shape }) => {
+    const ofImages = Object.keys(home?.places ?? {}).filter((key) => key.startsWith('anonymous:'))
+    const items = shape.data.filter(({ scope }) => (scope === 'local' ? hasLocal : hasOthers))
+    return [...items, ...ofImages.map((key) => ({ key }))].flatMap((item) => {
+      const mount = home?.places[item.key] ?? (shape.isolation ? null : usualPlace(name, item, dataDir))
+      if (mount === null) return []
+      const mounts = seen.filter((use) => use.project === name && holds(mount, use.mount))
+      const isReader =
+        isOnlyRead(shape, item.key) || (mounts.length > 0 && !mounts.some((use) => use.isWriter))
+      return [{ mount, isWriter: !isReader }]
+    })
+  })
+  return uses.map((use) => ({
+    kind: 'project',
+    name: projectOf(record),
+    project: name,
+    isRunning: record.wanted === 'running',
+    ...use,
+  }))
+}
+
+/** Returns the folders in which a policy may have repositories on a host. A path without a host follows the data, so it counts on all. */
+export function usesOfPolicy(
+  {
+    name,
+    targets,
+  }: Pick<BackupPolicy, 'name'> & { readonly targets: readonly { readonly address: string }[] },
+  { node, dataDir }: { readonly node: string; readonly dataDir: string },
+): readonly PlaceUse[] {
+  return targets.flatMap(({ address }) => {
+    const target = parseTarget(address)
+    if (target.kind !== 'path' && (target.kind !== 'peer' || target.node !== node)) return []
+    const mount = { path: posix.join(target.path ?? posix.join(dataDir, '.backups'), name) }
+    return [{ kind: 'repository', name, project: null, mount, isWriter: true, isRunning: true }]
+  })
+}
+
+function isOnlyRead({ services }: ProjectShape, key: string): boolean {
+  const mounting = services.filter(({ mounts = [] }) => mounts.some((mount) => mount.key === key))
+  return mounting.length > 0 && mounting.every(({ onlyReads = [] }) => onlyReads.includes(key))
+}
