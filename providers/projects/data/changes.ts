@@ -1,6 +1,7 @@
-import type { Home } from '../project.ts'
+import type { Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { DataItem, ProjectShape } from '../version.ts'
+import type { DataItem, ProjectShape, Version } from '../version.ts'
+import { type DataHistory, type DataOrigin, firstKeyOf, historyOf, namesOf, originsOf } from './origins.ts'
 import { type DataLocations, nestedPlace, splitKey } from './places.ts'
 
 /** Something that the plan of a deploy says. */
@@ -22,15 +23,12 @@ type Layout = Pick<ProjectShape, 'services' | 'data'>
 const ANEW = 'to go on without the old data, remove the project, which keeps them, and deploy it again'
 
 /**
- * What a new version does to the data in `homes`. The `VOLUME`s of a service's images must be among the `data` of both layouts, or of
+ * What a new version does to the data of a project. The `VOLUME`s of a service's images must be among the `data` of both layouts, or of
  * neither. A plan knows them only for images that some host has, so hosts ask again before they start anything.
  */
-export function dataChanges(
-  before: Layout,
-  after: Layout,
-  homes: readonly Pick<Home, 'places'>[],
-): DataChanges {
-  const places: DataLocations = Object.assign({}, ...homes.map((home) => home.places))
+export function dataChanges(before: Layout, after: Layout, history: DataHistory): DataChanges {
+  const { places } = history
+  const origins = originsOf(after.data, history)
   const had = before.data.filter(({ key, scope }) => scope === 'local' && key in places)
   // The volume of an image counts as staying, unless its service goes or the files now mount something over it.
   for (const key of Object.keys(places).filter((each) => !before.data.some((item) => item.key === each))) {
@@ -38,37 +36,56 @@ export function dataChanges(
     if (has(before, service) && !covers(before, key) && (!has(after, service) || covers(after, key)))
       had.push({ key, scope: 'local', services: [service] })
   }
-  const dropped = had.filter((old) => !after.data.some((item) => goesOn(old, item, places)))
-  const added = after.data.filter(
-    (item) =>
-      item.scope === 'local' && !(item.key in places) && !had.some((old) => goesOn(old, item, places)),
+  const continues = (old: DataItem, item: DataItem): boolean =>
+    goesOn(old, item, origins.get(item.key) as DataOrigin, places)
+  const dropped = had.filter((old) => !after.data.some((item) => continues(old, item)))
+  const shared = before.data.filter(({ scope }) => scope === 'shared')
+  const entering = after.data.filter(
+    (item) => item.scope === 'local' && !before.data.some((old) => continues(old, item)),
   )
+  const added = entering.filter(({ key }) => origins.get(key)?.kind === 'new')
   const refusals: DataRemark[] = []
   const notes: DataRemark[] = []
   const refuse = (message: string, remedy: string) =>
     refusals.push({ where: null, message, remedy: `${remedy}; ${ANEW}` })
   const note = (message: string, remedy: string) => notes.push({ where: null, message, remedy })
 
-  for (const item of added) {
-    if (before.data.some(({ key }) => key === item.key)) continue
+  for (const item of entering) {
     const isNear = (old: DataItem) =>
       old.services.some((service) => item.services.includes(service) || !has(after, service)) ||
       usesOf(before, old).some(({ target }) => usesOf(after, item).some((use) => use.target === target))
     const isInstead = (old: DataItem) =>
       usesOf(before, old).some((was) => usesOf(after, item).some((use) => use.at === was.at))
-    const old = had.find(isInstead) ?? dropped.find(isNear)
-    if (nestedPlace(item.key, places) === 'scattered')
+    const isNew = added.includes(item)
+    const old = [...had, ...shared].find(isInstead) ?? (isNew ? dropped.find(isNear) : undefined)
+    if (isNew && nestedPlace(item.key, places) === 'scattered')
       refuse(
         `${itemText(item.key)} would lack the data of the folders within it`,
         'bind those one by one, as before',
       )
-    else if (old !== undefined)
+    else if (old !== undefined && old.key !== item.key)
       refuse(
-        `${itemText(item.key)} would take the place of ${itemText(old.key)}, without its data`,
-        keepText(old.key),
+        `${itemText(item.key)} would take the place of ${itemText(old.key)}, ${isNew ? 'without its data' : 'with the data that an earlier version has left in it'}`,
+        keepText(old.key) + (isNew && item.volume ? renameText(old.key, history) : ''),
       )
-    else if (homes.length > 0 && !item.key.startsWith('path:') && !item.volume?.isExternal)
+    else if (!isNew && serviceOf(item.key) === '')
+      note(`${itemText(item.key)} is used again, with the data that it had`, 'nothing to do if that is meant')
+    else if (
+      isNew &&
+      Object.keys(places).length > 0 &&
+      !item.key.startsWith('path:') &&
+      !item.volume?.isExternal
+    )
       note(`${itemText(item.key)} is new, and begins empty`, 'nothing to do if that is meant')
+  }
+  for (const item of after.data.filter(({ scope }) => scope === 'local')) {
+    const name = item.volume?.name
+    const isKnown = origins.get(item.key)?.key === item.key && origins.get(item.key)?.kind !== 'new'
+    if (name && isKnown && !namesOf(item.key, history).includes(name))
+      refuse(
+        `${itemText(item.key)} gets another name in the engine, but its data do not`,
+        'keep its "name" as it was',
+      )
   }
   for (const old of had) {
     const item = after.data.find(({ key }) => key === old.key)
@@ -77,10 +94,10 @@ export function dataChanges(
     const moved = was.find(
       ({ at, service }) => !is.some((use) => use.at === at) && is.some((use) => use.service === service),
     )
-    if (item.scope === 'local' && !goesOnAsNamed(old, item, places))
-      refuse(
-        `${itemText(old.key)} gets another name in the engine, but its data do not`,
-        'keep its "name" as it was',
+    if (item.scope === 'disposable' && serviceOf(item.key) !== '')
+      note(
+        `${itemText(old.key)} is now disposable, so it begins empty in each new container`,
+        'nothing to do if that is meant',
       )
     else if (item.scope !== 'local')
       note(
@@ -116,6 +133,12 @@ export function dataChanges(
   return { refusals, notes }
 }
 
+/** Returns why a project cannot go back to a version with its present data; null if it can. */
+export function refusalOfRollback(project: Project, { shape }: Version): DataRemark | null {
+  const before = project.versions.find(({ number }) => number === project.current)
+  return (before && dataChanges(before.shape, shape, historyOf(project)).refusals[0]) ?? null
+}
+
 /** Such as `the volume "db"`. */
 export function itemText(key: string): string {
   const { kind, rest } = splitKey(key)
@@ -130,23 +153,18 @@ function keepText(key: string): string {
     : `mount ${itemText(key)} as before`
 }
 
-/** Whether `item` has the data of `old`, or a part of them. */
-function goesOn(old: DataItem, item: DataItem, places: DataLocations): boolean {
-  const place = places[old.key]
-  if (item.key === old.key) return true
-  if (place !== undefined && 'volume' in place) return item.volume?.name === place.volume
-  const [was, is] = [splitKey(old.key), splitKey(item.key)]
-  if (was.kind !== is.kind || nestedPlace(item.key, places) === 'scattered') return false
-  return pathBelow(was.rest, is.rest) !== null || pathBelow(is.rest, was.rest) !== null
+function renameText(key: string, history: DataHistory): string {
+  const [name] = key.startsWith('volume:') ? namesOf(key, history) : []
+  return name === undefined ? '' : `, or give the new key "name: ${name}"`
 }
 
-function goesOnAsNamed(old: DataItem, item: DataItem, places: DataLocations): boolean {
-  const [name, place] = [item.volume?.name ?? null, places[old.key]]
-  return (
-    name === null ||
-    name === old.volume?.name ||
-    (place !== undefined && 'volume' in place && place.volume === name)
-  )
+/** Whether `item` has the data of `old`, or a part of them. */
+function goesOn(old: DataItem, item: DataItem, { key }: DataOrigin, places: DataLocations): boolean {
+  if (old.key === item.key || firstKeyOf(old.key, places) === firstKeyOf(key, places)) return true
+  const [was, is] = [splitKey(old.key), splitKey(item.key)]
+  if (was.kind !== is.kind || !['folder', 'path'].includes(is.kind)) return false
+  if (nestedPlace(item.key, places) === 'scattered') return false
+  return pathBelow(was.rest, is.rest) !== null || pathBelow(is.rest, was.rest) !== null
 }
 
 /** Where an item is mounted. `at` is `SERVICE:/TARGET`. */

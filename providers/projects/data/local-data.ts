@@ -4,13 +4,16 @@ import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { modeOf } from '../mode.ts'
 import { hasPools, isPooled } from '../pooled.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
-import type { RunnerData } from '../runner/collaborators.ts'
+import type { RunnerData, WriterReplacement } from '../runner/collaborators.ts'
 import type { DataItem, FileOwner, Version } from '../version.ts'
 import { dataChanges } from './changes.ts'
+import { type Choice, choicesOf, formerlyDeclared, type HostHistory, withPlaces } from './choices.ts'
 import type { DataHost } from './data-host.ts'
+import { recordedApart } from './declared.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
 import { itemsOf } from './items.ts'
 import { leftMarkOf, type ProjectMarks, wasUsed } from './marks.ts'
+import { historyOf } from './origins.ts'
 import {
   type DataLocations,
   holds,
@@ -23,16 +26,9 @@ import {
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
 import { homeOf, settle, usedMark } from './settle.ts'
+import type { CarriedItem } from './standby/carrying.ts'
 import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
-
-/** Where an item lies, and what to do if nothing is there. */
-interface Choice {
-  readonly item: DataItem
-  readonly place: DataPlace
-  /** `leave`: Compose creates it as the file says. */
-  readonly ifMissing: 'refuse' | 'create' | 'leave'
-}
 
 /** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
 export class LocalData implements RunnerData {
@@ -53,15 +49,23 @@ export class LocalData implements RunnerData {
     version: Version,
     signal: AbortSignal,
     isUnderLease = false,
+    replaceWriters?: WriterReplacement,
   ): Promise<DataLocations> {
     const all = await this.itemsOf(version, signal)
     const home = homeOf(project, this.#host.node)
-    const items = all.filter(({ key, scope }) => scope !== 'disposable' || key.startsWith('folder:'))
+    const history = historyOf(project, home?.places ?? {})
+    const items = all.filter(
+      (item) => item.scope !== 'disposable' || item.key.startsWith('folder:') || recordedApart(item, history),
+    )
     if (home !== undefined) await this.#demandNoLoss(project, version, all, home, signal)
     else if (items.some(({ scope }) => scope === 'local')) this.#demandNoHomeElsewhere(project)
     const local = items.filter(({ scope }) => scope === 'local')
     const pooled = isPooled(project)
-      ? await this.#standbys().open({ project, version: version.number, items: local, isUnderLease, signal })
+      ? await this.#standbys().open({
+          ...{ project, version: version.number, items: local, isUnderLease, replaceWriters, signal },
+          declared: all.filter(({ scope }) => scope !== 'local'),
+          carried: await this.#carried(project, local, home, signal),
+        })
       : {}
     const others = items.filter(({ key }) => !(key in pooled))
     if (others.length === 0) return pooled
@@ -100,7 +104,7 @@ export class LocalData implements RunnerData {
     const marks = await settle(host, project, signal)
     const places: Record<string, DataPlace> = {}
     const fresh: Choice[] = []
-    for (const choice of items.map((item) => this.#choose(project, item, home, marks))) {
+    for (const choice of await choicesOf(items, this.#known(project, home, marks), signal)) {
       const { item, place, ifMissing } = choice
       if ('path' in place) demandMounted(host, name, place.path, marks)
       const isThere = ifMissing === 'refuse' || (await host.storage.has(place, signal))
@@ -111,7 +115,7 @@ export class LocalData implements RunnerData {
         'path' in place &&
         leftMarkOf(marks.left, place) &&
         (await host.storage.look(place.path, signal)) === 'empty'
-      if (isCleared) fresh.push(choice)
+      if (isCleared || choice.isInUse) fresh.push(choice)
       else if (isThere && item.scope === 'local') demandCurrent(host, name, place, marks)
       if (ifMissing === 'refuse') await demandPresent(host, project, item, place, marks, signal)
       if (!isThere && ifMissing === 'create') fresh.push(choice)
@@ -129,6 +133,28 @@ export class LocalData implements RunnerData {
     if (home?.acceptedAt !== undefined) await this.#markReplaced(name, home.acceptedAt, places, marks, signal)
     await this.#remember(project, places, items, marks, signal)
     return places
+  }
+
+  /** Returns the items that stop being disposable or shared, with the data that this host has for them. */
+  async #carried(
+    project: Project,
+    local: readonly DataItem[],
+    home: Home | undefined,
+    signal: AbortSignal,
+  ): Promise<readonly CarriedItem[]> {
+    const items = formerlyDeclared(local, historyOf(project, home?.places ?? {}))
+    if (items.length === 0) return []
+    return withPlaces(
+      items,
+      this.#known(project, home, await this.#host.marks.read(project.name, signal)),
+      signal,
+    )
+  }
+
+  #known(project: Project, home: Home | undefined, marks: ProjectMarks): HostHistory {
+    const history = historyOf(project, home?.places ?? {})
+    const choose = (item: DataItem): Choice => this.#choose(project, item, home, marks)
+    return { host: this.#host, project: project.name, history, marks, choose }
   }
 
   #choose(project: Project, item: DataItem, home: Home | undefined, marks: ProjectMarks): Choice {
@@ -181,7 +207,14 @@ export class LocalData implements RunnerData {
     // A volume of a driver that all hosts share is none of this host's business.
     const own = items.filter(({ key, scope }) => scope !== 'shared' || splitKey(key).kind === 'path')
     const kept = Object.entries(places).filter(([key]) => own.some((item) => item.key === key))
-    const used = usedMark(project, before.used, Object.fromEntries(kept), items)
+    const disposable = items.filter(
+      ({ key, scope, volume }) => scope === 'disposable' && volume && key in places,
+    )
+    const continued = [...new Set([...(before.used?.continued ?? []), ...disposable.map(({ key }) => key)])]
+    const used = {
+      ...usedMark(project, before.used, Object.fromEntries(kept), items),
+      ...(continued.length > 0 && { continued }),
+    }
     if (kept.length > 0 && !isDeepStrictEqual(used, before.used))
       await marks.write(project.name, 'used', used, signal)
     const disks = { ...before.disks }
@@ -209,7 +242,11 @@ export class LocalData implements RunnerData {
       (key): DataItem => ({ key, scope: 'local', services: [splitKey(splitKey(key).rest).kind] }),
     )
     const before = { ...current.shape, data: known ?? [...current.shape.data, ...guessed] }
-    const [refusal] = dataChanges(before, { ...version.shape, data }, [home]).refusals
+    const [refusal] = dataChanges(
+      before,
+      { ...version.shape, data },
+      historyOf(project, home.places),
+    ).refusals
     if (refusal !== undefined) throw noData(`${refusal.message}: ${refusal.remedy}`)
   }
 

@@ -20,6 +20,8 @@ export interface UsedMark {
   readonly names: Readonly<Record<string, string>>
   /** The keys of external and shared items, which are never deleted. */
   readonly foreign: readonly string[]
+  /** The keys of disposable volumes that have gone on with the data that they had as local ones. */
+  readonly continued?: readonly string[]
 }
 
 /** The mount points that folders lay on, by their paths. */

@@ -153,7 +153,14 @@ export function usedMark(
   }
   const all = { ...before?.places, ...places }
   const at = before !== null && isDeepStrictEqual(all, before.places) ? before.at : new Date().toISOString()
-  return { at, versionAt: newestVersionAt(project), places: all, names, foreign: [...foreign].sort() }
+  return {
+    ...before,
+    at,
+    versionAt: newestVersionAt(project),
+    places: all,
+    names,
+    foreign: [...foreign].sort(),
+  }
 }
 
 /** Tells a record from a later one of the same name, which a restore may have undone. */

@@ -29,6 +29,9 @@ export interface ImageAdmission {
   require(version: Version, signal: AbortSignal, tell?: (text: string) => void): Promise<void>
 }
 
+/** Stops the containers of these services, runs `work`, and removes them if it succeeds. */
+export type WriterReplacement = (services: readonly string[], work: () => Promise<void>) => Promise<void>
+
 /** The data of projects on this host. */
 export interface RunnerData {
   /** Returns the data items of a version, including the `VOLUME`s of its images. The images must be on this host. @throws DockerError */
@@ -37,6 +40,7 @@ export interface RunnerData {
    * Creates the new data items of a version, and returns the location of each item by its key. Call it before each start. An item
    * without a location is mounted as the Compose file says.
    * @param isUnderLease another host may have taken over while this host lacked the lease, so a leader must confirm the record
+   * @param replaceWriters needed if data must be copied into a pool while containers run
    * @throws ProjectError `PRJ_NO_DATA` if an item that should be here is missing, or is a stale leftover of a move
    */
   open(
@@ -44,6 +48,7 @@ export interface RunnerData {
     version: Version,
     signal: AbortSignal,
     isUnderLease?: boolean,
+    replaceWriters?: WriterReplacement,
   ): Promise<Readonly<Record<string, DataPlace>>>
   /**
    * Writes a file into an existing folder through the engine, because the agent lacks the privilege to change a file's owner.

@@ -10,7 +10,7 @@ import { type Assignment, type DataPlace, LABELS, type Move, type Project } from
 import { isRemoved } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { Version } from '../version.ts'
-import type { RunnerCollaborators, Share } from './collaborators.ts'
+import type { RunnerCollaborators, Share, WriterReplacement } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
 import { isTransient, NoData, NotYet } from './errors.ts'
 import { OneOffs } from './exec/one-offs.ts'
@@ -192,9 +192,13 @@ export class CopyContext {
    * Checks the data of a version, and returns their locations.
    * @throws NoData; DockerError while the engine is unreachable, which does not mean that data are missing
    */
-  async openData(version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>> {
+  async openData(
+    version: Version,
+    signal: AbortSignal,
+    replaceWriters?: WriterReplacement,
+  ): Promise<Readonly<Record<string, DataPlace>>> {
     try {
-      return await this.with.data.open(this.project, version, signal, this.isLeaseRequired)
+      return await this.with.data.open(this.project, version, signal, this.isLeaseRequired, replaceWriters)
     } catch (error) {
       throw signal.aborted || isTransient(error) ? error : new NoData(messageOf(error))
     }

@@ -3,6 +3,7 @@ import { isPooled } from '../pooled.ts'
 import type { Assignment } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { DataItem, Version } from '../version.ts'
+import type { WriterReplacement } from './collaborators.ts'
 import type { CopyContext } from './copy-context.ts'
 import { isTransient, NoData, NotYet } from './errors.ts'
 import { digestOf } from './folders.ts'
@@ -151,7 +152,11 @@ async function run(
   const { isRepair, tell, onChange, signal } = attempt
   const open = async (each: Prepared): Promise<OpenedVersion> => ({
     ...each,
-    places: await context.openData(each.plan.version, signal),
+    places: await context.openData(
+      each.plan.version,
+      signal,
+      each === first ? writerReplacement(context, attempt) : undefined,
+    ),
   })
   const [first, second] = await Promise.all([
     prepared.get(version ?? 0),
@@ -181,6 +186,20 @@ async function run(
   const isSame = saved.now.running === version && !update.hasSwitched
   await saved.change({ running: version, downMs: update.downMs ?? (isSame ? saved.now.downMs : null) })
   if (!context.isGuarded) await unfence(context, attempt)
+}
+
+/** The containers are removed, since a failed update would otherwise start them again on the data that were copied. */
+function writerReplacement(context: CopyContext, { tell, signal }: Attempt): WriterReplacement {
+  return async (services, work) => {
+    const writers = (await context.containers.list(signal)).filter(({ service }) =>
+      services.includes(service),
+    )
+    tell('copying data into the pool')
+    await context.drain(writers, signal)
+    await context.stop(writers, signal)
+    await work()
+    await context.remove(writers, signal)
+  }
 }
 
 /** Rethrows the error of an attempt. If the error is permanent, it first restores the previous containers. */

@@ -1,7 +1,7 @@
 import { abridged } from '../../../runtime/text.ts'
 import { isPooled } from '../pooled.ts'
 import type { Home, Placement, Project } from '../project.ts'
-import { copiesOf, liveVersions, namedHosts } from '../record.ts'
+import { copiesOf, liveVersions, namedHosts, versionOf } from '../record.ts'
 import { dataName, type ProjectShape } from '../version.ts'
 import { type Cluster, currentReport } from './cluster.ts'
 
@@ -9,7 +9,7 @@ const KEYS_SHOWN = 3
 
 /**
  * Copies the locations of new data from the hosts' reports into the record. A report never changes a location that is already
- * recorded.
+ * recorded for local data.
  */
 export function recordPlaces(project: Project, cluster: Cluster): Project {
   const homes = project.homes.map((home) => {
@@ -19,7 +19,9 @@ export function recordPlaces(project: Project, cluster: Cluster): Project {
     if (!report || report.state === 'working' || report.state === 'no-data') return home
     // In a pool the location follows from the key, so there the host knows best.
     if (isPooled(project)) return { ...home, places: { ...home.places, ...report.places } }
-    return { ...home, places: { ...report.places, ...home.places } }
+    // While an item is disposable or shared, the containers may have it elsewhere than the record says.
+    const declared = Object.entries(report.places).filter(([key]) => isDeclared(project, key))
+    return { ...home, places: { ...report.places, ...home.places, ...Object.fromEntries(declared) } }
   })
   return { ...project, homes }
 }
@@ -64,7 +66,9 @@ export function withHomes(project: Project, keys: readonly string[]): Project | 
   const refusal = whyNotWithData(project.placement, keys, liveVersions(project).at(-1)?.shape)
   if (refusal !== null) return refusal
   const nodes = namedHosts(project.placement) ?? copiesOf(project).map(({ node }) => node)
-  const former = (project.formerHomes ?? []).filter(({ places }) => keys.some((key) => key in places))
+  const former = (project.formerHomes ?? []).filter(({ places }) =>
+    keys.some((key) => key in places && !isDeclared(project, key)),
+  )
   if (former.length === 0 || former.some(({ node }) => nodes.includes(node))) return homedAt(project, nodes)
   const names = former.map(({ node }) => node).join(',')
   return `an earlier version has left ${listed(keys, 'the ')} on ${names}. Deploy with --on ${names}, or give the data another name`
@@ -81,6 +85,12 @@ export function homedAt(project: Project, nodes: readonly string[]): Project {
     ({ node, places }) => !nodes.includes(node) && Object.keys(places).length > 0,
   )
   return { ...project, homes: nodes.map(homeOf), formerHomes }
+}
+
+/** Tells whether the current version declares an item disposable or shared. */
+function isDeclared(project: Project, key: string): boolean {
+  const items = versionOf(project, project.current)?.shape.data ?? []
+  return items.some((item) => item.key === key && item.scope !== 'local')
 }
 
 function listed(keys: readonly string[], article: 'the ' | ''): string {

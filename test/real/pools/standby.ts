@@ -11,6 +11,7 @@ import type { PooledProject } from '../../../providers/projects/pooled.ts'
 import type { PoolMoveKind } from '../../../providers/projects/standby.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
+import { editsInPool } from './carrying.ts'
 import { PoolSite, sh, signal } from './site.ts'
 
 const shape = await shapeOf({ web: ['./files:/files'] })
@@ -185,6 +186,10 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
   const found = async ({ host }) => (await withPools({ places: {}, unused: [] }, host, 'shop', signal)).pools
   t.match(await found(a), [{ pool: POOL, epoch: 4, base: null }])
   t.match(await found(b), [{ pool: POOL, epoch: 4, base: copy }])
+
+  const unedited = world.record
+  await editsInPool(t, site, a, world)
+  world.record = unedited
 
   await a.sh('rm -r live/folders/files')
   await t.rejects(a.open(), /is missing from the pool/)

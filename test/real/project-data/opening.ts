@@ -142,6 +142,55 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.same(await n1.open(await update(['/db/data'])), project.homes[0]?.places, 'the remedy works')
   })
 
+  t.test('a volume keeps its data when its key or its scope changes', async (t) => {
+    const files = (db: string, disposable: readonly string[]) =>
+      shapeOf(
+        { web: [`${db}:/db`, 'queue:/queue'] },
+        { volumes: db === 'db' ? {} : { [db]: { name: 'edited_db' } }, 'x-constellation': { disposable } },
+      )
+    for (const Name of ['edited_db_1a', 'edited_queue']) await n1.engine.ask('POST /volumes/create', { Name })
+    // A restore of 0.7.0 has given the database another name.
+    const home = {
+      node: 'n1',
+      places: { 'volume:db': { volume: 'edited_db_1a' } },
+      acceptedAt: '2026-01-01T00:00:00.000Z',
+    }
+    let project = projectOf('edited', await files('db', ['queue']), { current: 1, homes: [home] })
+    const deploy = async (db: string, disposable: readonly string[]) => {
+      const number = project.versions.length + 1
+      project = {
+        ...project,
+        versions: [...project.versions, versionOf(await files(db, disposable), number)],
+      }
+      const places = await n1.open(project)
+      const local = Object.entries(places).filter(
+        ([key]) => !disposable.includes(key.slice('volume:'.length)),
+      )
+      const homes = [{ ...home, places: { ...project.homes[0]?.places, ...Object.fromEntries(local) } }]
+      project = { ...project, current: number, homes }
+      return [places[`volume:${db}`]?.volume, places['volume:queue']?.volume]
+    }
+    t.same(await deploy('pg', []), ['edited_db_1a', 'edited_queue'], safety('nothing begins empty'))
+    for (const disposable of [['pg'], ['pg'], []])
+      t.same(await deploy('pg', disposable), ['edited_db_1a', 'edited_queue'], `disposable: ${disposable}`)
+    t.same(await deploy('db', []), ['edited_db_1a', 'edited_queue'])
+  })
+
+  t.test('an unnamed volume that stops being disposable is that of the container', async (t) => {
+    const services = { db: { image: 'db:1' } }
+    const first = await shapeOf(services, { 'x-constellation': { disposable: ['db:/db/data'] } })
+    const Labels = { 'constellation.project': 'unnamed', 'com.docker.compose.service': 'db' }
+    const { Id } = await n1.engine.ask('POST /containers/create', {
+      Image: 'db:1',
+      Cmd: ['/bin/true'],
+      Labels,
+    })
+    const { Mounts } = await n1.engine.ask(`GET /containers/${Id}/json`)
+    const versions = [versionOf(first), versionOf(await shapeOf(services), 2)]
+    const project = projectOf('unnamed', first, { versions, current: 1, homes: [{ node: 'n1', places: {} }] })
+    t.same(await n1.open(project), { 'anonymous:db:/db/data': { volume: Mounts[0].Name } })
+  })
+
   t.test('an empty start on the same host makes what it had outdated', async (t) => {
     const project = await n1.deploy(projectOf('anew', await shapeOf({ web: ['db:/db'] })))
     await n1.open({ ...project, homes: [{ node: 'n1', places: {}, acceptedAt: new Date().toISOString() }] })

@@ -5,7 +5,7 @@ import { type Static, type TSchema, Type } from 'typebox'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions, mountedBy, versionOf } from '../../../../providers/projects/record.ts'
+import { isRemoved, liveVersions, mountedBy } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { MoveOrder } from '../../../../providers/projects/schedule/move-command.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
@@ -217,7 +217,7 @@ function deletesVolumes(request: FastifyRequest): boolean {
 
 /** An earlier version must pass the checks of a deploy that depend on what has happened since. */
 function requireRunnable({ store, sources }: ProjectsContext, old: Project, next: Project): Project {
-  const [before, version] = [versionOf(old, old.current), next.versions.at(-1)]
+  const version = next.versions.at(-1)
   if (version === undefined || version.number === old.versions.at(-1)?.number) return next
   if (store.bundle(version.bundle) === null)
     throw new ProjectError(
@@ -239,9 +239,8 @@ function requireRunnable({ store, sources }: ProjectsContext, old: Project, next
       'PRJ_REFUSED',
       `that version mounts the source "${gone}", which is gone; add it again`,
     )
-  refuseIf(
-    (before && changesModule().dataChanges(before.shape, version.shape, old.homes).refusals[0]) ?? null,
-  )
+  // A rollback with data replaces the data that these checks protect.
+  if (next.move === null) refuseIf(changesModule().refusalOfRollback(old, version))
   return next
 }
 

@@ -1,9 +1,22 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { serviceOf } from '../../../../providers/projects/data/changes.ts'
+import { itemText, serviceOf } from '../../../../providers/projects/data/changes.ts'
+import { canContinue } from '../../../../providers/projects/data/declared.ts'
+import {
+  type DataOrigin,
+  firstKeyOf,
+  historyOf,
+  originsOf,
+} from '../../../../providers/projects/data/origins.ts'
+import {
+  areOverlapping,
+  type DataLocations,
+  nestedPlace,
+} from '../../../../providers/projects/data/places.ts'
 import { restartsWithOtherGroup } from '../../../../providers/projects/groups/records.ts'
 import { scheduleText } from '../../../../providers/projects/jobs/schedule-text.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { parallelismOf } from '../../../../providers/projects/schedule/parallelism.ts'
@@ -35,7 +48,8 @@ export function serviceEffects(
   const { old, next, version, hosts } = change
   const running = old?.wanted === 'running' ? versionOf(old, old.current) : undefined
   const isOnce = next.placement.isOnce || modeOf(next).isGuarded
-  const changed = running && changedServices(inquiry, running, version, isOnce)
+  const carried = old === null ? [] : carriedItems(old, knownItems(inquiry, version))
+  const changed = running && changedServices(inquiry, running, version, isOnce, carried)
   const reports = [...cluster.reportsOf(next.name).values()].flatMap(({ downMs }) => downMs ?? [])
   const downMs = reports.length === 0 ? null : Math.round(Math.max(...reports))
   const isAdopted =
@@ -58,7 +72,11 @@ export function serviceEffects(
         other ? `keeps running; it is replaced only if "${other}" gets another address` : 'keeps running',
       )
     }
-    const obstacle = stopsFirst ?? (isOnce ? `${subjectOf(version)} runs only once` : null)
+    const copied = carried.find(({ scope, services }) => scope === 'local' && services.includes(name))
+    const obstacle =
+      stopsFirst ??
+      (copied && 'its data must be at rest') ??
+      (isOnce ? `${subjectOf(version)} runs only once` : null)
     if (obstacle === null)
       return effect('side-by-side', `${why}; the new container gets healthy before the old one stops${turns}`)
     return { action: 'stop-first', text: `${why}; it stops first${turns}, since ${obstacle}`, downMs }
@@ -91,12 +109,25 @@ function effect(action: Effect['action'], text: string): Effect {
   return { action, text, downMs: null }
 }
 
+/** Returns the items that get another place because their scope changes, which takes new containers. */
+function carriedItems(old: Project, items: readonly DataItem[]): readonly DataItem[] {
+  const history = historyOf(old)
+  const origins = originsOf(items, history)
+  return items.filter((item) => {
+    const origin = origins.get(item.key)
+    if (item.scope !== 'local') return origin?.kind === 'stored' && serviceOf(item.key) !== ''
+    if (origin?.kind !== 'declared') return false
+    return serviceOf(item.key) !== '' || (isPooled(old) && !(origin.key in history.places))
+  })
+}
+
 /** Why each service needs new containers. Hosts decide that by themselves, so in doubt it is among them. */
 function changedServices(
   { outlines, before }: DeployInquiry,
   running: Version,
   next: Version,
   isOnce: boolean,
+  carried: readonly DataItem[],
 ): ReadonlyMap<string, string> {
   const earlier = before?.bundle === running.bundle ? before.outlines : undefined
   const shapeOf = ({ shape }: Version, name: string) => shape.services.find((each) => each.name === name)
@@ -105,12 +136,14 @@ function changedServices(
   const changed = new Map<string, string>()
   for (const [name, { fingerprint, secrets }] of outlines) {
     const secret = secrets.find((each) => running.secrets[each] !== next.secrets[each])
+    const item = carried.find(({ services }) => services.includes(name))
     if (imageOf(running, name) !== imageOf(next, name)) changed.set(name, 'its image has changed')
     else if (earlier?.get(name)?.fingerprint !== fingerprint)
       changed.set(name, 'its settings or files have changed')
     else if (shapeOf(running, name)?.setsOwners !== shapeOf(next, name)?.setsOwners)
       changed.set(name, 'its secrets and configs get their owners and modes')
     else if (secret !== undefined) changed.set(name, `the secret "${secret}" has changed`)
+    else if (item !== undefined) changed.set(name, `${itemText(item.key)} is now ${item.scope}`)
     else if (restartsWithOtherGroup(next.shape, name))
       changed.set(name, 'it is tied to a service of another group')
   }
@@ -135,17 +168,32 @@ export function dataEffects(
   const data = knownItems(inquiry, version)
   const created = next.rollout?.creates ?? []
   const found = new Set(next.homes.flatMap(({ places }) => Object.keys(places)))
-  const others = [...found].filter((key) => !data.some((item) => item.key === key))
+  const originsOn = (node: string): ReadonlyMap<string, DataOrigin> =>
+    originsOf(data, historyOf(next, next.homes.find((home) => home.node === node)?.places ?? {}))
+  const history = historyOf(next)
+  const used = [...originsOf(data, history)].flatMap(([key, origin]) => [key, origin.key])
+  const isAlike = (a: string, b: string): boolean =>
+    (serviceOf(a) === '' && areOverlapping(a, b)) ||
+    firstKeyOf(a, history.places) === firstKeyOf(b, history.places)
+  const others = [...found].filter((key) => !used.some((each) => isAlike(each, key)))
   const items = [...data, ...others.map((key): DataItem => ({ key, scope: 'local', services: [] }))]
   const isKnown = (node: string, key: string) =>
     old?.current != null && old.homes.some((home) => home.node === node && Object.hasOwn(home.places, key))
   const onHost = (node: string, { key, volume }: DataItem): string => {
-    const place = next.homes.find((home) => home.node === node)?.places[key]
+    const origin = originsOn(node).get(key) ?? { kind: 'stored', key }
+    const places = next.homes.find((home) => home.node === node)?.places ?? {}
+    const place = places[origin.key] ?? nestedIn(key, places)
+    const ran = old?.assignments.some((each) => each.node === node && each.role !== 'spare')
+    if (origin.kind === 'declared' && origin.item.scope === 'disposable' && ran && !key.startsWith('path:')) {
+      if (serviceOf(key) !== '' && old?.wanted !== 'running') return `begins empty on ${node}`
+      if (!isPooled(next) || place === undefined)
+        return `keeps the data that it has on ${node}${isPooled(next) ? ', which are copied into the pool' : ''}`
+    }
     if (place !== undefined && next.standby?.epochs.length === 0)
       return `is copied into the pool on ${node} (from "${placeName(place)}")`
     if (place !== undefined && next.standby?.isWanted === false) return `is copied out of the pool on ${node}`
     if (place !== undefined)
-      return `${isKnown(node, key) ? 'stays' : 'is taken over as it is'} on ${node} ("${placeName(place)}")`
+      return `${isKnown(node, origin.key) || !(origin.key in places) ? 'stays' : 'is taken over as it is'} on ${node} ("${placeName(place)}")`
     if (created.some((each) => each.node === node && each.key === key))
       return `is missing on ${node}, and is created as an empty folder`
     return key.startsWith('path:') || volume?.isExternal
@@ -154,10 +202,13 @@ export function dataEffects(
   }
   const textOf = (item: DataItem): string => {
     if (item.scope === 'shared') return `is declared the same on all hosts, so ${subjectOf(version)} may move`
-    if (item.scope === 'disposable') return 'is declared disposable, so it begins empty on another host'
+    if (item.scope === 'disposable')
+      return isPooled(next) && canContinue(item) && found.has(item.key)
+        ? 'is declared disposable, so backups omit it; it leaves the pool only if you give it another name'
+        : 'is declared disposable, so it begins empty on another host'
     const service = serviceOf(item.key)
     const isOfImage = service !== '' && !version.shape.data.some(({ key }) => key === item.key)
-    if (isOfImage && others.includes(item.key) && declaredVolumes(inquiry, version, service) !== undefined)
+    if (others.includes(item.key) && (!isOfImage || declaredVolumes(inquiry, version, service) !== undefined))
       return 'is not used by this version; its data are kept'
     const places = hosts.map((node) => onHost(node, item)).join(', ')
     const origin = `is a VOLUME of the image of "${service}"${others.includes(item.key) ? ' so far' : ''}, and `
@@ -168,6 +219,11 @@ export function dataEffects(
     return `${isOfImage ? origin : ''}${places}; ${next.standby?.isWanted ? 'the standby keeps a copy' : tie}`
   }
   return items.map((item) => ({ key: item.key, scope: item.scope, text: textOf(item) }))
+}
+
+function nestedIn(key: string, places: DataLocations): DataPlace | undefined {
+  const place = nestedPlace(key, places)
+  return place === null || place === 'scattered' ? undefined : place
 }
 
 /** Returns what a plan calls the services that are placed together. */

@@ -1,5 +1,6 @@
 import { type DataChanges, dataChanges } from '../../../../providers/projects/data/changes.ts'
 import { withImageVolumes } from '../../../../providers/projects/data/items.ts'
+import { historyOf } from '../../../../providers/projects/data/origins.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import { whyNotWithData } from '../../../../providers/projects/schedule/homes.ts'
@@ -39,7 +40,7 @@ export function dataRemarks(
       ({ name }) => (isKnown(name) && declaredVolumes(inquiry, each, name)) || [],
     ),
   })
-  const changes = old && before && dataChanges(layoutOf(before), layoutOf(version), old.homes)
+  const changes = old && before && dataChanges(layoutOf(before), layoutOf(version), historyOf(old))
   const local = knownItems(inquiry, version).flatMap(({ key, scope }) => (scope === 'local' ? [key] : []))
   const conflict = whyNotWithData(next.rollout?.placementAfter ?? next.placement, local, version.shape)
   const unseen = version.shape.services

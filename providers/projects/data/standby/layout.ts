@@ -1,8 +1,9 @@
 import { posix } from 'node:path'
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace, Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataItem } from '../../version.ts'
 import { itemText } from '../changes.ts'
+import { historyOf, originsOf } from '../origins.ts'
 import { type DataLocations, placeText, splitKey, usualPlace, volumeLabels } from '../places.ts'
 import { demandCurrent, demandMounted, noData } from '../presence.ts'
 import { POOL_LABEL, type ProjectPool } from './project-pool.ts'
@@ -47,7 +48,10 @@ export function placesIn(pool: ProjectPool, project: string, index: PoolIndex): 
     const usual = usualPlace(project, { key }, '', pool.name.split('.').at(-1))
     return 'volume' in usual ? usual : { path: onHost(pool, path) }
   }
-  return Object.fromEntries(Object.entries(index).map(([key, path]) => [key, placeOf(key, path)]))
+  const entries = Object.entries(index)
+  // A volume that has had several keys stays one volume.
+  const firstAt = (path: string): string => entries.find((each) => each[1] === path)?.[0] ?? ''
+  return Object.fromEntries(entries.map(([key, path]) => [key, placeOf(firstAt(path), path)]))
 }
 
 /**
@@ -56,27 +60,34 @@ export function placesIn(pool: ProjectPool, project: string, index: PoolIndex): 
  */
 export async function openItems(
   pool: ProjectPool,
-  project: string,
+  record: Project,
   items: readonly DataItem[],
   signal: AbortSignal,
 ): Promise<DataLocations> {
+  const project = record.name
   const index = { ...(await readIndex(pool, 'live', signal)) }
-  const wanted = Object.fromEntries(items.map(({ key }) => [key, index[key] ?? pathInPool(key)]))
+  const known = Object.values(index)
+  const origins = [...originsOf(items, historyOf(record, placesIn(pool, project, index)))]
+  const wanted = Object.fromEntries(
+    origins.map(([key, from]) => [key, index[from.key] ?? pathInPool(from.key)]),
+  )
   const existing = await pool.files.existing(
     Object.values(wanted).map((path) => `live/${path}`),
     signal,
   )
   for (const [key, path] of Object.entries(wanted)) {
-    if (key in index && !existing.includes(`live/${path}`))
+    if (known.includes(path) && !existing.includes(`live/${path}`))
       throw noData(
         `${itemText(key)} is missing from the pool on ${pool.host.node}. \`constellation projects snapshots ${project}\` lists what can be restored`,
       )
-    if (key in index) continue
-    await addItem(pool, project, key, index, signal)
+    if (index[key] === path) continue
+    if (!known.includes(path)) await addItem(pool, project, key, path, index, signal)
     index[key] = path
     await writeIndex(pool, 'live', index, signal)
   }
-  const places = placesIn(pool, project, wanted)
+  const places = Object.fromEntries(
+    Object.entries(placesIn(pool, project, index)).filter(([key]) => key in wanted),
+  )
   for (const [key, place] of Object.entries(places))
     if ('volume' in place)
       await bindVolume(
@@ -94,11 +105,12 @@ async function addItem(
   pool: ProjectPool,
   project: string,
   key: string,
+  path: string,
   index: PoolIndex,
   signal: AbortSignal,
 ): Promise<void> {
   const { host, files } = pool
-  const [{ kind, rest }, path] = [splitKey(key), pathInPool(key)]
+  const { kind, rest } = splitKey(key)
   const others = Object.values(index)
   if (kind !== 'path' || others.some((other) => pathBelow(other, path) !== null))
     return files.createFolder(`live/${path}`, signal)

@@ -1,21 +1,19 @@
 import { PoolError } from '../../../pools/errors.ts'
-import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
+import { dataHolderOf, epochOf } from '../../pooled.ts'
 import { NotYet } from '../../runner/errors.ts'
 import { snapshotsIn } from '../../snapshots.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataItem } from '../../version.ts'
 import type { DataLocations } from '../places.ts'
+import { carryIn, continuedIn, type ScopeChanges } from './carrying.ts'
 import { openItems } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /** A start of containers on the data in a pool. */
-export interface PoolOpening {
-  /** The record as the runner has it, which may be from before a reboot. */
-  readonly project: PooledProject
-  readonly version: number
+export interface PoolOpening extends ScopeChanges {
+  /** The local items of the version. */
   readonly items: readonly DataItem[]
   readonly isUnderLease: boolean
-  readonly signal: AbortSignal
 }
 
 /** Those who know whether another host has taken over. */
@@ -60,12 +58,16 @@ export async function requireStillHolder(
 
 /** Returns the locations of the items. A new version first gets a snapshot. @throws ProjectError, PoolError, DockerError, NotYet */
 export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise<DataLocations> {
-  const { project, version, items, signal } = opening
+  const { project, version, items, carried = [], signal } = opening
   try {
+    if (carried.length > 0) {
+      await pool.alone(signal, () => pool.activate(project, signal))
+      await carryIn(pool, opening)
+    }
     return await pool.alone(signal, async () => {
       await pool.activate(project, signal)
       if (lacksDeploySnapshot(pool, opening)) await pool.preserve(project, 'deploy', version, signal)
-      return openItems(pool, project.name, items, signal)
+      return openItems(pool, project, [...items, ...(await continuedIn(pool, opening))], signal)
     })
   } catch (error) {
     throw error instanceof PoolError && error.code === 'POOL_AWAY' ? new NotYet(error.message) : error

@@ -1,5 +1,6 @@
 import { itemText } from '../../data/changes.ts'
-import { splitKey } from '../../data/places.ts'
+import { historyOf, originsOf } from '../../data/origins.ts'
+import { areOverlapping, splitKey } from '../../data/places.ts'
 import type { FoundPool } from '../../data/survey.ts'
 import { dataHolderOf, isPooled, poolName, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
@@ -100,6 +101,7 @@ export function requirePoolable(project: Project): void {
         `${itemText(key)} is in the pool of the standby, and cannot become shared there; deploy with --no-standby first`,
       )
     if (scope !== 'local') continue
+    if (isPooled(project)) requireCarriable(project, key)
     if (kind === 'path' && !project.standby.includes.includes(rest))
       throw refused(
         `a standby would lack ${itemText(key)}; ${declare}, or copy it into the pool with --standby-include ${JSON.stringify(rest)}, after which the host's own path is no longer written`,
@@ -109,6 +111,26 @@ export function requirePoolable(project: Project): void {
         `a standby would lack ${itemText(key)}, which ${volume.isExternal ? 'is external' : 'has a driver'}; ${declare}, or make it an ordinary volume`,
       )
   }
+}
+
+/** Refuses an item that stops being disposable or shared, if the holder could not copy its data into the pool. */
+function requireCarriable(project: Project, key: string): void {
+  const { name, rollout } = project
+  const history = historyOf(project)
+  const origin = originsOf(liveVersions(project).at(-1)?.shape.data ?? [], history).get(key)
+  const twice = `deploy the running version of "${name}" with --no-standby, and then this one with --standby`
+  const near = history.running.find((old) => old.scope !== 'local' && areOverlapping(old.key, key))
+  if (near !== undefined && !history.running.some((old) => old.key === key))
+    throw refused(`${itemText(key)} would lack what ${itemText(near.key)} has outside the pool; ${twice}`)
+  if (origin?.kind !== 'declared') return
+  if (origin.item.volume?.hasDriver)
+    throw refused(
+      `${itemText(key)} has had a driver, so its data cannot be copied into the pool; ${origin.item.scope === 'shared' ? twice : 'give it another key, and it begins empty'}`,
+    )
+  if (rollout !== null && rollout.strategy.kind !== 'rolling')
+    throw refused(
+      `${itemText(key)} is copied into the pool while its services are stopped, so two versions cannot run side by side; leave out --${rollout.strategy.kind}`,
+    )
 }
 
 export const NEW_STANDBY: Omit<Standby, 'pool' | 'epochs'> = {

@@ -1,7 +1,8 @@
 import t from 'tap'
 import { dataChanges } from '../../../../providers/projects/data/changes.ts'
+import { historyOf } from '../../../../providers/projects/data/origins.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
-import { shapeOf } from './records.ts'
+import { projectOf, shapeOf, versionOf } from './records.ts'
 
 type File = Parameters<typeof shapeOf>
 
@@ -10,7 +11,11 @@ async function plan(before: File, after: File, ofImages: readonly string[] = [])
   const [old, next] = await Promise.all([shapeOf(...before), shapeOf(...after)])
   const items = [...old.data.filter(({ scope }) => scope === 'local'), ...ofImages.map((key) => ({ key }))]
   const places = Object.fromEntries(items.map((item) => [item.key, usualPlace('shop', item, '/d')]))
-  const { refusals, notes } = dataChanges(old, next, [{ places }])
+  const { refusals, notes } = dataChanges(
+    old,
+    next,
+    historyOf(projectOf('shop', old, { current: 1 }), places),
+  )
   return [...refusals.map(({ message }) => `no: ${message}`), ...notes.map(({ message }) => message)]
 }
 
@@ -66,4 +71,61 @@ t.test('the plan names what is new, moved, dropped or no longer local', async (t
   t.match(await plan(before, [before[0], { 'x-constellation': { disposable: ['db'] } }]), [
     /is now disposable/,
   ])
+})
+
+/** What the plan says about the last of these files, when the others have run in turn and the data are at these volumes. */
+async function planAfter(files: readonly File[], volumes: Readonly<Record<string, string>>) {
+  const shapes = await Promise.all(files.map((file) => shapeOf(...file)))
+  const versions = shapes.slice(0, -1).map((shape, at) => versionOf(shape, at + 1))
+  const places = Object.fromEntries(
+    Object.entries(volumes).map(([key, volume]) => [`volume:${key}`, { volume }]),
+  )
+  const project = projectOf('shop', shapes[0], { versions, current: versions.length })
+  const { refusals, notes } = dataChanges(shapes.at(-2), shapes.at(-1), historyOf(project, places))
+  return [
+    ...refusals.map(({ message, remedy }) => `no: ${message}; ${remedy}`),
+    ...notes.map(({ message }) => message),
+  ]
+}
+
+const named = (key: string, name?: string, more = {}): File => [
+  { db: [`${key}:/data`] },
+  { volumes: { [key]: { ...(name && { name }), ...more } } },
+]
+
+t.test('a key is renamed with the name that Compose has given to its volume', async (t) => {
+  const moved = { db: 'shop_db_1a2b' }
+  for (const name of ['shop_db', 'shop_db_1a2b'])
+    t.same(await planAfter([named('db'), named('pg', name)], moved), [], name)
+  t.same(await planAfter([named('db', 'mine'), named('pg', 'mine')], moved), [])
+  t.same(await planAfter([named('pg', 'shop_db'), named('db')], { pg: 'shop_pg_1a2b' }), [])
+  t.same(await planAfter([named('db'), named('db', 'shop_db', { external: true })], moved), [])
+  t.match(await planAfter([named('db'), named('db', undefined, { external: true })], moved), [
+    /^no: .*another name/,
+  ])
+  t.match((await planAfter([named('db', 'mine'), named('pg', 'shop_db')], moved))[0], /^no: .*"name: mine"/)
+  t.match((await planAfter([named('db'), named('pg')], moved))[0], /^no: .*"name: shop_db"/)
+})
+
+t.test('a service does not go back to the data of an earlier version', async (t) => {
+  const [none, both] = [[{ db: [] }] as File, { db: 'shop_db', other: 'shop_other' }]
+  t.match(
+    (await planAfter([named('db'), none, named('other'), named('db')], both))[0],
+    /^no: .*an earlier version has left/,
+  )
+  const restored = { db: 'shop_db_1a2b', pg: 'shop_db' }
+  t.match(
+    (await planAfter([named('db'), named('pg', 'shop_db')], restored))[0],
+    /^no: .*an earlier version has left/,
+  )
+  t.match(await planAfter([named('db'), none, named('db')], { db: 'shop_db' }), [/is used again/])
+  t.match(
+    (await planAfter([named('db'), none, named('db', 'x')], { db: 'shop_db' }))[0],
+    /^no: .*another name/,
+  )
+})
+
+t.test('shared data are not replaced by an empty volume', async (t) => {
+  const before: File = [{ db: ['/mnt/nfs:/data'] }, { 'x-constellation': { shared: ['/mnt/nfs'] } }]
+  t.match(await planAfter([before, named('db')], {}), [/^no: .*take the place of the path "\/mnt\/nfs"/])
 })

@@ -130,7 +130,11 @@ t.test('a service that gets a schedule is told why it would lose the VOLUME of i
   const key = 'anonymous:tick:/data'
   const before = { services: [{ name: 'tick' }], data: [{ key, scope: 'local', services: ['tick'] }] }
   t.match(
-    dataChanges(before, { services: [TICK], data: [] }, [{ places: { [key]: { volume: 'v' } } }]).refusals,
+    dataChanges(
+      before,
+      { services: [TICK], data: [] },
+      { prefixes: ['shop'], running: [], earlier: [], places: { [key]: { volume: 'v' } } },
+    ).refusals,
     [{ message: /lasts for one run/, remedy: /add "\/data"/ }],
   )
 })

@@ -1,4 +1,5 @@
-import { dataChanges } from '../../../../../providers/projects/data/changes.ts'
+import { dataChanges, itemText } from '../../../../../providers/projects/data/changes.ts'
+import { type DataHistory, historyOf, originsOf } from '../../../../../providers/projects/data/origins.ts'
 import { modeOf } from '../../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../../providers/projects/record.ts'
@@ -20,18 +21,35 @@ export function refusalsAcrossGroups(
 }
 
 /** Data that get another name and another group look unused to the one group, and new to the other. */
-function lostData({ analysis }: DeployInquiry, records: readonly Project[]): readonly string[] {
+function lostData({ name, analysis }: DeployInquiry, records: readonly Project[]): readonly string[] {
   const shapes = records.flatMap((each) => versionOf(each, each.current)?.shape ?? [])
   const before = {
     services: shapes.flatMap(({ services }) => services),
     data: shapes.flatMap(({ data }) => data),
   }
-  const { refusals } = dataChanges(
-    before,
-    analysis.shape,
-    records.flatMap(({ homes }) => homes),
-  )
-  return refusals.map(({ message, remedy }) => `${message}; ${remedy}`)
+  const histories = records.map((each) => historyOf(each))
+  const history: DataHistory = {
+    prefixes: [...new Set([name, ...histories.flatMap(({ prefixes }) => prefixes)])],
+    running: before.data,
+    earlier: histories.flatMap(({ earlier }) => earlier),
+    places: Object.assign({}, ...histories.map(({ places }) => places)),
+  }
+  const { refusals } = dataChanges(before, analysis.shape, history)
+  const origins = originsOf(analysis.shape.data, history)
+  const strays = records.flatMap((record) => {
+    const items = (versionOf(record, record.rollout?.to ?? record.current)?.shape.data ?? []).filter(
+      ({ scope }) => scope === 'local',
+    )
+    return [...originsOf(items, historyOf(record))].flatMap(([key, { kind }]) => {
+      const origin = origins.get(key)
+      const isElsewhere =
+        origin?.kind === 'stored' || (origin?.kind === 'declared' && origin.item.scope !== 'shared')
+      return kind === 'new' && isElsewhere
+        ? `${itemText(key)} would begin empty in the group "${record.name}", since data cannot change their group; change the groups and the volume in two deploys`
+        : []
+    })
+  })
+  return [...refusals.map(({ message, remedy }) => `${message}; ${remedy}`), ...strays]
 }
 
 /** Only the main group stops the containers of plain Compose, and starts them again if the deploy fails. */

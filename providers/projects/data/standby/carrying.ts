@@ -1,0 +1,125 @@
+/*
+ * Items of a pool whose scope changes. One that stops being disposable or shared is copied into the pool while its services are stopped.
+ * One that becomes disposable stays in the pool, so a change back, or the failure of a version, finds the latest data.
+ */
+
+import { posix } from 'node:path'
+import type { PooledProject } from '../../pooled.ts'
+import type { DataPlace } from '../../project.ts'
+import type { WriterReplacement } from '../../runner/collaborators.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import type { DataItem } from '../../version.ts'
+import { canContinue } from '../declared.ts'
+import { demandRest } from '../move/parts.ts'
+import { type DataHistory, historyOf, originsOf } from '../origins.ts'
+import { pathInPool, placesIn, readIndex, writeIndex } from './layout.ts'
+import type { ProjectPool } from './project-pool.ts'
+
+/** An item that the running version has outside the pool, and the next one inside. */
+export interface CarriedItem {
+  /** As the running version has it. */
+  readonly item: DataItem
+  /** Undefined if this host has no data for it. */
+  readonly place: DataPlace | undefined
+}
+
+/** What the start of a version in a pool knows about items that are or were not local. */
+export interface ScopeChanges {
+  /** The record as the runner has it, which may be from before a reboot. */
+  readonly project: PooledProject
+  readonly version: number
+  /** The disposable and shared items of the version. */
+  readonly declared?: readonly DataItem[]
+  readonly carried?: readonly CarriedItem[]
+  readonly replaceWriters?: WriterReplacement | undefined
+  readonly signal: AbortSignal
+}
+
+/**
+ * Lists the keys whose current data are in the pool even while they are disposable. The index does not tell that: it keeps the key of
+ * an item that has left the pool.
+ */
+export const CONTINUED_FILE = 'continued.json'
+
+/** @param subvolume such as `live` or `snapshots/NAME` */
+export async function readContinued(
+  pool: ProjectPool,
+  subvolume: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  return JSON.parse((await pool.files.readText(posix.join(subvolume, CONTINUED_FILE), signal)) ?? '[]')
+}
+
+/** Copies items into the active subvolume, each only once. Call it outside `ProjectPool.alone`, so that the pool can grow meanwhile. */
+export async function carryIn(pool: ProjectPool, opening: ScopeChanges): Promise<void> {
+  const { project, carried = [], replaceWriters = (_, work) => work(), signal } = opening
+  const { host, files } = pool
+  const done = await readContinued(pool, 'live', signal)
+  const due = carried.filter(({ item }) => !done.includes(item.key))
+  if (due.length === 0) return
+  const index = await readIndex(pool, 'live', signal)
+  const pathOf = (key: string): string => index[key] ?? pathInPool(key)
+  const copies = due.flatMap(({ item: { key }, place }) =>
+    place === undefined || ('path' in place && pathBelow(files.path, place.path) !== null)
+      ? []
+      : { key, place, path: `live/${pathOf(key)}` },
+  )
+  await demandRest(host, project.name, copies, true, signal)
+  const copyAll = async (isFinal: boolean): Promise<void> => {
+    for (const { place, path } of copies) await files.copy({ direction: 'in', place, path, isFinal }, signal)
+  }
+  await copyAll(false)
+  const services = due.flatMap(({ item }) => item.services)
+  await replaceWriters(services, async () => {
+    await requireUnwritten(pool, copies, signal)
+    await copyAll(true)
+    await pool.alone(signal, async () => {
+      const added = Object.fromEntries(copies.map(({ key }) => [key, pathOf(key)]))
+      await writeIndex(pool, 'live', { ...(await readIndex(pool, 'live', signal)), ...added }, signal)
+      await writeContinued(pool, [...done, ...due.map(({ item }) => item.key)], signal)
+    })
+  })
+}
+
+/** Returns those of the disposable items that go on in the pool, and notes them there. Call it within `ProjectPool.alone`. */
+export async function continuedIn(
+  pool: ProjectPool,
+  { project, version, declared = [], signal }: ScopeChanges,
+): Promise<readonly DataItem[]> {
+  if (declared.length === 0) return []
+  const history = await historyIn(pool, project, signal)
+  const origins = originsOf(declared, history)
+  const before = await readContinued(pool, 'live', signal)
+  const staying = declared.filter((item) => {
+    const { kind, key = '' } = origins.get(item.key) ?? {}
+    return canContinue(item) && key in history.places && (kind === 'stored' || before.includes(key))
+  })
+  // The old version may restart a container after the new one has carried an item in.
+  const isReplaced = project.rollout?.step === 'updating' && project.rollout.to !== version
+  const leaving = isReplaced ? [] : declared.filter((item) => !staying.includes(item))
+  const kept = before.filter((key) => !leaving.some((item) => item.key === key))
+  const after = [...new Set([...kept, ...staying.map(({ key }) => key)])]
+  if (after.join('\n') !== before.join('\n')) await writeContinued(pool, after, signal)
+  return staying
+}
+
+async function historyIn(
+  pool: ProjectPool,
+  project: PooledProject,
+  signal: AbortSignal,
+): Promise<DataHistory> {
+  return historyOf(project, placesIn(pool, project.name, await readIndex(pool, 'live', signal)))
+}
+
+function writeContinued(pool: ProjectPool, keys: readonly string[], signal: AbortSignal): Promise<void> {
+  return pool.files.writeText(`live/${CONTINUED_FILE}`, `${JSON.stringify(keys)}\n`, signal)
+}
+
+/** The other services of the project go on running, so only a container that mounts one of these places is in the way. */
+function requireUnwritten(
+  { host }: ProjectPool,
+  copies: readonly { readonly place: DataPlace }[],
+  signal: AbortSignal,
+): Promise<void> {
+  return demandRest(host, '', copies, true, signal)
+}

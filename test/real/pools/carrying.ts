@@ -1,0 +1,93 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { LocalData } from '../../../providers/projects/data/local-data.ts'
+import type { DataLocations } from '../../../providers/projects/data/places.ts'
+import type { DataPlace } from '../../../providers/projects/project.ts'
+import { shapeOf, versionOf } from '../../providers/projects/data/records.ts'
+import { safety } from '../../safety.ts'
+import { type PoolSite, signal } from './site.ts'
+
+type File = Parameters<typeof shapeOf>
+
+/** Edits of the Compose file of a project whose pool is on this agent. */
+export async function editsInPool(t: Test, site: PoolSite, { host, standbys }, world): Promise<void> {
+  const data = new LocalData(host, () => standbys)
+  const stopped: string[] = []
+  const open = (number: number): Promise<DataLocations> =>
+    data.open(world.record, world.record.versions[number - 1], signal, false, async (services, work) => {
+      stopped.push(...services)
+      await site.remove('writer')
+      await work()
+    })
+  const begin = async (...file: File): Promise<DataLocations> => {
+    const { versions, current } = world.record
+    const to = versions.length + 1
+    const rollout = { from: current, to, step: 'updating' }
+    world.record = {
+      ...world.record,
+      versions: [...versions, versionOf(await shapeOf(...file), to)],
+      rollout,
+    }
+    return open(to)
+  }
+  const deploy = async (...file: File): Promise<DataLocations> => {
+    const places = await begin(...file)
+    const [home] = world.record.homes
+    const homes = [{ ...home, places: { ...home.places, ...places } }]
+    world.record = { ...world.record, current: world.record.versions.length, rollout: null, homes }
+    return places
+  }
+  const fileIn = async (place: DataPlace): Promise<string> => {
+    if ('path' in place) return join(place.path, 'f')
+    const { Options, Mountpoint } = await host.storage.volume(place.volume, signal)
+    return join(Options?.device ?? Mountpoint, 'f')
+  }
+  const write = async (place: DataPlace, text: string) => writeFileSync(await fileIn(place), text)
+  const read = async (place: DataPlace) => readFileSync(await fileIn(place), 'utf8')
+  const files = (db: string, disposable: readonly string[]): File => [
+    { web: ['./files:/files', `${db}:/db`], worker: ['queue:/queue', './tmp:/tmp'] },
+    { volumes: db === 'db' ? {} : { [db]: { name: 'shop_db' } }, 'x-constellation': { disposable } },
+  ]
+
+  const first = await deploy(...files('db', ['queue', './tmp']))
+  await write(first['volume:db'], 'rows')
+  await write(first['folder:tmp'], 'scratch')
+  const renamed = await deploy(...files('pg', ['queue', './tmp']))
+  t.equal(await read(renamed['volume:pg']), 'rows', safety('a renamed key keeps its data'))
+  await write(renamed['volume:pg'], 'more rows')
+  const back = await deploy(...files('db', ['queue', './tmp']))
+  t.equal(await read(back['volume:db']), 'more rows', safety('and so does its rollback'))
+
+  await site.run('writer', 'sleep 100', ['shop_queue:/queue'], {
+    Labels: { 'constellation.project': 'shop' },
+  })
+  await write({ volume: 'shop_queue' }, 'jobs')
+  const kept = await begin(...files('db', []))
+  t.same(
+    [await read(kept['volume:queue']), await read(kept['folder:tmp'])],
+    ['jobs', 'scratch'],
+    safety('they are carried in'),
+  )
+  t.same([...new Set(stopped)], ['worker'], 'only their writers stop')
+  await write(kept['volume:queue'], 'later jobs')
+  t.equal(
+    await read((await open(world.record.rollout.to))['volume:queue']),
+    'later jobs',
+    safety('only once'),
+  )
+  world.record = { ...world.record, rollout: { ...world.record.rollout, step: 'rolling-back' } }
+  const old = await open(world.record.current)
+  t.equal(
+    await read(old['volume:queue']),
+    'later jobs',
+    safety('a failed version leaves its writes to the old one'),
+  )
+  await write(old['volume:queue'], 'last jobs')
+  for (const disposable of [[], ['queue'], ['queue'], []])
+    t.equal(
+      await read((await deploy(...files('db', disposable)))['volume:queue']),
+      'last jobs',
+      safety(`disposable: ${disposable}`),
+    )
+}
