@@ -14,7 +14,8 @@ import type { CopyOrder } from '../pool.ts'
 import { type HelperCall, isWithin } from '../protocol.ts'
 import { resolveOnHost } from './host-paths.ts'
 import { openEntry, openFolder, pathOfHandle, unlessCode } from './pool-paths.ts'
-import { flush, start } from './programs.ts'
+import { flush } from './programs.ts'
+import { startWatched } from './stall.ts'
 import { BTRFS_MAGIC } from './subvolumes.ts'
 
 export type PathCopyOrder = Pick<CopyOrder, 'direction' | 'path' | 'isFinal'> & { readonly hostPath: string }
@@ -142,7 +143,7 @@ async function identityOf(folder: string): Promise<string> {
 
 /** Returns `CHANGE-TIME INODE ./PATH` for each file, in Latin-1 because a name may be any bytes. */
 async function noteFiles(cwd: string, signal: AbortSignal, isFinal: boolean): Promise<string[]> {
-  const { stdout, ended } = start(['find', '.', '-type', 'f', '-printf', '%C@ %i %p\\0'], {
+  const { stdout, ended } = startWatched(['find', '.', '-type', 'f', '-printf', '%C@ %i %p\\0'], {
     cwd,
     signal,
     tolerated: isFinal ? [] : [1],
@@ -151,16 +152,22 @@ async function noteFiles(cwd: string, signal: AbortSignal, isFinal: boolean): Pr
   return output.toString('latin1').split('\0').slice(0, -1)
 }
 
-function rsyncIn(
+/** Returns the function that runs rsync between these two ends, and reports the bytes of all its runs to the caller. */
+export function rsyncIn(
   cwd: string,
   ends: readonly string[],
-  { signal, output }: HelperCall,
+  { signal, output }: Pick<HelperCall, 'signal' | 'output'>,
   isFinal: boolean,
+  stallMs?: number,
 ): Rsync {
   const tolerated = isFinal ? [] : Object.values(RSYNC_EXIT)
   let total = 0
   return async (args, input) => {
-    const { stdin, stdout, ended } = start([...RSYNC, ...args, ...ends], { cwd, signal, tolerated })
+    const { stdin, stdout, ended } = startWatched(
+      [...RSYNC, ...args, ...ends],
+      { cwd, signal, tolerated },
+      stallMs,
+    )
     stdin.end(input)
     const before = total
     for await (const chunk of stdout) {

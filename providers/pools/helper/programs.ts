@@ -6,14 +6,18 @@ import { PoolError } from '../errors.ts'
 
 const COMPLAINT_LENGTH_MAX = 600
 
-interface ProgramOptions {
+export interface ProgramOptions {
   readonly signal?: AbortSignal
   readonly cwd?: string
+  /** Gives the program a process group of its own. */
+  readonly detached?: boolean
   /** The exit codes besides 0 that are not failures. */
   readonly tolerated?: readonly number[]
 }
 
-interface StartedProgram {
+export interface StartedProgram {
+  /** Undefined if the program could not be started. */
+  readonly pid: number | undefined
   readonly stdin: Writable
   readonly stdout: Readable
   /** Resolves with the exit code. Even after an abort, it settles only when the program has ended. */
@@ -44,7 +48,7 @@ export function start(
   })
   // Callers read the output first.
   ended.catch(() => {})
-  return { stdin: child.stdin, stdout: child.stdout, ended }
+  return { pid: child.pid, stdin: child.stdin, stdout: child.stdout, ended }
 }
 
 /** Runs a program of the host, and returns its output. @throws PoolError */

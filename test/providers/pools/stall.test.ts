@@ -1,0 +1,46 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { rsyncIn } from '../../../providers/pools/helper/copier.ts'
+import { startWatched } from '../../../providers/pools/helper/stall.ts'
+import { isLasting } from '../../../providers/projects/data/move/wire.ts'
+
+const STALL_MS = 1_000
+const { signal } = new AbortController()
+const skip = spawnSync('rsync', ['--version']).status === 0 ? false : 'needs rsync'
+
+t.test(
+  'a pass that hangs at a named pipe ends, and may be tried again',
+  { skip, timeout: 20_000 },
+  async (t) => {
+    const folder = t.testdir({ from: { b: 'b' }, to: {} })
+    const swapped = join(folder, 'from/b')
+    writeFileSync(join(folder, 'from/a'), randomBytes(1e6))
+    let isSwapped = false
+    // rsync has listed both files by now, and takes a second for the first one.
+    const output = async (): Promise<void> => {
+      if (!isSwapped) execFileSync('sh', ['-c', 'rm "$0"; mkfifo "$0"', swapped])
+      isSwapped = true
+    }
+    const rsync = rsyncIn(folder, ['from/', 'to/'], { signal, output }, false, STALL_MS)
+    const error = await rsync(['--bwlimit=1000']).catch((error) => error)
+    t.match(error, { code: 'POOL_FAILED', message: /no byte has moved for 1 s.*named pipe/ })
+    t.notOk(isLasting(error), 'a move tries the step again')
+    rmSync(swapped)
+    writeFileSync(swapped, 'again')
+    t.equal(await rsync([]), 0)
+    t.equal(readFileSync(join(folder, 'to/b'), 'utf8'), 'again')
+  },
+)
+
+t.test(
+  'a silent scan is progress, also in a child process',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const scan = `const end = Date.now() + ${3 * STALL_MS}; while (Date.now() < end) fs.lstatSync('.')`
+    const command = ['sh', '-c', '"$0" -e "$1"; exit', process.execPath, scan]
+    t.equal(await startWatched(command, { signal }, STALL_MS).ended, 0)
+  },
+)
