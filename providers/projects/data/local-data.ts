@@ -13,6 +13,7 @@ import { recordedApart } from './declared.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
 import { itemsOf } from './items.ts'
 import { leftMarkOf, type ProjectMarks, wasUsed } from './marks.ts'
+import { requireNoNestedLinks } from './nested-links.ts'
 import { historyOf } from './origins.ts'
 import {
   type DataLocations,
@@ -67,11 +68,15 @@ export class LocalData implements RunnerData {
           carried: await this.#carried(project, local, home, signal),
         })
       : {}
+    if (isPooled(project))
+      await requireNoNestedLinks(this.#host, version.shape, { ...home?.places, ...pooled }, signal)
     const others = items.filter(({ key }) => !(key in pooled))
     if (others.length === 0) return pooled
     return {
       ...pooled,
-      ...(await this.#host.marks.alone(project.name, () => this.#open(project, others, home, signal))),
+      ...(await this.#host.marks.alone(project.name, () =>
+        this.#open(project, version, others, home, signal),
+      )),
     }
   }
 
@@ -95,6 +100,7 @@ export class LocalData implements RunnerData {
 
   async #open(
     project: Project,
+    version: Version,
     items: readonly DataItem[],
     home: Home | undefined,
     signal: AbortSignal,
@@ -104,7 +110,10 @@ export class LocalData implements RunnerData {
     const marks = await settle(host, project, signal)
     const places: Record<string, DataPlace> = {}
     const fresh: Choice[] = []
-    for (const choice of await choicesOf(items, this.#known(project, home, marks), signal)) {
+    const choices = await choicesOf(items, this.#known(project, home, marks), signal)
+    const chosen = Object.fromEntries(choices.map(({ item, place }) => [item.key, place]))
+    await requireNoNestedLinks(host, version.shape, { ...home?.places, ...chosen }, signal)
+    for (const choice of choices) {
       const { item, place, ifMissing } = choice
       if ('path' in place) demandMounted(host, name, place.path, marks)
       const isThere = ifMissing === 'refuse' || (await host.storage.has(place, signal))

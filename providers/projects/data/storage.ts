@@ -11,10 +11,19 @@ import { refusalIn, unlessStatus } from '../../docker/engine/refusals.ts'
 import { DockerError } from '../../docker/errors.ts'
 import { ProjectError } from '../errors.ts'
 import type { DataPlace } from '../project.ts'
+import { pathBelow } from '../spec/mounts.ts'
 import { EMPTY_TAR, entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
 
 /** What lies at a path of the host. */
 export type PathContent = 'missing' | 'empty' | 'filled' | 'file'
+
+/**
+ * Tells what a folder has at a relative path, without following a link at its end; null if nothing is there. `leadsTo` is the relative
+ * path at which a link ends, and null if that is outside the folder.
+ */
+export type EntryAt = (
+  subpath: string,
+) => Promise<{ readonly type: 'folder' | 'file' | 'link' | 'other'; readonly leadsTo: string | null } | null>
 
 /** How long a transfer may stand still. */
 export const STALL_MS = 60_000
@@ -28,6 +37,8 @@ const CALL_MS = 60_000
 const DELETE_MS = 30 * 60_000
 /** How many paths share a container. The engine mounts all of them for each archive that it reads. */
 const PATHS_MAX = 32
+/** The bits of Go's `FileMode` that tell the type of an entry. */
+const GO_MODE = { types: 0x8f280000, folder: 0x80000000, link: 0x08000000 } as const
 
 /**
  * The volumes and folders of this host. The agent may not open them, but the engine's archive API reads and writes whatever is
@@ -81,6 +92,34 @@ export class Storage {
   /** Returns what is at each of the paths, and leaves out the missing ones. */
   lookAll(paths: readonly string[], signal: AbortSignal): Promise<ReadonlyMap<string, PathContent>> {
     return this.#visitExisting(paths, signal, (id, target) => this.#archive(id, target, signal, contentOf))
+  }
+
+  /** Lets `use` ask about single entries of a folder. It is not called if the folder is missing. */
+  async explore(
+    folder: string,
+    signal: AbortSignal,
+    use: (entryAt: EntryAt) => Promise<void>,
+  ): Promise<void> {
+    // A link that leaves the folder cannot guess the way back into it.
+    const top = `/${randomBytes(8).toString('hex')}`
+    const entryIn = async (id: string, subpath: string): ReturnType<EntryAt> => {
+      const answer = (await this.call(signal, (docker, abortSignal) =>
+        docker.getContainer(id).infoArchive({ path: posix.join(top, subpath), abortSignal }),
+      ).catch(unlessStatus(404))) as IncomingMessage | null
+      if (answer === null) return null
+      const header = String(answer.resume().headers['x-docker-container-path-stat'])
+      const { mode, linkTarget } = JSON.parse(Buffer.from(header, 'base64').toString())
+      if (mode & GO_MODE.link) return { type: 'link', leadsTo: pathBelow(top, linkTarget) }
+      return {
+        type: mode & GO_MODE.folder ? 'folder' : mode & GO_MODE.types ? 'other' : 'file',
+        leadsTo: null,
+      }
+    }
+    await this.#mounting(mountOf({ path: folder }, top, true), signal, (id) =>
+      use((subpath) => entryIn(id, subpath)),
+    ).catch((error) => {
+      if (!isMissingPath(error)) throw error
+    })
   }
 
   /** Makes a volume with these labels, or a folder with those above it. What exists stays as it is. */

@@ -3,6 +3,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import t from 'tap'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
+import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import { withPools } from '../../../providers/projects/data/standby/found-pools.ts'
 import { Standbys } from '../../../providers/projects/data/standby/standbys.ts'
@@ -14,7 +15,7 @@ import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { editsInPool } from './carrying.ts'
 import { PoolSite, sh, signal } from './site.ts'
 
-const shape = await shapeOf({ web: ['./files:/files'] })
+const shape = await shapeOf({ web: ['./files:/files'], db: ['./files/sub/deep:/deep'] })
 const POOL = 'shop.main.x'
 
 /** One run of an agent, whose rounds the test takes itself. */
@@ -153,6 +154,21 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
   await site.run('writer', 'sleep 100', [`${b.keeper.pool.files.path}/live/folders/files:/files`])
   await t.rejects(a.offer('switchover'), /"writer" on b can still write/)
   await site.remove('writer')
+  await b.sh('ln -s /nowhere live/folders/files/sub')
+  const settled = world.record
+  b.keeper.take({ ...settled, move: { kind: 'switchover', step: 'preparing' } })
+  const linked = { code: 'PRJ_NO_DATA', message: /files\/sub" on b is a symbolic link/ }
+  await t.rejects(a.pull(), { ...linked, code: 'PRJ_REFUSED' }, 'a switchover is refused before the stop')
+  b.keeper.take(settled)
+  const release = b.standbys.stepsOf('release', {
+    project: settled,
+    move: { id: 'm1' },
+    tell: () => {},
+    signal,
+  })
+  await t.rejects(release.check(), linked, 'and so is the way out of the pool')
+  await t.rejects(new LocalData(b.host, () => b.standbys).open(settled, settled.versions[0], signal), linked)
+  await b.sh('rm live/folders/files/sub')
   await b.sh(`echo last >>${FILE}`)
   world.begin('a', await a.offer('switchover'))
   await a.open()

@@ -2,6 +2,7 @@ import t from 'tap'
 import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
+import { nestedLinkScenarios } from './nested-links.ts'
 import { openingScenarios } from './opening.ts'
 import { passScenarios } from './passes.ts'
 
@@ -15,3 +16,4 @@ openingScenarios(t, n1, n2)
 findingScenarios(t, n1)
 passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
+nestedLinkScenarios(t, n1, n2)

@@ -6,6 +6,7 @@ import { pathBelow } from '../../spec/mounts.ts'
 import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { itemsOf } from '../items.ts'
+import { requireMovableLinks } from '../nested-links.ts'
 import { holds, placeText, splitKey } from '../places.ts'
 import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
 import { homeOf, settle } from '../settle.ts'
@@ -36,10 +37,9 @@ export async function partsOf(
     local.some((item) => item.key === key),
   )
   const parts: MovedItem[] = []
-  for (const [key, place] of new Map([
-    ...recent,
-    ...Object.entries(homeOf(project, host.node)?.places ?? {}),
-  ])) {
+  const places = { ...Object.fromEntries(recent), ...homeOf(project, host.node)?.places }
+  await requireMovableLinks(host, project, places, signal)
+  for (const [key, place] of Object.entries(places)) {
     const item = items.find((each) => each.key === key)
     if (item !== undefined && item.scope !== 'local') continue
     const isUsed = item !== undefined || (!exact && key.startsWith('anonymous:'))

@@ -10,7 +10,7 @@ import { demandRoom } from '../move/room.ts'
 import type { MoveSteps } from '../move/steps.ts'
 import { type DataLocations, leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
 import { demandMounted } from '../presence.ts'
-import { pathInPool, readIndex, writeIndex } from './layout.ts'
+import { pathInPool, readIndex, requireMovablePool, writeIndex } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
 import { offering, type PoolMoveAttempt, progressOf } from './switch-target.ts'
 
@@ -90,6 +90,7 @@ export function release(attempt: PoolMoveAttempt): MoveSteps {
   const pass = async (isFinal: boolean): Promise<DataLocations> => {
     await pool.alone(signal, () => pool.activate(project, signal))
     if (isFinal) await pool.requireNoWriter(signal)
+    await requireMovablePool(pool, project, signal)
     const index = Object.entries(await readIndex(pool, 'live', signal))
     // A volume that has had several keys stays one volume.
     const placeOf = (path: string): DataPlace =>

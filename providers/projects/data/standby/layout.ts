@@ -3,6 +3,7 @@ import type { DataPlace, Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataItem } from '../../version.ts'
 import { itemText } from '../changes.ts'
+import { requireMovableLinks } from '../nested-links.ts'
 import { historyOf, originsOf } from '../origins.ts'
 import { type DataLocations, placeText, splitKey, usualPlace, volumeLabels } from '../places.ts'
 import { demandCurrent, demandMounted, noData } from '../presence.ts'
@@ -52,6 +53,16 @@ export function placesIn(pool: ProjectPool, project: string, index: PoolIndex): 
   // A volume that has had several keys stays one volume.
   const firstAt = (path: string): string => entries.find((each) => each[1] === path)?.[0] ?? ''
   return Object.fromEntries(entries.map(([key, path]) => [key, placeOf(firstAt(path), path)]))
+}
+
+/** As `requireMovableLinks`, for the data in the active subvolume. */
+export async function requireMovablePool(
+  pool: ProjectPool,
+  project: Project,
+  signal: AbortSignal,
+): Promise<void> {
+  const places = placesIn(pool, project.name, await readIndex(pool, 'live', signal))
+  await requireMovableLinks(pool.host, project, places, signal)
 }
 
 /**

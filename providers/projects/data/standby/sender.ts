@@ -3,6 +3,7 @@ import { PoolError } from '../../../pools/errors.ts'
 import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../pooled.ts'
 import type { Wire } from '../move/wire.ts'
+import { requireMovablePool } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /* The holder's side of a round. It answers a request with an offer and, unless the replica has that snapshot, with its stream. */
@@ -80,6 +81,8 @@ async function offerOf(
   const { node } = pool.host
   await pool.activate(project, signal)
   if (isFinal) await pool.requireNoWriter(signal)
+  if (project.move?.kind === 'switchover' && project.move.step === 'preparing')
+    await requireMovablePool(pool, project, signal)
   // A switchover is a way to get off a full disk.
   if (pool.space?.pressure === 'full' && project.move === null)
     throw new ProjectError('PRJ_FAILED', `${node} has no room for a snapshot`)

@@ -1,0 +1,51 @@
+import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
+import { safety } from '../../safety.ts'
+import type { TestHost } from './hosts.ts'
+import { Moves } from './moves.ts'
+
+/** A container that has the outer of two folders can replace the way to the inner one with a link. */
+export function nestedLinkScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+  t.test('a link on the way to a nested folder stops a start, and a move before the stop', async (t) => {
+    const shape = await shapeOf({ web: ['./data:/a'], db: ['./data/sub/deep:/b'] })
+    const project = await n1.deploy(projectOf('linked', shape))
+    const [data, outside] = [join(n1.dataDir(), 'linked/data'), n1.folder('outside')]
+    const message = /"\S+\/linked\/data\/sub" on n1 is a symbolic link/
+    mkdirSync(join(data, 'old/deep'), { recursive: true })
+    symlinkSync(outside, join(data, 'sub'))
+    await t.rejects(n1.open(project), { code: 'PRJ_NO_DATA', message })
+    const inner = projectOf('linked', await shapeOf({ db: ['./data/sub/deep:/b'] }), { homes: project.homes })
+    await t.rejects(n1.open(inner), { message }, 'an earlier version has had the outer folder')
+    t.same(readdirSync(outside), ['file'], safety('nothing is created outside'))
+    const moves = await Moves.start(t, [n1, n2], project)
+    t.match(await moves.step('m1', n2, 'preparing'), { state: 'failed', text: message })
+    await moves.end('m1', 'failed')
+
+    rmSync(join(data, 'sub'))
+    mkdirSync(join(data, 'sub'))
+    const openWith = (target: string) => {
+      rmSync(join(data, 'sub/deep'), { force: true })
+      symlinkSync(target, join(data, 'sub/deep'))
+      return n1.open(project)
+    }
+    for (const target of [outside, join(outside, 'file'), '../../../../host/outside/file', '../old'])
+      await t.rejects(openWith(target), { message: /sub\/deep" on n1 is a symbolic link/ }, target)
+    writeFileSync(join(data, 'old/cert.pem'), '')
+    await t.resolves(openWith('../old/cert.pem'), 'a link to a file of the same folder, as certbot has them')
+
+    rmSync(join(data, 'sub'), { recursive: true })
+    renameSync(join(data, 'old'), join(data, 'sub'))
+    renameSync(data, join(outside, 'data'))
+    symlinkSync(join(outside, 'data'), data)
+    t.same(await n1.open(project), project.homes[0]?.places, 'the outer folder may be a link')
+  })
+
+  t.test('an absolute path is not reached through a link within another one', async (t) => {
+    const outer = n1.folder('outer')
+    symlinkSync(n1.folder('elsewhere'), join(outer, 'inner'))
+    const shape = await shapeOf({ web: [`${outer}:/a`], db: [`${outer}/inner:/b`] })
+    await t.rejects(n1.open(projectOf('paths', shape)), { message: /outer\/inner" on n1 is a symbolic link/ })
+  })
+}
