@@ -151,8 +151,9 @@ export class Storage {
 
   /** Unpacks what `read` has given for a folder over a place that exists. The place gets the owner and the mode of the top entry. */
   write(place: DataPlace, tar: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
-    return this.#mounting(mountOf(place, `/in/${TOP}`, false), signal, (id) =>
-      this.#put(id, tar, signal, STALL_MS),
+    // The engine refuses a symbolic link that leads out of the folder in which it unpacks, and none leads out of the container's root.
+    return this.#mounting(mountOf(place, `/${TOP}`, false), signal, (id) =>
+      this.#put(id, tar, signal, STALL_MS, '/'),
     )
   }
 
@@ -238,11 +239,17 @@ export class Storage {
     })
   }
 
-  #put(id: string, tar: AsyncIterable<Buffer> | Buffer, signal: AbortSignal, stallMs: number): Promise<void> {
+  #put(
+    id: string,
+    tar: AsyncIterable<Buffer> | Buffer,
+    signal: AbortSignal,
+    stallMs: number,
+    path = '/in',
+  ): Promise<void> {
     const put = async (watched: Watch, until: AbortSignal) => {
       const body = Buffer.isBuffer(tar) ? tar : Readable.from(watched(tar), { objectMode: false })
       const send = (docker: Docker, abortSignal: AbortSignal) =>
-        docker.getContainer(id).putArchive(body, { path: '/in', abortSignal })
+        docker.getContainer(id).putArchive(body, { path, abortSignal })
       await this.#engine.use(until, send, Infinity).catch((error) => {
         // The engine is not to blame for a stream that broke on its way here.
         throw (body instanceof Readable && body.errored) || error

@@ -100,6 +100,16 @@ export function tarOf(name: string, body: Buffer | { readonly linkTo: string }, 
   return Buffer.concat([blocksOf('x', Buffer.from(records.join(''))), entry, EMPTY_TAR])
 }
 
+/** An entry without the end of an archive that gives a file a further name. Both names have one character for each byte. */
+export function hardLinkOf(name: string, firstName: string): Buffer {
+  const long = (type: string, text: string): Buffer => blocksOf(type, Buffer.from(`${text}\0`, 'latin1'))
+  return Buffer.concat([
+    long('L', name),
+    long('K', firstName),
+    blocksOf(TYPES.hardLink, Buffer.alloc(0), 'entry'),
+  ])
+}
+
 function recordOf(key: string, value: string | number): string {
   const record = ` ${key}=${value}\n`
   let length = Buffer.byteLength(record)

@@ -3,6 +3,7 @@ import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
 import { nestedLinkScenarios } from './nested-links.ts'
+import { oddFileScenarios } from './odd-files.ts'
 import { openingScenarios } from './opening.ts'
 import { passScenarios } from './passes.ts'
 
@@ -17,3 +18,4 @@ findingScenarios(t, n1)
 passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
 nestedLinkScenarios(t, n1, n2)
+oddFileScenarios(t, n1, n2)

@@ -18,6 +18,8 @@ export interface ScannedEntry {
   readonly name: string
   /** The first name of its inode, which differs from `name` for a further hard link. */
   readonly firstName: string
+  /** It is a named pipe or a device. */
+  readonly isSpecial: boolean
   /** Equal for two entries if one is a faithful copy of the other. That of a folder begins with `FOLDER_MARK`. */
   readonly digest: string
 }
@@ -45,6 +47,7 @@ interface Inode {
 }
 
 interface Found {
+  readonly isSpecial: boolean
   readonly firstName: string
   readonly inode: Inode
 }
@@ -78,12 +81,13 @@ export class Scanner {
     const found = await this.#walk(kind, signal)
     for (const inode of await this.#read(found, kind === 'live', signal))
       inode.isSettled = cleaned.has(inode.device) && inode.changedNs < settledNs
-    return Array.from(found, ([name, { firstName, inode }]) => {
+    return Array.from(found, ([name, { firstName, isSpecial, inode }]) => {
       // An entry that changed while it was read is equal to no other.
       const digest = inode.digest ?? randomUUID()
       return {
         name,
         firstName,
+        isSpecial,
         digest: name === firstName ? digest : hash('sha256', digest + firstName, 'base64url'),
       }
     })
@@ -128,9 +132,14 @@ export class Scanner {
         // A folder that is mounted twice is not a hard link.
         const stamp = stats.isDirectory() ? name : stampOf(stats)
         if (stats.isDirectory()) for (const child of namesIn(name)) pending.push(`${name}/${child}`)
+        const isSpecial = stats.isFIFO() || stats.isBlockDevice() || stats.isCharacterDevice()
         found.set(
           name,
-          byStamp.getOrInsert(stamp, { firstName: name, inode: this.#inodeOf(stamp, stats, kind) }),
+          byStamp.getOrInsert(stamp, {
+            firstName: name,
+            isSpecial,
+            inode: this.#inodeOf(stamp, stats, kind),
+          }),
         )
       } catch (error) {
         if (kind !== 'live' || !['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? ''))

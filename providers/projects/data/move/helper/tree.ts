@@ -9,8 +9,9 @@ import { posix } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { ByteReader } from '../../../../../runtime/byte-reader.ts'
 import type { HelperCall } from '../../../../pools/protocol.ts'
-import { FOLDER_MARK, SCAN_LIMITS, Scanner } from './scanner.ts'
-import { pack, unpack } from './tar-program.ts'
+import { hardLinkOf } from '../../tar.ts'
+import { FOLDER_MARK, SCAN_LIMITS, type ScannedEntry, Scanner } from './scanner.ts'
+import { pack, type TarRun, unpack } from './tar-program.ts'
 
 const ITEMS_PER_CHUNK = 500
 
@@ -56,12 +57,7 @@ export class Tree {
     const sent = entries.filter(({ name, firstName }) => changed.has(firstName) || touchedFolders.has(name))
     await writeList(deleted, output)
     const run = { folder: this.#folder, signal, onComplaint: isLive ? ignore : undefined }
-    for await (const chunk of pack(
-      sent.map(({ name }) => name),
-      '--sparse',
-      run,
-    ))
-      await output(chunk)
+    for await (const chunk of archiveOf(sent, run)) await output(chunk)
   }
 
   /** Takes the output of `changes` for the last index. */
@@ -86,6 +82,20 @@ export class Tree {
       hash.update(`${name}\0${digest}\0`)
     return hash.digest('hex')
   }
+}
+
+/** GNU tar packs each name of a pipe or device as a separate one, so their further names follow as links, and then their folders again. */
+async function* archiveOf(entries: readonly ScannedEntry[], run: TarRun): AsyncGenerator<Buffer> {
+  const isLink = ({ name, firstName, isSpecial }: ScannedEntry): boolean => isSpecial && name !== firstName
+  yield* pack(
+    entries.flatMap((entry) => (isLink(entry) ? [] : [entry.name])),
+    '--sparse',
+    run,
+  )
+  const links = entries.filter(isLink)
+  if (links.length === 0) return
+  for (const { name, firstName } of links) yield hardLinkOf(name, firstName)
+  yield* pack([...new Set(links.map(({ name }) => posix.dirname(name)))], '--sparse', run)
 }
 
 /** A list travels as JSON arrays, each after its length in bytes. A length of zero ends it. */
