@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataItem } from '../../version.ts'
@@ -96,9 +97,13 @@ export async function openItems(
     index[key] = path
     await writeIndex(pool, 'live', index, signal)
   }
-  const places = Object.fromEntries(
-    Object.entries(placesIn(pool, project, index)).filter(([key]) => key in wanted),
-  )
+  const all = placesIn(pool, project, index)
+  const placeOf = (key: string, path: string): DataPlace => {
+    // Before 0.8.0 each key had a volume of its own, and running containers keep theirs.
+    const own = placesIn(pool, project, { [key]: path })[key] as DataPlace
+    return isDeepStrictEqual(own, record.homes[0]?.places[key]) ? own : (all[key] as DataPlace)
+  }
+  const places = Object.fromEntries(Object.entries(wanted).map(([key, path]) => [key, placeOf(key, path)]))
   for (const [key, place] of Object.entries(places))
     if ('volume' in place)
       await bindVolume(
