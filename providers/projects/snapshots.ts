@@ -1,5 +1,7 @@
 /* The snapshots of a project's data. The name of a snapshot says all about it, so a pool needs no index that could disagree with it. */
 
+import { isInFuture } from './backups/dates.ts'
+
 /**
  * Why a snapshot was created. `copy`: for the standby and the history. `deploy`: before a version first started. `replaced`: before a
  * restore. `unsent`: by a former holder, of the data that it had when another host took over.
@@ -45,6 +47,21 @@ export function snapshotsIn(names: readonly string[]): readonly DataSnapshot[] {
 /** Returns the latest snapshot that is not later than a moment. Unsent writes are restored only by name. */
 export function snapshotAt(snapshots: readonly DataSnapshot[], atMs: number): DataSnapshot | undefined {
   return snapshots.findLast((each) => each.atMs <= atMs && each.kind !== 'unsent')
+}
+
+/**
+ * Returns the snapshots of which any could have the data of a moment, because their dates are in the future. An epoch goes on with such
+ * dates after its holder's clock is corrected, so `snapshotAt` would then answer the last snapshot from before the wrong clock.
+ */
+export function misdatedAt(
+  snapshots: readonly DataSnapshot[],
+  atMs: number,
+  nowMs: number,
+): readonly DataSnapshot[] {
+  const sent = snapshots.filter(({ kind }) => kind !== 'unsent')
+  const later = sent.slice(sent.findLastIndex((each) => each.atMs <= atMs) + 1)
+  const end = later.findIndex((each) => !isInFuture(each.atMs, nowMs))
+  return end === -1 ? later : later.slice(0, end)
 }
 
 /** Returns the snapshot from before a version first started. */

@@ -27,6 +27,8 @@ export interface BackupItem {
   readonly isFile: boolean
   /** The user has excluded it as a whole. */
   readonly isExcluded: boolean
+  /** Another key of the same volume. */
+  readonly sameAs?: string
 }
 
 /** A group at the time of a backup. */

@@ -60,6 +60,11 @@ export interface DatabaseDump {
    * not. If this is empty, the dump stands for the data folder that only this service mounts, and `load` runs beside the started service.
    */
   readonly files: readonly string[]
+  /**
+   * If `files` is empty: the paths in the container of the mounts for which the dump stands, as they were when it was set up. Mounts that
+   * are added later are saved as files. Releases before 0.8.0 did not store this.
+   */
+  readonly mounts?: readonly string[]
 }
 
 /** Where and when a project is backed up. */

@@ -33,6 +33,17 @@ const DATABASE_TARGETS = [
   /^\/(var\/lib|bitnami|data)(\/|$)/,
 ]
 
+/** The paths at which the images of PostgreSQL, MariaDB, MySQL and MongoDB keep nothing but what their dumps have. */
+const ONLY_DATABASES =
+  /^\/((var\/lib|bitnami)\/(postgresql|pgsql|mysql|mariadb)(\/|$)|pgdata(\/|$)|data\/(config)?db$)/
+const NO_DATABASE = /^\/(etc|run|var\/(log|run)|docker-entrypoint[^/]*)(\/|$)/
+
+/** Returns a dump that is being set up, with the mounts for which it stands. @throws ProjectError `PRJ_REFUSED` if there are none */
+export function withMounts(dump: DatabaseDump, shape: ProjectShape, keys: readonly string[]): DatabaseDump {
+  if (dump.files.length > 0) return dump
+  return { ...dump, mounts: likelyMountsOf(dump.service, usesOf(shape, keys)).map(({ target }) => target) }
+}
+
 /** Returns the keys of the local data that a version has in a home. Only the home knows the `VOLUME`s of the images. */
 export function localKeysOf({ data, services }: ProjectShape, home: Home | undefined): readonly string[] {
   const isOfImage = (key: string): boolean =>
@@ -129,16 +140,37 @@ function usesOf({ services }: ProjectShape, keys: readonly string[]): readonly D
   return [...mounted, ...anonymous]
 }
 
-function foldersOf({ service }: DatabaseDump, uses: readonly DataUse[]): readonly string[] {
-  const isOwn = ({ path }: DataUse): boolean =>
-    !uses.some((other) => other.service !== service && pathBelow(path, other.path) !== null)
+function foldersOf({ service, mounts }: DatabaseDump, uses: readonly DataUse[]): readonly string[] {
+  if (mounts === undefined) return certainMountsOf(service, uses).map(({ path }) => path)
+  const folders = uses.filter(
+    (use) => use.service === service && mounts.includes(use.target) && isOwn(use, uses),
+  )
+  if (folders.length > 0) return folders.map(({ path }) => path)
+  throw refused(
+    `no service "${service}" has a folder of its own at ${mounts.join(' or ')} any more, for which its dump stands; give --dump again, or use --stop`,
+  )
+}
+
+function likelyMountsOf(service: string, uses: readonly DataUse[]): readonly DataUse[] {
   const mounts = uses.filter((use) => use.service === service)
   const sign = DATABASE_TARGETS.find((each) => mounts.some(({ target }) => each.test(target)))
-  const folders = mounts.filter(({ target }) => mounts.length === 1 || sign?.test(target)).filter(isOwn)
-  if (folders.length > 0) return folders.map(({ path }) => path)
+  const folders = mounts.filter((use) => (mounts.length === 1 || sign?.test(use.target)) && isOwn(use, uses))
+  if (folders.length > 0) return folders
   throw refused(
     `no service "${service}" has a folder of its own for a dump to stand for, such as one below /var/lib or /data; check the name, or use --stop`,
   )
+}
+
+/** Nobody has seen the mounts that were added after a dump was set up, so without a stored list only those that leave no doubt count. */
+function certainMountsOf(service: string, uses: readonly DataUse[]): readonly DataUse[] {
+  const candidates = uses.filter((use) => use.service === service && !NO_DATABASE.test(use.target))
+  return likelyMountsOf(service, uses).filter(
+    ({ target }) => candidates.length <= 1 || ONLY_DATABASES.test(target),
+  )
+}
+
+function isOwn({ service, path }: DataUse, uses: readonly DataUse[]): boolean {
+  return !uses.some((other) => other.service !== service && pathBelow(path, other.path) !== null)
 }
 
 function pathOfFile(service: string, file: string, uses: readonly DataUse[]): string {

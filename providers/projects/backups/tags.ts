@@ -14,6 +14,8 @@ export interface BackupFacts {
   readonly group?: string | undefined
   /** The size of all its files. */
   readonly bytes: number
+  /** The latest date of the backups that were there before it, if that is later than its own. Some clock was wrong then. */
+  readonly afterMs?: number | undefined
 }
 
 /** A backup in one repository. */
@@ -45,6 +47,7 @@ export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly Stored
       copy = '',
       group,
       bytes,
+      afterMs,
     } = Object.fromEntries(tags.map((tag) => tag.split('=')))
     if (!tags.includes(TAGS.complete) || id === undefined || method === undefined) return []
     return [
@@ -55,6 +58,7 @@ export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly Stored
         copy,
         ...(group && { group }),
         bytes: Number(bytes) || 0,
+        ...(afterMs && { afterMs: Number(afterMs) }),
         atMs,
         snapshot,
       },

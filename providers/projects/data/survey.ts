@@ -11,6 +11,8 @@ export interface FoundPool {
   readonly base: string | null
   /** The time of its newest snapshot, in milliseconds since 1970; 0 without one. */
   readonly newestAtMs: number
+  /** If that time is in the future, the time of the newest snapshot that is not, which is closer to the truth. */
+  readonly credibleAtMs?: number
   readonly places: DataLocations
 }
 
@@ -83,7 +85,8 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
 
 /** Epochs order the copies of one pool, and only clocks can order different pools. */
 function newestPool(found: readonly FoundPool[]): FoundPool | undefined {
-  const byTime = found.toSorted((a, b) => b.newestAtMs - a.newestAtMs)
+  const timeOf = ({ newestAtMs, credibleAtMs = newestAtMs }: FoundPool): number => credibleAtMs
+  const byTime = found.toSorted((a, b) => timeOf(b) - timeOf(a))
   const copies = byTime.filter(({ pool }) => pool === byTime[0]?.pool)
   return copies.sort((a, b) => b.epoch - a.epoch || Number(b.base === null) - Number(a.base === null))[0]
 }

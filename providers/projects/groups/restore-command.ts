@@ -1,5 +1,6 @@
 import { byName } from '../../../runtime/text.ts'
 import { shortHash } from '../data/places.ts'
+import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import type { Move, Project } from '../project.ts'
 import { copiesOf, isRemoved, versionOf, withVersion } from '../record.ts'
@@ -25,6 +26,8 @@ export interface GroupsRestore {
   readonly spared: readonly string[]
   /** The data that removed groups of the project have left. */
   readonly former: readonly GroupData[]
+  /** There are commands only for the groups that get data, each with its current version. All other groups go on running. */
+  readonly keepsVersion?: boolean
 }
 
 /**
@@ -32,13 +35,15 @@ export interface GroupsRestore {
  * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
  */
 export function restoredTogether(restore: GroupsRestore, cluster: Cluster): readonly Project[] {
-  const { project, commands, spared } = restore
+  const { project, commands, keepsVersion } = restore
   const all = groupsOf(project, cluster.projects)
   const living = withoutRollout(
     all.filter((each) => !isRemoved(each)),
     cluster,
   )
   requireFit(restore, living, cluster)
+  const others = living.filter((each) => !commands.some(({ name }) => name === each.name))
+  const spared = keepsVersion ? others.map(({ name }) => name) : restore.spared
   const number = nextVersionOf(all)
   // The groups stop before any starts, so their ports are not in each other's way.
   const apart = { ...cluster, projects: cluster.projects.filter((each) => !all.includes(each)) }
@@ -58,7 +63,7 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
   const [first] = restored
   if (first === undefined)
     throw refused('that backup has none of the groups to restore; choose another with --backup')
-  const dropped = living.filter((each) => !commands.some(({ name }) => name === each.name))
+  const dropped = keepsVersion ? [] : others
   const moving = [...restored, ...dropped.map((each) => emptied(each, first, number))]
   const together = moving.map(({ name }) => name)
   return [
@@ -85,7 +90,7 @@ function withoutRollout(groups: readonly Project[], cluster: Cluster): readonly 
 }
 
 function requireFit(
-  { project, commands, spared, former }: GroupsRestore,
+  { project, commands, spared, former, keepsVersion }: GroupsRestore,
   living: readonly Project[],
   cluster: Cluster,
 ): void {
@@ -95,7 +100,10 @@ function requireFit(
       commands.find(({ name }) => name === record.name),
       versionOf(record, record.current),
     ]
-    if (spared.includes(record.name) && !(command && current && isSameContent(current, command.content)))
+    const isCurrent = command && current && isSameContent(current, command.content)
+    if (keepsVersion && command && !isCurrent)
+      throw new ProjectError('PRJ_BUSY', `"${project}" was deployed meanwhile; try again`)
+    if (!keepsVersion && spared.includes(record.name) && !isCurrent)
       throw refused(
         `the backup is of another version, which must not meet the present data of "${record.name}"; ${modeOf(record).hasDataPerCopy ? `each of its copies has its own, so roll back to that version, ${afresh}` : `\`constellation projects restore ${project}\` restores all groups`}`,
       )

@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { BackupManifest } from '../backups/manifest.ts'
+import { keysLacking } from '../backups/restore/coverage.ts'
 import type { StoredBackup } from '../backups/tags.ts'
 import { upHostsOf } from '../backups/tasks.ts'
+import { itemText } from '../data/changes.ts'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled, poolName } from '../pooled.ts'
@@ -71,6 +73,7 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
   const source = sourceOf(base, command.on, copy, cluster)
   const to = targetOf({ ...base, versions: [made] }, source, command, cluster)
   const from = source ?? to
+  if (from !== to && content.shape.isolation === undefined) requireNothingLeft(base, from, command, cluster)
   const isSame = (version: Version): boolean =>
     isSameContent(version, content) && isDeepStrictEqual(version.restoredSecrets, content.restoredSecrets)
   // All copies have one version, and the data of the others must not meet an older one. The restored copy catches up instead.
@@ -97,6 +100,21 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
     standby: { ...NEW_STANDBY, ...saved.standby, pool: poolName(base.name, `${id}p`), epochs: [] },
   }
   return assign({ ...next, ...standby, move }, cluster)
+}
+
+/** A restore on another host brings only the backup, so a later deploy would begin without the data that it lacks. */
+function requireNothingLeft(
+  project: Project,
+  from: string,
+  { saved, content }: RestoreCommand,
+  cluster: Cluster,
+): void {
+  const [key] = keysLacking(project, from, saved.items, content.shape)
+  const isGone = isLost(cluster, from) || cluster.reportsOf(project.name).get(from)?.state === 'no-data'
+  if (key !== undefined && !isGone)
+    throw refused(
+      `the backup lacks ${itemText(key)}, which would stay behind on ${from}; restore without --on and then run \`constellation projects move\`, or use --as`,
+    )
 }
 
 function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cluster): Project {

@@ -3,6 +3,7 @@ import {
   type DataSnapshot,
   type DataSnapshotKind,
   historyIn,
+  misdatedAt,
   snapshotAt,
   snapshotBeforeVersion,
   snapshotName,
@@ -72,4 +73,16 @@ t.test('the history keeps minutes for an hour, hours for a day, and ten deploys'
     [snapshot(2)],
     'an idle project keeps its last one',
   )
+})
+
+t.test('no snapshot is known to be of a moment from which on the dates are in the future', async (t) => {
+  const HOUR_MS = 3_600_000
+  const taken = (...times: (readonly [number, number])[]) =>
+    snapshotsIn(
+      times.map(([epoch, hour]) => snapshotName({ epoch, atMs: hour * HOUR_MS, version: 1, kind: 'copy' })),
+    )
+  const doubts = (hour: number, snapshots) => misdatedAt(snapshots, hour * HOUR_MS, 10 * HOUR_MS).length
+  const leapt = taken([1, 1], [1, 2], [1, 700], [1, 701])
+  t.same([doubts(1, leapt), doubts(9, leapt)], [0, 2])
+  t.equal(doubts(9, taken([1, 1], [1, 700], [2, 8])), 0, 'a new epoch has the right time again')
 })

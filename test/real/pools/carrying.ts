@@ -1,8 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { offerStaged, stageInPool } from '../../../providers/projects/backups/restore/into-pool.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
+import { pathInPool } from '../../../providers/projects/data/standby/layout.ts'
 import type { DataPlace } from '../../../providers/projects/project.ts'
 import { shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
@@ -11,7 +13,7 @@ import { type PoolSite, signal } from './site.ts'
 type File = Parameters<typeof shapeOf>
 
 /** Edits of the Compose file of a project whose pool is on this agent. */
-export async function editsInPool(t: Test, site: PoolSite, { host, standbys }, world): Promise<void> {
+export async function editsInPool(t: Test, site: PoolSite, { host, standbys, keeper }, world): Promise<void> {
   const data = new LocalData(host, () => standbys)
   const stopped: string[] = []
   const open = (number: number): Promise<DataLocations> =>
@@ -90,4 +92,44 @@ export async function editsInPool(t: Test, site: PoolSite, { host, standbys }, w
       'last jobs',
       safety(`disposable: ${disposable}`),
     )
+
+  // A backup has only the renamed database, and a folder.
+  const backedUp = await shapeOf(
+    { web: ['./files:/files', 'pg:/db'] },
+    { volumes: { pg: { name: 'shop_db' } } },
+  )
+  const number = world.record.versions.length + 1
+  const written = {
+    'volume:pg': { path: join(site.folder, 'rows') },
+    'folder:files': { path: join(site.folder, 'files') },
+  }
+  for (const place of Object.values(written)) mkdirSync(place.path)
+  await write(written['volume:pg'], 'saved rows')
+  const move = {
+    id: 'r',
+    kind: 'restore',
+    from: host.node,
+    to: host.node,
+    step: 'copying',
+    backup: { version: number },
+  }
+  world.record = { ...world.record, versions: [...world.record.versions, versionOf(backedUp, number)] }
+  const attempt = { keeper, project: { ...world.record, move }, move, tell: () => {}, signal }
+  const items = Object.keys(written).map((key) => ({
+    key,
+    path: pathInPool(key),
+    isFile: false,
+    isExcluded: false,
+  }))
+  await stageInPool(attempt, items, written)
+  await write(kept['volume:queue'], 'jobs until the stop')
+  world.begin(host.node, await offerStaged(attempt, ''))
+  world.record = { ...world.record, current: number }
+  const restored = await deploy(...files('db', []))
+  t.equal(
+    await read(restored['volume:db']),
+    'saved rows',
+    safety('each key of a volume has the restored data'),
+  )
+  t.equal(await read(restored['volume:queue']), 'jobs until the stop', safety('what the backup lacks stays'))
 }

@@ -203,9 +203,7 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
   t.match(await found(a), [{ pool: POOL, epoch: 4, base: null }])
   t.match(await found(b), [{ pool: POOL, epoch: 4, base: copy }])
 
-  const unedited = world.record
   await editsInPool(t, site, a, world)
-  world.record = unedited
 
   await a.sh('rm -r live/folders/files')
   await t.rejects(a.open(), /is missing from the pool/)

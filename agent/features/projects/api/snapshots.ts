@@ -3,7 +3,12 @@ import { dataHolderOf } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { poolReportOf } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import { requirePooled } from '../../../../providers/projects/schedule/standby/commands.ts'
-import { type DataSnapshot, snapshotAt, snapshotsIn } from '../../../../providers/projects/snapshots.ts'
+import {
+  type DataSnapshot,
+  misdatedAt,
+  snapshotAt,
+  snapshotsIn,
+} from '../../../../providers/projects/snapshots.ts'
 import type { ProjectsContext } from './context.ts'
 import type { DataRestoreRequest, DataSnapshotList } from './standby-answers.ts'
 
@@ -60,10 +65,17 @@ export function chooseSnapshot(
   project: Project,
   listing: Listing,
   { snapshot, atMs = 0 }: DataRestoreRequest,
+  nowMs: number,
 ): string {
   const { name } = project
   const held = heldSnapshots(project, listing)
-  const id = snapshot ?? snapshotAt(snapshotsIn(listing.snapshots.map(({ id }) => id)), atMs)?.name
+  const all = snapshotsIn(listing.snapshots.map(({ id }) => id))
+  const id = snapshot ?? snapshotAt(all, atMs)?.name
+  if (snapshot === undefined && misdatedAt(all, atMs, nowMs).length > 0)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `a wrong clock has dated the snapshots${id ? ` after ${id}` : ''} in the future, so none is known to be of that time; choose one from \`constellation projects snapshots ${name}\`, and name it with --snapshot`,
+    )
   if (id === undefined) throw notFound(name, listing, 'is that old')
   if (held.some((each) => each.name === id)) return id
   const [node] = hostsWith(name, listing, id)

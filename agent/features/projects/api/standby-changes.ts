@@ -32,7 +32,11 @@ export async function restore(
     throw badRequest('give either snapshot or atMs')
   const listing = await listingFor(context, reply)
   return (project, cluster) =>
-    restored(project, { id: newId(), snapshot: chooseSnapshot(project, listing, body) }, cluster)
+    restored(
+      project,
+      { id: newId(), snapshot: chooseSnapshot(project, listing, body, cluster.nowMs) },
+      cluster,
+    )
 }
 
 export async function rollbackWithData(

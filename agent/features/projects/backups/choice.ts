@@ -1,11 +1,61 @@
+import { isInFuture, misdatedIn } from '../../../../providers/projects/backups/dates.ts'
 import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { withAddress } from '../../../../providers/projects/wording.ts'
+import { abridged } from '../../../../runtime/text.ts'
 import type { BackupsContext } from './context.ts'
 import type { BackupSearch, FoundBackup } from './listing.ts'
 import type { BackupRestoreOrder } from './operations.ts'
+
+/**
+ * Leaves out the backups with a wrong date, unless the order names them.
+ * @throws ProjectError `PRJ_REFUSED` if no others are left
+ */
+export function withoutMisdated(
+  search: BackupSearch,
+  { backup, atMs }: Pick<BackupRestoreOrder, 'backup' | 'atMs'>,
+  nowMs: number,
+): BackupSearch {
+  const wrong = passedOver(search, atMs, nowMs).filter(({ id }) => !backup?.split(',').includes(id))
+  const found = search.found.filter((each) => !wrong.includes(each))
+  if (found.length === 0 && wrong.length > 0 && backup === undefined)
+    throw refused(
+      `all backups are dated in the future, so a clock is wrong or was wrong; check that of this host, or name one, as in --backup ${wrong.at(-1)?.id}`,
+    )
+  return backup !== undefined && found.length === 0 ? search : { ...search, found }
+}
+
+/** Names the backups that look newer than the chosen one, but have a wrong date. */
+export function passedOverNotes(
+  search: BackupSearch,
+  chosen: FoundBackup,
+  atMs: number | undefined,
+  nowMs: number,
+): readonly string[] {
+  const later = passedOver(search, atMs, nowMs).filter(
+    (each) => each.atMs > chosen.atMs && each.atMs <= (atMs ?? each.atMs),
+  )
+  const ids = [...new Set(later.map(({ id }) => id).reverse())]
+  return ids.length === 0
+    ? []
+    : [
+        `Passed over, because a wrong clock has dated them too late: ${abridged(ids, 5)}. To restore one, name it with --backup.`,
+      ]
+}
+
+/** A moment asks for dates, so only the future is ruled out then. Other targets have a backup under the same date. */
+function passedOver(
+  { found }: BackupSearch,
+  atMs: number | undefined,
+  nowMs: number,
+): readonly FoundBackup[] {
+  const wrong =
+    atMs === undefined ? misdatedIn(found, nowMs) : found.filter((each) => isInFuture(each.atMs, nowMs))
+  const ids = new Set(wrong.map(({ id }) => id))
+  return found.filter(({ id }) => ids.has(id))
+}
 
 /** Returns the backup that an order means, which decides the version. @throws ProjectError */
 export function chosenBackup(

@@ -6,9 +6,14 @@ import {
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
+  type DatabaseDump,
   type TargetAccess,
 } from '../../../../providers/projects/backups/policy.ts'
-import { requireExcludable, selectionOf } from '../../../../providers/projects/backups/selection.ts'
+import {
+  requireExcludable,
+  selectionOf,
+  withMounts,
+} from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { groupsOf } from '../../../../providers/projects/groups/records.ts'
@@ -146,14 +151,25 @@ function changedPolicy(
       everyMs === target.everyMs && verifyEveryMs === target.verifyEveryMs ? target.sinceMs : nowMs
     return { ...target, everyMs, verifyEveryMs, keep, sinceMs }
   }
-  const { anchorMs = policy.anchorMs, dumps = policy.dumps, excludes = policy.excludes } = change
+  const { anchorMs = policy.anchorMs, excludes = policy.excludes } = change
   return {
     ...policy,
     anchorMs,
-    dumps,
+    dumps: change.dumps?.map((dump) => withPresentMounts(dump, groups)) ?? policy.dumps,
     excludes,
     targets: policy.targets.filter((each) => each !== removed).map(changed),
   }
+}
+
+/** A dump that fits no group is left as it is, for `outlineOf` to refuse. */
+function withPresentMounts(dump: DatabaseDump, groups: readonly Project[]): DatabaseDump {
+  for (const group of groups) {
+    const shape = liveVersions(group)[0]?.shape
+    const isDumped = methodOf({ ...group, wanted: 'running' }, { dumps: [dump] }) === 'dump'
+    if (isDumped && shape?.services.some(({ name }) => name === dump.service))
+      return withMounts(dump, shape, presentKeysOf(group))
+  }
+  return dump
 }
 
 /** Probes from the host that will write the backups. */

@@ -1,8 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type BackupManifest, outermost } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/backups/policy.ts'
+import { keysLacking } from '../../../../providers/projects/backups/restore/coverage.ts'
 import { areAllOn, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { itemText } from '../../../../providers/projects/data/changes.ts'
+import { areOverlapping } from '../../../../providers/projects/data/places.ts'
 import { homeOf } from '../../../../providers/projects/data/settle.ts'
 import { projectOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
@@ -25,20 +27,22 @@ interface PlannedRestore extends Pick<BackupListing, 'problems'> {
   readonly policy: BackupPolicy | null
   /** The targets that the project has after the restore. */
   readonly targets: readonly TargetAccess[]
+  /** The data run with the current version, and not with that of the backup. */
+  readonly keepsVersion: boolean
 }
 
 /** Returns what a user should know before agreeing to a restore. */
 export function restoreNotes(
   records: readonly Project[],
   sources: readonly RestoreSource[],
-  shared: Pick<PlannedRestore, 'problems' | 'policy' | 'targets'>,
+  shared: Pick<PlannedRestore, 'problems' | 'policy' | 'targets' | 'keepsVersion'>,
   cluster: Cluster,
 ): readonly string[] {
   const notes = records.flatMap((project) => {
     const { name, move } = project
     const source = sources.find((each) => each.name === name)
-    if (source === undefined) return `The backup has no group "${name}", so that is removed. Its data stay.`
     if (move === null) return []
+    if (source === undefined) return `The backup has no group "${name}", so that is removed. Its data stay.`
     const old = cluster.projects.find((each) => each.name === name) ?? null
     const gets = source.isOfOtherGroup
       ? 'only its version'
@@ -55,7 +59,7 @@ export function restoreNotes(
 }
 
 function notesOfRecord(
-  { old, project, manifest, problems, policy, targets }: PlannedRestore,
+  { old, project, manifest, problems, policy, targets, keepsVersion }: PlannedRestore,
   cluster: Cluster,
 ): readonly string[] {
   const { name } = project
@@ -82,6 +86,8 @@ function notesOfRecord(
       `The backup is of version ${manifest.version.number}. Its data will run with version ${backup.version}, which the other copies have.`,
     old?.wanted === 'stopped' &&
       `The project stays stopped until \`constellation projects start ${projectOf(project)}\`.`,
+    keepsVersion &&
+      `The backup is of version ${manifest.version.number}. Only other groups have changed since, so its data will run with version ${backup.version}. Jobs such as migrations do not run again.`,
     ...Object.keys(restoredSecrets).map(
       (secret) =>
         `The secret "${secret}" has changed since. The project uses the value of the backup until its next deploy or the next \`secrets set\`.`,
@@ -99,6 +105,7 @@ function notesOfRecord(
         `The data of ${itemText(key)} go to a new local volume, whatever name or driver the file gives it.`,
     ),
     ...exclusionNotes(old, to, manifest),
+    ...(old === null ? [] : lackNotes(old, { from, to }, manifest)),
     shape.isolation === undefined &&
       backup.hasData &&
       areAllOn(to, targets) &&
@@ -117,6 +124,34 @@ function notesOfRecord(
       `No backups are scheduled until you run \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
+}
+
+/** Names the data that the project has got since the backup. */
+function lackNotes(
+  old: Project,
+  { from, to }: Pick<Move, 'from' | 'to'>,
+  { items, version }: BackupManifest,
+): readonly string[] {
+  const fate =
+    from === to
+      ? `It stays as it is on ${to}, for the next version that mounts it.`
+      : isPooled(old) && old.standby.node === to
+        ? `It stays as the standby ${to} has last copied it, for the next version that mounts it.`
+        : `It is not restored on ${to}, so the next version that mounts it begins EMPTY.`
+  const wider = (versionOf(old, old.current)?.shape.data ?? []).filter(
+    ({ key, scope }) =>
+      scope === 'local' &&
+      items.some((item) => areOverlapping(item.key, key)) &&
+      !items.some((item) => areOverlapping(item.key, key) && item.key.length <= key.length),
+  )
+  return [
+    ...keysLacking(old, from, items, version.shape).map(
+      (key) => `The backup lacks ${itemText(key)}. ${fate}`,
+    ),
+    ...wider.map(
+      ({ key }) => `The backup has only a part of ${itemText(key)}. The rest stays with the replaced data.`,
+    ),
+  ]
 }
 
 function exclusionNotes(

@@ -17,14 +17,16 @@ import {
   type RestoreCommand,
   restoredFromBackup,
 } from '../../../../providers/projects/schedule/restore-command.ts'
+import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
 import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { refuseIf } from '../api/requests.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
-import { chosenBackup } from './choice.ts'
+import { chosenBackup, passedOverNotes, withoutMisdated } from './choice.ts'
 import type { BackupsContext } from './context.ts'
+import { versionsToKeep } from './current-version.ts'
 import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
 import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
 import type { BackupRestoreOrder, BegunRestore, ListedBackup } from './operations.ts'
@@ -46,7 +48,8 @@ export async function restoreBackup(
   await refresh(context, call)
   recordFor(context, newName, order)
   const search = await searchBackups(context, name, order.from, signal)
-  const found = chosenBackup(context, name, search, order)
+  const candidates = withoutMisdated(search, order, context.clusterOf().nowMs)
+  const found = chosenBackup(context, name, candidates, order)
   const read = (each: FoundBackup): Promise<BackupManifest> => manifestOf(context, name, each, signal)
   const chosen: RestoreSource = { name: found.group ?? name, found, manifest: await read(found) }
   const owner = order.as === undefined ? store.projects.values.get(chosen.name) : undefined
@@ -55,7 +58,8 @@ export async function restoreBackup(
   const spared = sparedGroups(context, name, order)
   const sources = isOneCopy
     ? [chosen]
-    : await sourcesOfGroups(chosen, { project: newName, order, search, spared, read })
+    : await sourcesOfGroups(chosen, { project: newName, order, search: candidates, spared, read })
+  const kept = isOneCopy ? null : await versionsToKeep(context, newName, sources, spared)
   const poolHosts = await Promise.all(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
@@ -75,13 +79,17 @@ export async function restoreBackup(
     const isolation =
       order.verifies !== undefined ? 'verification' : order.as === undefined ? undefined : 'copy'
     const { content, operations } = importVersion(context, chosen.manifest, { old, by, isolation })
-    const commands = sources.map((source, at): RestoreCommand => {
+    const commands = sources.flatMap((source, at): RestoreCommand | [] => {
       const { shape, images } = source.manifest.version
+      const current = kept?.get(source.name)
+      if (kept !== null && current === undefined) return []
       return {
         id: randomBytes(4).toString('hex'),
         name: source.name,
         by,
-        content: { ...content, images, shape: isolation ? isolated(shape, isolation) : shape },
+        content: current
+          ? contentOf(current)
+          : { ...content, images, shape: isolation ? isolated(shape, isolation) : shape },
         saved: source.manifest,
         on: source.isOfOtherGroup && !isolation ? undefined : order.on,
         poolHosts: poolHosts[at] ?? [],
@@ -89,11 +97,12 @@ export async function restoreBackup(
         avoids: isolation ? dataHostsOf(store, name) : [parseTarget(source.found.address).node ?? ''],
       }
     })
+    const keepsVersion = kept !== null
     const former = [...store.formerGroups.values.values()].filter(({ project }) => project === newName)
     const hasGroups = chosen.manifest.split || former.length > 0 || (old && isSplit(old))
     const begun =
       hasGroups && !isOneCopy
-        ? restoredTogether({ project: newName, commands, spared, former }, cluster)
+        ? restoredTogether({ project: newName, commands, spared, former, keepsVersion }, cluster)
         : commands.map((command) => restoredFromBackup(old, command, cluster))
     const records = begun.map((each) =>
       heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)),
@@ -107,7 +116,15 @@ export async function restoreBackup(
       groups,
       backup: used.find(({ id }) => id === found.id) as ListedBackup,
       others: used.filter(({ id }) => id !== found.id),
-      notes: restoreNotes(records, sources, { problems: search.problems, policy, targets }, cluster),
+      notes: [
+        ...restoreNotes(
+          records,
+          sources,
+          { problems: search.problems, policy, targets, keepsVersion },
+          cluster,
+        ),
+        ...(order.backup === undefined ? passedOverNotes(search, found, order.atMs, cluster.nowMs) : []),
+      ],
     }
     if (order.dryRun) return { answer }
     return {
@@ -115,7 +132,7 @@ export async function restoreBackup(
       project,
       groups,
       operations: [
-        ...operations,
+        ...(keepsVersion ? [] : operations),
         ...sealingPassword(context, found),
         ...(policy ? [storingPolicy(context, policy)] : []),
       ],

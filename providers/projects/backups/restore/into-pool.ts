@@ -2,13 +2,18 @@
 
 import { posix } from 'node:path'
 import type { MoveProgress } from '../../data/move/steps.ts'
-import type { DataLocations } from '../../data/places.ts'
+import { firstKeyOf } from '../../data/origins.ts'
+import { areOverlapping, type DataLocations } from '../../data/places.ts'
+import { CONTINUED_FILE, readContinued } from '../../data/standby/carrying.ts'
 import { copyAll, createStaging, STAGING } from '../../data/standby/conversion.ts'
-import { pathInPool, readIndex, writeIndex } from '../../data/standby/layout.ts'
+import { type PoolIndex, pathInPool, placesIn, readIndex, writeIndex } from '../../data/standby/layout.ts'
 import { offering, type PoolMoveAttempt } from '../../data/standby/switch-target.ts'
 import { epochOf, isPooled } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
+import { versionOf } from '../../record.ts'
+import type { Version } from '../../version.ts'
 import { type BackupItem, outermost } from '../manifest.ts'
+import { otherKeysOf } from './coverage.ts'
 
 /** Names the items that the staged data lack, because the backup has excluded them. */
 const EXCLUDED_FILE = `${STAGING}/excluded.json`
@@ -23,7 +28,12 @@ export async function stageInPool(
     keeper: { pool },
     signal,
   } = attempt
-  const copies = outermost(items).map(({ key, path }) => ({
+  const firstOf = (item: BackupItem): BackupItem =>
+    items.find(
+      ({ key, isExcluded }) => !isExcluded && firstKeyOf(key, written) === firstKeyOf(item.key, written),
+    ) ?? item
+  const distinct = outermost(items).filter((item) => firstOf(item) === item)
+  const copies = distinct.map(({ key, path }) => ({
     key,
     place: written[key] as DataPlace,
     path: posix.join(STAGING, path),
@@ -33,12 +43,20 @@ export async function stageInPool(
     await createStaging(pool, copies, signal)
   })
   await copyAll(attempt, copies, { direction: 'in', isFinal: true })
-  const excluded = outermost(items).flatMap(({ key, isExcluded }) => (isExcluded ? key : []))
+  const excluded = distinct.flatMap(({ key, isExcluded }) => (isExcluded ? key : []))
   await pool.files.writeText(EXCLUDED_FILE, JSON.stringify(excluded), signal)
-  await writeIndex(pool, STAGING, Object.fromEntries(items.map(({ key, path }) => [key, path])), signal)
+  await writeIndex(
+    pool,
+    STAGING,
+    Object.fromEntries(items.map((item) => [item.key, firstOf(item).path])),
+    signal,
+  )
+  // This pass shortens the one for which the project is stopped.
+  if (isHolder(attempt))
+    await copyAll(attempt, (await keptFrom(attempt, 'live')).copies, { direction: 'in', isFinal: false })
 }
 
-/** Keeps the present as a snapshot, and offers the staged data. Excluded items keep what this host has of them. @throws as `stageInPool` */
+/** Keeps the present as a snapshot, and offers the staged data. What the backup lacks stays as this host has it. @throws as `stageInPool` */
 export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<MoveProgress> {
   const {
     keeper: { pool },
@@ -48,22 +66,59 @@ export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<Mov
   } = attempt
   return pool.alone(signal, async () => {
     await pool.requireNoWriter(signal)
-    const isHolder = isPooled(project) && move.from === move.to && pool.live.includes(epochOf(project))
-    const last = isHolder ? await pool.preserve(project, 'replaced', project.current ?? 0, signal) : null
-    const present = last ?? pool.bestCopy(project)?.name
-    const index = present === undefined ? {} : await readIndex(pool, `snapshots/${present}`, signal)
-    const excluded: readonly string[] = JSON.parse((await pool.files.readText(EXCLUDED_FILE, signal)) ?? '[]')
-    const copies = Object.entries(index)
-      .filter(([key]) => excluded.includes(key))
-      .map(([key, path]) => ({
-        key,
-        place: { path: posix.join(pool.files.path, `snapshots/${present}`, path) },
-        path: posix.join(STAGING, pathInPool(key)),
-      }))
-    await copyAll(attempt, copies, { direction: 'in', isFinal: true })
+    const last = isHolder(attempt)
+      ? await pool.preserve(project, 'replaced', project.current ?? 0, signal)
+      : null
+    const copy = pool.bestCopy(project)
+    const present = last === null ? copy && `snapshots/${copy.name}` : 'live'
+    if (present !== undefined) {
+      const { copies, index } = await keptFrom(attempt, present)
+      await copyAll(attempt, copies, { direction: 'in', isFinal: true })
+      const continued = JSON.stringify(await readContinued(pool, present, signal))
+      await pool.files.writeText(posix.join(STAGING, CONTINUED_FILE), continued, signal)
+      await writeIndex(pool, STAGING, index, signal)
+    }
     const elsewhere =
       move.from === move.to ? '' : `, and ${move.from} keeps the replaced data as a snapshot of unsent writes`
     const replaced = last === null ? elsewhere : `, and the replaced data are the snapshot ${last}`
     return offering(attempt, text + replaced, await pool.present(project, 0, signal), last)
   })
+}
+
+function isHolder({ keeper, project, move }: PoolMoveAttempt): boolean {
+  return isPooled(project) && move.from === move.to && keeper.pool.live.includes(epochOf(project))
+}
+
+/** Returns what must be copied from a subvolume because the backup has excluded it or lacks it, and the staged index with those items. */
+async function keptFrom(
+  { keeper: { pool }, project, move, signal }: PoolMoveAttempt,
+  subvolume: string,
+): Promise<{ readonly copies: Parameters<typeof copyAll>[1]; readonly index: PoolIndex }> {
+  const [present, staged] = [await readIndex(pool, subvolume, signal), await readIndex(pool, STAGING, signal)]
+  const excluded: readonly string[] = JSON.parse((await pool.files.readText(EXCLUDED_FILE, signal)) ?? '[]')
+  const saved = Object.entries(staged).map(([key, path]) => ({ key, path, isFile: false, isExcluded: false }))
+  const { shape } = versionOf(project, move.backup?.version ?? null) as Version
+  const twins = otherKeysOf(project, saved, shape, placesIn(pool, project.name, present))
+  const index = { ...staged }
+  const targets = new Map<string, { readonly key: string; readonly from: string }>()
+  for (const [key, from] of Object.entries(present)) {
+    const restored = twins.get(key) ?? key
+    if (!(restored in staged) && saved.some((item) => areOverlapping(item.key, key))) continue
+    // Another item of the backup may have this path, if the item has once had that key.
+    const path = staged[restored] ?? (Object.values(staged).includes(from) ? pathInPool(key) : from)
+    index[key] = path
+    if (excluded.includes(restored) || !(restored in staged)) targets.set(path, { key, from })
+  }
+  const sources = await pool.files.existing(
+    [...targets.values()].map(({ from }) => posix.join(subvolume, from)),
+    signal,
+  )
+  const copies = [...targets]
+    .filter(([, { from }]) => sources.includes(posix.join(subvolume, from)))
+    .map(([path, { key, from }]) => ({
+      key,
+      place: { path: posix.join(pool.files.path, subvolume, from) },
+      path: posix.join(STAGING, path),
+    }))
+  return { copies, index }
 }

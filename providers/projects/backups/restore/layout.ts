@@ -1,7 +1,8 @@
 import { posix } from 'node:path'
 import type { PathSwap, ResticPart } from '../../../restic/repository.ts'
 import type { RestoreMark } from '../../data/marks.ts'
-import { type DataLocations, holds, splitKey, usualPlace } from '../../data/places.ts'
+import { leftMarkOf, type ProjectMarks } from '../../data/marks.ts'
+import { areOverlapping, type DataLocations, holds, splitKey, usualPlace } from '../../data/places.ts'
 import { demandMounted } from '../../data/presence.ts'
 import { homeOf, settle } from '../../data/settle.ts'
 import { pathInPool } from '../../data/standby/layout.ts'
@@ -12,6 +13,7 @@ import type { BackupHost } from '../backup-host.ts'
 import { type BackupItem, outermost } from '../manifest.ts'
 import { localKeysOf } from '../selection.ts'
 import type { RestoreAttempt } from './attempt.ts'
+import { otherKeysOf } from './coverage.ts'
 
 /** Where a restore puts the data on this host. */
 export interface RestoreLayout {
@@ -34,15 +36,18 @@ export async function layoutOf(
   const { name } = project
   const isPrivate = move.kind !== undefined || shape.isolation !== undefined
   const others = localKeysOf(shape, undefined).filter((key) => !saved.some((item) => item.key === key))
+  const marks = await host.marks.alone(name, () => settle(host, project, signal))
+  const known = homeOf(project, host.node)?.places ?? leftByRemoval(marks, saved)
+  const present = move.kind === undefined ? await existing(host, known, signal) : {}
+  const twins = otherKeysOf(project, saved, shape, present)
+  const unsaved = new Set([...others, ...twins.keys()]).difference(new Set(saved.map(({ key }) => key)))
   const items = [
     ...saved,
-    ...others.map((key) => ({ key, path: pathInPool(key), isFile: false, isExcluded: true })),
+    ...[...unsaved].map((key) => ({ key, path: pathInPool(key), isFile: false, isExcluded: true })),
   ]
-  const marks = await host.marks.alone(name, () => settle(host, project, signal))
-  const present =
-    move.kind === undefined ? await existing(host, homeOf(project, host.node)?.places ?? {}, signal) : {}
-  const restored = outermost(saved).filter(({ isExcluded }) => !isExcluded)
+  const restored = outermost(saved).filter(({ key, isExcluded }) => !isExcluded && !twins.has(key))
   const overlaps = (key: string): boolean =>
+    twins.has(key) ||
     restored.some(
       ({ path }) => pathBelow(path, pathInPool(key)) !== null || pathBelow(pathInPool(key), path) !== null,
     )
@@ -51,7 +56,7 @@ export async function layoutOf(
   const fresh = ({ key, path }: BackupItem): DataPlace =>
     isPrivate && key.startsWith('path:')
       ? { path: posix.join(folder, `_${path}`) }
-      : usualPlace(name, { key }, host.dataDir(), move.id)
+      : usualPlace(name, { key: twins.get(key) ?? key }, host.dataDir(), move.id)
   const added = items.filter(({ key }) => !(key in untouched))
   const swaps: PathSwap[] = []
   for (const item of isPrivate ? [] : added.filter(({ key }) => key.startsWith('path:'))) {
@@ -81,6 +86,16 @@ function staged(place: DataPlace, swaps: readonly PathSwap[]): DataPlace {
     if (below !== null) return { path: posix.join(swap.staged, below) }
   }
   return place
+}
+
+/** Returns the current data that a removed project has left on this host, and that the backup lacks. */
+function leftByRemoval({ used, left }: ProjectMarks, saved: readonly BackupItem[]): DataLocations {
+  const isLacking = (key: string): boolean => !saved.some((item) => areOverlapping(item.key, key))
+  return Object.fromEntries(
+    Object.entries(used?.places ?? {}).filter(
+      ([key, place]) => isLacking(key) && !used?.foreign.includes(key) && !leftMarkOf(left, place),
+    ),
+  )
 }
 
 /** Returns those of the places that this host has. @throws DockerError */

@@ -4,8 +4,10 @@ import type { ResticPart } from '../../../restic/repository.ts'
 import type { TaskOutcome } from '../../../schedules/job.ts'
 import type { RunContext } from '../../../schedules/job-runner.ts'
 import { itemText } from '../../data/changes.ts'
+import { firstKeyOf, historyOf } from '../../data/origins.ts'
 import type { DataLocations } from '../../data/places.ts'
 import { noData } from '../../data/presence.ts'
+import { homeOf } from '../../data/settle.ts'
 import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, isPooled } from '../../pooled.ts'
 import type { DataPlace, Project } from '../../project.ts'
@@ -181,8 +183,13 @@ class ProjectBackup {
         isFile: 'path' in place && (await storage.look(place.path, this.#run.signal)) === 'file',
       })
     }
+    const { places: recorded } = historyOf(this.#project, homeOf(this.#project, this.#dataHost)?.places ?? {})
+    const own = Object.fromEntries(
+      Object.entries(recorded).filter(([key]) => selected.some((item) => item.key === key)),
+    )
     const items = selected.map((item) => ({
       ...item,
+      ...(firstKeyOf(item.key, own) !== item.key && { sameAs: firstKeyOf(item.key, own) }),
       isFile: parts.some(({ path, isFile }) => isFile && path === item.path),
     }))
     await spoolManifest(this.#host, this.#spool, this.#project, {

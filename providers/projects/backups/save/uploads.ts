@@ -8,6 +8,7 @@ import { ProjectError } from '../../errors.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import { repositoryAccessOf } from '../access.ts'
 import type { BackupHost } from '../backup-host.ts'
+import { afterMsOf, retentionOf } from '../dates.ts'
 import { transferMeter } from '../progress.ts'
 import { type BackupFacts, backupsIn, TAGS, tagsOf } from '../tags.ts'
 import type { BackupTask } from '../tasks.ts'
@@ -26,8 +27,6 @@ interface Upload {
   readonly earlier: readonly ResticSnapshot[]
   readonly passes: SavedSnapshot[]
 }
-
-const DAY_MS = 86_400_000
 
 /** Writes one backup to several targets at once. A target that fails drops out, and the others continue. */
 export class Uploads {
@@ -134,13 +133,21 @@ export class Uploads {
   }
 
   async #complete(upload: Upload, facts: Pick<BackupFacts, 'version' | 'method'>): Promise<void> {
-    const { task, repository, passes } = upload
+    const { task, repository, earlier, passes } = upload
     const { id, signal } = this.#run
     const added = passes.reduce((sum, { addedBytes }) => sum + addedBytes, 0)
     const { id: snapshot, bytes } = passes.at(-1) as SavedSnapshot
+    const own = backupsIn(earlier).filter(({ copy, group }) => copy === task.copy && group === task.group)
     await repository.setTags(
       snapshot,
-      tagsOf({ id, ...facts, copy: task.copy, group: task.group, bytes }),
+      tagsOf({
+        id,
+        ...facts,
+        copy: task.copy,
+        group: task.group,
+        bytes,
+        afterMs: afterMsOf(own, this.#host.wall()),
+      }),
       signal,
     )
     passes.pop()
@@ -159,11 +166,11 @@ export class Uploads {
     const incomplete = [...earlier.filter(({ tags }) => tags.includes(TAGS.incomplete)), ...passes].map(
       ({ id }) => id,
     )
-    const mayExpire = backupsIn(earlier).some(({ atMs }) => this.#host.wall() - atMs > DAY_MS)
+    const keep = retentionOf(task.target, backupsIn(earlier), this.#host.wall(), isFull)
     try {
       tell('removing old backups')
       if (incomplete.length > 0) await repository.forget(incomplete, signal)
-      const expired = mayExpire ? await repository.expire(TAGS.complete, task.target.keep, signal) : 0
+      const expired = keep === null ? 0 : await repository.expire(TAGS.complete, keep, signal)
       if (expired > 0 || isFull) await repository.prune(signal)
       return null
     } catch (error) {

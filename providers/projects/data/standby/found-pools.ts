@@ -1,3 +1,4 @@
+import { isInFuture } from '../../backups/dates.ts'
 import type { DataPlace } from '../../project.ts'
 import { holds } from '../places.ts'
 import type { FoundPool, HostSurvey } from '../survey.ts'
@@ -28,12 +29,14 @@ export async function withPools(
     if (epoch === 0 || base === undefined) continue
     const index = await readIndex(pool, base === null ? `live-${epoch}` : `snapshots/${base}`, signal)
     const newestAtMs = Math.max(0, ...pool.snapshots.map(({ atMs }) => atMs))
+    const past = pool.snapshots.flatMap(({ atMs }) => (isInFuture(atMs, host.now().wallMs) ? [] : atMs))
     pools.push({
       pool: pool.name,
       node: host.node,
       epoch,
       base,
       newestAtMs,
+      ...(past.length > 0 && !past.includes(newestAtMs) && { credibleAtMs: Math.max(...past) }),
       places: placesIn(pool, project, index),
     })
   }

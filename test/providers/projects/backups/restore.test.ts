@@ -9,6 +9,7 @@ import { restoreSteps } from '../../../../providers/projects/backups/restore/ste
 import { localKeysOf, selectionOf } from '../../../../providers/projects/backups/selection.ts'
 import { RESTORE_MARKS } from '../../../../providers/projects/data/marks.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
+import { pathInPool } from '../../../../providers/projects/data/standby/layout.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
@@ -102,6 +103,57 @@ t.test('the last line offers no deletion of data that have excluded files', asyn
     ).text
   t.match(await lastLine(false), /docker volume rm/)
   t.match(await lastLine(true), /only copy of excluded files: (?!.* rm ).*shop_cache/)
+})
+
+t.test('all keys of a volume get the restored data', async (t) => {
+  const placesAfter = async (shape, present, saved = shape.data.map(({ key }) => ({ key }))) => {
+    const project = { ...RESTORING, homes: [{ node: 'n1', places: present }] }
+    const items = saved.map((item) => ({
+      path: pathInPool(item.key),
+      isFile: false,
+      isExcluded: false,
+      ...item,
+    }))
+    const { mark, parts } = await layoutOf(
+      { host: usedDisk().host, project, move: MOVE, signal },
+      items,
+      shape,
+    )
+    return [parts.length, ...new Set(Object.values(mark.places).map(nameOf))]
+  }
+  const [db, pg] = await Promise.all([
+    shapeOf({ web: ['db:/db'] }),
+    shapeOf({ web: ['pg:/db'] }, { volumes: { pg: { name: 'shop_db' } } }),
+  ])
+  const volume = { volume: 'shop_db' }
+  t.same(
+    await placesAfter(db, { 'volume:db': volume, 'volume:pg': volume }),
+    [1, 'shop_db_r'],
+    safety('a later key'),
+  )
+  t.same(await placesAfter(pg, { 'volume:db': volume }), [1, 'shop_pg_r'], safety('an earlier key'))
+  const both = await shapeOf({ web: ['db:/db', 'pg:/pg'] }, { volumes: { pg: { name: 'shop_db' } } })
+  t.same(await placesAfter(both, {}), [1, 'shop_db_r'], safety('two keys with one name'))
+  const apart = await shapeOf({ web: ['db:/db', 'pg:/pg'] })
+  t.same(await placesAfter(apart, {}), [2, 'shop_db_r', 'shop_pg_r'])
+  t.same(await placesAfter(apart, {}, [{ key: 'volume:db' }, { key: 'volume:pg', sameAs: 'volume:db' }]), [
+    1,
+    'shop_db_r',
+  ])
+})
+
+t.test('a restore after a removal keeps what the backup lacks', async (t) => {
+  const { host } = usedDisk()
+  await host.marks.write(
+    'shop',
+    'used',
+    { at: '', versionAt: '', places: PLACES, names: {}, foreign: [] },
+    signal,
+  )
+  const items = [{ key: 'volume:db', path: 'volumes/db', isFile: false, isExcluded: false }]
+  const attempt = { host, project: { ...RESTORING, homes: [] }, move: MOVE, signal }
+  const { mark } = await layoutOf(attempt, items, await shapeOf({ web: ['db:/db'] }))
+  t.has(mark.places, { 'volume:db': { volume: 'shop_db_r' }, 'volume:cache': { volume: 'shop_cache' } })
 })
 
 t.test('a manifest is read once, but never without its password', async (t) => {

@@ -7,6 +7,7 @@ import {
   localKeysOf,
   requireExcludable,
   selectionOf,
+  withMounts,
 } from '../../../../providers/projects/backups/selection.ts'
 import { shapeOf } from '../data/records.ts'
 
@@ -65,6 +66,25 @@ t.test('a dump stands only for the folder of its database', async (t) => {
   t.throws(() => select([], dumpOf('none')), /no service "none"/)
   t.throws(() => select([], dumpOf('web', '/tmp/app.db')), /lies in no volume/)
   t.throws(() => select(['db'], dumpOf('db')), /do not exclude/)
+})
+
+t.test('a mount that is added after a dump was set up is saved as files', async (t) => {
+  const dumped = async (dump: DatabaseDump, db: readonly string[]) => {
+    const shape = await shapeOf({ db })
+    return selectionOf(shape, localKeysOf(shape, undefined), { excludes: [], dumps: [dump] }).dumpedFolders
+  }
+  const first = await shapeOf({ db: ['db:/data/db'] })
+  const dump = withMounts(dumpOf('db'), first, localKeysOf(first, undefined))
+  for (const each of [dump, dumpOf('db')])
+    t.same(await dumped(each, ['db:/data/db', 'uploads:/data/uploads']), ['volumes/db'])
+  t.same(await dumped(dump, ['pg:/data/db', 'other:/var/lib/mysql']), ['volumes/pg'])
+  await t.rejects(dumped(dump, ['db:/elsewhere']), /give --dump again/)
+  t.same(
+    await dumped(dumpOf('db'), ['db:/anywhere', 'uploads:/data']),
+    [],
+    'an old policy omits nothing in doubt',
+  )
+  t.same(await dumped(dumpOf('db'), ['db:/data', 'conf:/etc/redis']), ['volumes/db'])
 })
 
 t.test(

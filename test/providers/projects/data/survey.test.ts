@@ -29,3 +29,7 @@ t.test('no host lacks an absolute bind that is in the pool', async (t) => {
   const answer = { places: {}, outdated: {}, unused: [], lacking: ['path:/in', 'path:/out'], pools }
   t.same(surveyOf(new Map([['n1', answer]]), []).lacking, [{ node: 'n1', keys: ['path:/out'] }])
 })
+
+t.test('snapshots from a wrong clock do not make a pool the newest', async (t) => {
+  t.equal(newestOf({ newestAtMs: 9000, credibleAtMs: 100 }, { pool: 'shop.main.b', newestAtMs: 200 }), 'n2')
+})

@@ -10,6 +10,7 @@ import type { Choices } from '../../../../cluster/snapshot/decision.ts'
 import { ArchiveError } from '../../../../cluster/snapshot/errors.ts'
 import type { Host } from '../../../../contract/host.ts'
 import { refresh } from '../../deploy/records.ts'
+import { passedOverNotes, withoutMisdated } from '../choice.ts'
 import type { BackupsContext } from '../context.ts'
 import { type BackupSearch, type FoundBackup, listingOf, searchBackups } from '../listing.ts'
 import type { ClusterRestoreOrder, ListedBackup, RestoredCluster } from '../operations.ts'
@@ -30,7 +31,8 @@ export async function restoreCluster(
   const signal = AbortSignal.any([call.signal ?? [], ended.signal].flat())
   await refresh(context, call)
   const search = await searchBackups(context, CLUSTER_POLICY, order.from, signal)
-  const found = chosenBackup(search, order.backup)
+  const { nowMs } = context.clusterOf()
+  const found = chosenBackup(withoutMisdated(search, order, nowMs), order.backup)
   const { target, address, snapshot, newPassword } = found
   const repository = restic.open(
     repositoryAccessOf(context.store, CLUSTER_POLICY, { ...target, address }, newPassword),
@@ -57,7 +59,8 @@ export async function restoreCluster(
     )
     const isOwn = manifest.clusterId === host.client.status().clusterId
     const moved = isOwn ? [] : await followMovedTarget(context, manifest.targets, target)
-    const warnings = [...(report.warnings ?? []), ...moved]
+    const passed = order.backup === undefined ? passedOverNotes(search, found, undefined, nowMs) : []
+    const warnings = [...(report.warnings ?? []), ...moved, ...passed]
     host.log.info({ backup: found.id, parts: report.parts, warnings }, 'a backup of the cluster was restored')
     const backup = listingOf(search).backups.find(({ id }) => id === found.id) as ListedBackup
     return { ...report, warnings, backup }

@@ -1,4 +1,4 @@
-import { snapshotAt, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { misdatedAt, snapshotAt, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
@@ -49,7 +49,10 @@ export async function chooseRestore(
   if (targets.length === 0) return { kind: 'snapshot' }
   if (atMs === undefined) return { kind: 'backup' }
   const held = pools.snapshots.filter(({ places }) => places.some(({ node }) => node === pools.holder))
-  const snapshot = snapshotAt(snapshotsIn(held.map((each) => each.id)), atMs)
+  const snapshots = snapshotsIn(held.map((each) => each.id))
+  const snapshot = snapshotAt(snapshots, atMs)
+  // Without an id, the agent explains why no snapshot is known to be of that time.
+  const isCertain = misdatedAt(snapshots, atMs, Date.now()).length === 0
   if (snapshot === undefined) return { kind: 'backup' }
   const isGroup = tasks.some(({ group }) => group === name)
   const backup = (await backupsAtHand(io, api, name)).findLast(
@@ -57,7 +60,7 @@ export async function chooseRestore(
   )
   return backup !== undefined && Date.parse(backup.at) > snapshot.atMs
     ? { kind: 'backup', id: backup.id }
-    : { kind: 'snapshot', id: snapshot.name }
+    : { kind: 'snapshot', id: isCertain ? snapshot.name : undefined }
 }
 
 async function backupsAtHand(io: CliIo, api: ApiClient, name: string): Promise<BackupList['backups']> {

@@ -1,5 +1,6 @@
+import { isInFuture } from '../../../../../providers/projects/backups/dates.ts'
 import { withAddress } from '../../../../../providers/projects/wording.ts'
-import { compareText, sizeText } from '../../../../../runtime/text.ts'
+import { abridged, compareText, sizeText } from '../../../../../runtime/text.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { printPossiblyStale } from '../../../../cli/no-leader.ts'
@@ -43,6 +44,7 @@ export async function runBackups(
   )
   io.note([
     ...problemLines(list),
+    ...futureLines([...list.backups, ...snapshots]),
     ...silent.map((node) => `warning: ${node} did not answer, so its snapshots are not listed`),
   ])
   if (list.problems.length > 0) io.exitCode = 1
@@ -58,6 +60,15 @@ export async function snapshotsOf(api: ApiClient, name: string): Promise<DataSna
 
 export function problemLines({ problems }: BackupList): readonly string[] {
   return problems.map((problem) => `warning: some backups are not listed: ${withAddress(problem)}`)
+}
+
+function futureLines(entries: readonly { readonly id: string; readonly at: string }[]): readonly string[] {
+  const ids = entries.flatMap(({ id, at }) => (isInFuture(Date.parse(at), Date.now()) ? id : []))
+  return ids.length === 0
+    ? []
+    : [
+        `warning: a wrong clock has dated ${abridged(ids, 3)} in the future; \`restore\` takes these only by their ID`,
+      ]
 }
 
 function tableOf(

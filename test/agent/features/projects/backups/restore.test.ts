@@ -105,3 +105,16 @@ t.test('the preview says what becomes of an excluded volume, and of the only tar
   t.notMatch(await notes({ on: 'n2' }), /all backups/)
   t.match(await notes({ on: 'n3' }), /n3 will have both the data and all backups/)
 })
+
+t.test('the preview names a volume that the backup lacks, and no restore leaves it behind', async (t) => {
+  const { run, backUp, record, restore } = await clusterWithTargets(t)
+  const places = { 'volume:db': { volume: 'shop_db' }, 'volume:up': { volume: 'shop_up' } }
+  const file = (mounts: string) =>
+    `services: { db: { image: postgres, volumes: [${mounts}] } }\nvolumes: { db: , up: }`
+  await run(requestOf(file('db:/data')), { homes: [{ node: 'n1', places: {} }] })
+  await backUp(record(), { items: [{ key: 'volume:db', path: 'volumes/db' }] })
+  await run(requestOf(file('db:/data, up:/up')), { homes: [{ node: 'n1', places }] })
+  const preview = (order = {}) => restore('shop', { by, from, dryRun: true, ...order }, {})
+  t.match((await preview()).notes.join(), 'The backup lacks the volume "up". It stays as it is on n1')
+  await t.rejects(preview({ on: 'n2' }), /lacks the volume "up", which would stay behind on n1/)
+})

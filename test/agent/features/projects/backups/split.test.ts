@@ -29,6 +29,7 @@ t.test('one policy covers all groups with data', async (t) => {
   )
   const dumping = (service: string) => configure('shop', { dumps: [{ service, files: [] }] }, {})
   const { policy, ...plan } = await dumping('db')
+  t.same(policy.dumps[0].mounts, ['/data'])
   t.has(plan, { method: 'dump', saved: ['volume:files'], omitted: [{ key: 'volume:db' }] })
   t.same(
     backupTasksOf(policy, NEW_JOB, context.clusterOf()).map(({ kind, group, node }) => [kind, group, node]),
@@ -86,7 +87,19 @@ t.test('the backups of the groups are of one version', async (t) => {
   ])
   for (const order of [{}, { backup: 'b4,b3' }])
     await t.rejects(chosen(order), /"shop--store" has no backup of the same version/)
+  await deploy(FILE.replace('store: { image: nginx,', 'store: { image: nginx, environment: [A=1],'))
   await t.rejects(chosen({ groups: ['shop--store'] }), /must not meet the present data of "shop"/)
+})
+
+t.test('a lost group is restored alone if only other services have changed since its backup', async (t) => {
+  const { world, deploy, restore, finish, current, volumes } = await setUp(t)
+  await deploy(FILE.replace('    image: nginx\n', '    image: nginx\n    environment: [A=1]\n'))
+  world.nodes[1] = host('n2', { status: 'lost', isAlive: false })
+  const { notes } = await restore({ groups: ['shop--store'] })
+  t.match(notes.join(), /will run with version 2.*"shop" keeps its present data/)
+  t.notMatch(notes.join(), /is removed/)
+  t.notMatch((await finish()).join(), 'shop null')
+  t.same([current(), volumes()], [all(2), ['shop volume:db', 'b1']])
 })
 
 t.test('the loss of a host costs only the group whose data it had', async (t) => {

@@ -1,0 +1,58 @@
+/* Pure functions that compare the items of a backup with the data that a project has now. */
+
+import { firstKeyOf, historyOf, originsOf } from '../../data/origins.ts'
+import { areOverlapping, type DataLocations } from '../../data/places.ts'
+import type { Project } from '../../project.ts'
+import { versionOf } from '../../record.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { BackupItem } from '../manifest.ts'
+import { localKeysOf } from '../selection.ts'
+
+/**
+ * Returns the other keys of the volumes that a backup restores, each with the key under which its volume is restored. They are keys of
+ * the backup that name one volume, and those that the volume has had before or after a renaming. All of them must get the restored data.
+ * @param shape of the backup's version
+ */
+export function otherKeysOf(
+  project: Project,
+  saved: readonly BackupItem[],
+  shape: ProjectShape,
+  present: DataLocations,
+): ReadonlyMap<string, string> {
+  const items = shape.data.filter(({ key }) => saved.some((item) => item.key === key))
+  const history = historyOf(project, present)
+  const apart = originsOf(items, { ...history, running: [], earlier: [], places: {} })
+  const volumeOf = ({ key, sameAs = key }: BackupItem): string => apart.get(sameAs)?.key ?? sameAs
+  const restored = saved.filter(({ isExcluded }) => !isExcluded)
+  const others = new Map<string, string>()
+  for (const item of saved) {
+    const first = restored.find((each) => volumeOf(each) === volumeOf(item))
+    if (first !== undefined && first !== item) others.set(item.key, first.key)
+  }
+  const origins = originsOf(items, {
+    ...history,
+    running: history.running.filter(({ scope }) => scope === 'local'),
+  })
+  const firstOf = (key: string): string => firstKeyOf(key, history.places)
+  for (const key of Object.keys(present).filter((each) => !saved.some((item) => item.key === each))) {
+    const same = restored.find((item) => firstOf(origins.get(item.key)?.key ?? item.key) === firstOf(key))
+    if (same !== undefined) others.set(key, others.get(same.key) ?? same.key)
+  }
+  return others
+}
+
+/** Returns the keys of the data that the current version has on a host, and of which a backup has nothing. */
+export function keysLacking(
+  project: Project,
+  node: string,
+  saved: readonly BackupItem[],
+  shape: ProjectShape,
+): readonly string[] {
+  const home = project.homes.find((each) => each.node === node)
+  const current = versionOf(project, project.current)
+  if (home === undefined || current === undefined) return []
+  const others = otherKeysOf(project, saved, shape, home.places)
+  return localKeysOf(current.shape, home).filter(
+    (key) => key in home.places && !others.has(key) && !saved.some((item) => areOverlapping(item.key, key)),
+  )
+}
