@@ -1,0 +1,98 @@
+/* Three hosts with the Debian package and a Docker engine each, on which several sequences are played side by side. */
+
+import { copyFileSync, globSync } from 'node:fs'
+import { join } from 'node:path'
+import { api } from '../lab/contenders/constellation.ts'
+import { PROJECTS_DIR } from '../lab/lab.ts'
+import { dockerHosts } from '../lab/machines/docker-hosts.ts'
+import type { Host } from '../real/hosts/host.ts'
+import { Hosts } from '../real/hosts/hosts.ts'
+import { until } from '../until.ts'
+
+export const HOST_NAMES = ['n1', 'n2', 'n3'] as const
+/** The files from which each project's image is made. */
+export const IMAGE_FILES = '/root/busybox.tar'
+/** Where the hosts find libfaketime, if this machine has it. */
+export const FAKETIME = '/mnt/libfaketimeMT.so.1'
+/** These folders are on one ext4 disk, which can be filled, and which loses unsynced writes in a power cut. */
+const ON_DISK = [PROJECTS_DIR, '/srv', '/home']
+const PACK_IMAGE = `cd "$(mktemp -d)"; chmod 755 .; mkdir bin tmp; cp /bin/busybox bin/
+  for applet in $(bin/busybox --list); do [ -e bin/$applet ] || ln -s busybox bin/$applet; done; tar -cf ${IMAGE_FILES} .`
+/** Docker's own address pools have room for only 30 networks. */
+const ENGINE = JSON.stringify({ 'default-address-pools': [{ base: '172.20.0.0/14', size: 24 }] })
+
+export class Cluster {
+  readonly hosts: readonly Host[]
+  /** Whether the hosts can be given a wrong clock. */
+  readonly hasFaketime: boolean
+  /** True while a disk is kept full, so that projects may stay down. */
+  hasFullDisk = false
+  /** The times of snapshots mean nothing once this is true. */
+  hadWrongClock = false
+  /** When each host last lost an image or a port behind the product's back. */
+  readonly disturbedMs = new Map<string, number>()
+  /** The subcommands that `constellation projects` has in the installed package. */
+  commands: readonly string[] = []
+  readonly #network: Hosts
+
+  private constructor(network: Hosts, hosts: readonly Host[], hasFaketime: boolean) {
+    this.#network = network
+    this.hosts = hosts
+    this.hasFaketime = hasFaketime
+  }
+
+  /** Boots the hosts, which see the folder `shared` with the package as /mnt. The product is not installed yet. */
+  static async boot(shared: string): Promise<Cluster> {
+    const [library] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
+    if (library !== undefined) copyFileSync(library, join(shared, 'libfaketimeMT.so.1'))
+    const network = await Hosts.open(shared, { ...(await dockerHosts()), onDisk: ON_DISK })
+    try {
+      const hosts = await Promise.all(HOST_NAMES.map((name) => network.boot(name)))
+      return new Cluster(network, hosts, library !== undefined)
+    } catch (error) {
+      await network.close()
+      throw error
+    }
+  }
+
+  /** Installs the package and forms the cluster. @throws Error with the output of the command that failed */
+  async install(): Promise<void> {
+    const prepare = `dpkg -i /mnt/constellation.deb; echo '${ENGINE}' >/etc/docker/daemon.json; systemctl restart docker
+      ${PACK_IMAGE}`
+    await Promise.all(this.hosts.map((host) => host.must(prepare, '', 300_000)))
+    const [first, ...others] = this.hosts as [Host, ...Host[]]
+    const printed = await first.must('constellation init --no-access --docker --projects')
+    const join = /constellation join .*/.exec(printed)?.[0] ?? ''
+    await Promise.all(others.map((host) => host.must(`${join} --wait 2m`, '', 180_000)))
+    this.commands = (await first.must('constellation projects --help')).match(/(?<=^ {2})[a-z]+/gm) ?? []
+    await this.whole()
+  }
+
+  /** @throws Error if no host has this name */
+  host(name: string): Host {
+    const found = this.hosts.find((host) => host.name === name)
+    if (found === undefined) throw new Error(`no host is called "${name}"`)
+    return found
+  }
+
+  /** The hosts that have power. */
+  get living(): Host[] {
+    return this.hosts.filter(({ isOn }) => isOn)
+  }
+
+  /** Boots the hosts that are off, and waits until each knows three living voters. */
+  async whole(): Promise<void> {
+    await Promise.all(this.hosts.filter(({ isOn }) => !isOn).map((host) => host.boot()))
+    const isWhole = async (host: Host): Promise<boolean> => {
+      const nodes = await api<{ status: string; role: string }[]>(host, 'nodes')
+      const voters = nodes.filter(({ status, role }) => status === 'alive' && /voter|leader/.test(role))
+      return voters.length === 3 && (await api<{ hosts: string[] }>(host, 'projects')).hosts.length === 3
+    }
+    for (const host of this.hosts)
+      await until(() => isWhole(host), { within: 180_000, why: `${host.name} knows three voters` })
+  }
+
+  close(): Promise<void> {
+    return this.#network.close()
+  }
+}

@@ -1,0 +1,103 @@
+/* The Compose files of the small projects. A mount's target names the data, so a container shows what it should have. */
+
+export type Service = 'db' | 'web' | 'job'
+
+/** What a Compose file mounts. `above` is the folder around an absolute path. */
+export type Source =
+  | { readonly kind: 'volume'; readonly key: string; readonly name?: string; readonly isExternal?: true }
+  | { readonly kind: 'anonymous' | 'folder' }
+  | { readonly kind: 'path' | 'above'; readonly path: string }
+
+export interface Mount {
+  /** The id of the data in the model. */
+  readonly store: string
+  readonly service: Service
+  readonly source: Source
+  readonly isDisposable?: boolean
+  readonly isReadOnly?: boolean
+}
+
+/** One state of a Compose file. */
+export interface Spec {
+  /** A variable of the service `web`. */
+  readonly revision: number
+  readonly mounts: readonly Mount[]
+}
+
+/** What stays the same in all files of a project. */
+export interface Identity {
+  readonly name: string
+  readonly port: number
+  /** The host on which the user has the Compose file, and deploys. */
+  readonly desk: string
+}
+
+/** A volume or folder under the name that a user knows from the Compose file. */
+export type Name = { readonly volume: string } | { readonly path: string }
+
+/** The last part of each absolute path, so that another project can mount the folder above it. */
+export const INNER = 'in'
+export const PROJECT_LABEL = 'model.project'
+export const SERVICE_LABEL = 'model.service'
+/** The product counts this folder of a host neither as data nor as a shipped file. */
+export const LOG_DIR = '/var/log'
+
+export const folderOf = ({ name }: Identity): string => `/home/admin/${name}`
+export const imageOf = ({ name }: Identity): string => `localhost:5000/${name}:1`
+/** Each service appends a line with all that it finds at its start. */
+export const startsFile = ({ name }: Identity): string => `${LOG_DIR}/starts-${name}`
+/** Each service runs this script at its start, if the host has it. */
+export const hookFile = ({ name }: Identity): string => `${LOG_DIR}/hook-${name}`
+
+/** Where a container finds the markers of a mount. */
+export function markersDir({ store, source }: Mount): string {
+  return source.kind === 'above' ? `/above/${store}/${INNER}` : `/data/${store}`
+}
+
+/** Null for a volume without a name. */
+export function nameOf(project: Identity, { store, source }: Mount): Name | null {
+  if (source.kind === 'volume') return { volume: source.name ?? `${project.name}_${source.key}` }
+  if (source.kind === 'folder') return { path: `${folderOf(project)}/${store}` }
+  return 'path' in source ? { path: source.path } : null
+}
+
+export function composeFile(project: Identity, { revision, mounts }: Spec): string {
+  const inLog = (file: string): string => file.replace(LOG_DIR, '/log')
+  const hook = inLog(hookFile(project))
+  const start = `trap exit TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
+  const service = (name: Service, more: object): object => ({
+    image: imageOf(project),
+    command: ['sh', '-c', `${start}; [ ! -e ${hook} ] || . ${hook}; sleep 1d & wait`],
+    labels: { [PROJECT_LABEL]: project.name, [SERVICE_LABEL]: name },
+    volumes: [...mounts.filter((mount) => mount.service === name).map(mountLine), `${LOG_DIR}:/log`],
+    ...more,
+  })
+  const hasJob = mounts.some((mount) => mount.service === 'job')
+  const volumes = mounts.flatMap(({ source }) =>
+    source.kind === 'volume' ? [[source.key, { name: source.name, external: source.isExternal }]] : [],
+  )
+  const restart = 'unless-stopped'
+  const file = {
+    services: {
+      db: service('db', { restart, ports: [`${project.port}:80`] }),
+      web: service('web', { restart, environment: { REVISION: String(revision) } }),
+      ...(hasJob && { job: service('job', { command: ['true'] }) }),
+    },
+    volumes: Object.fromEntries(volumes),
+    'x-constellation': {
+      disposable: mounts.flatMap(({ isDisposable, source }) =>
+        isDisposable && source.kind === 'volume' ? source.key : [],
+      ),
+      ...(hasJob && { services: { job: { schedule: '@yearly' } } }),
+    },
+  }
+  return JSON.stringify(file, null, 2)
+}
+
+function mountLine({ store, source, isReadOnly }: Mount): string {
+  const target = `/${source.kind === 'above' ? 'above' : 'data'}/${store}${isReadOnly ? ':ro' : ''}`
+  if (source.kind === 'volume') return `${source.key}:${target}`
+  if (source.kind === 'folder') return `./${store}:${target}`
+  if (source.kind === 'above') return `${source.path.slice(0, -INNER.length - 1)}:${target}`
+  return source.kind === 'path' ? `${source.path}:${target}` : target
+}

@@ -1,0 +1,180 @@
+/* Which markers each volume and folder must have. It knows nothing of where the product keeps them. */
+
+import type { Identity, Mount, Spec } from './compose.ts'
+
+/** The numbers of the markers in one place, ascending, with spaces between them. */
+export type Markers = string
+/** What a place may hold: one of these, or anything if null. The next look at it leaves one. */
+export type Possible = readonly Markers[] | null
+export type Contents = ReadonlyMap<string, Possible>
+
+/** One set of data, wherever it lies and whatever it is called. */
+export interface Store {
+  readonly id: string
+  possible: Possible
+  /** All that it was seen to hold, oldest first. A snapshot or a standby's copy holds one of these. */
+  readonly history: { readonly atMs: number; readonly markers: Markers }[]
+  /** Where it was last seen. */
+  host: string | null
+  /** The projects that have been seen to work on it. Another one may find nothing under its name. */
+  users: readonly string[]
+  /** The user has done something that may have deleted it. */
+  mayBeGone: boolean
+}
+
+export interface Project extends Identity {
+  /** The Compose file in its folder. */
+  file: Spec
+  deployed: Spec | null
+  /** Set while plain Compose runs it. */
+  plain: { readonly host: string; readonly folder: string; readonly spec: Spec } | null
+  /** It has run, and nothing has happened since that may keep it down. */
+  mustRun: boolean
+  hadPool: boolean
+  /** The result of `projects stop` has said that `docker system prune` would delete its data. */
+  isWarnedOfPrune: boolean
+  /** Its versions by number, oldest first, with the data as each has left them. */
+  readonly versions: Map<number, { readonly spec: Spec; left: Contents }>
+  readonly backups: Backup[]
+  /** The stores that its dump command saves. */
+  dumped: readonly string[]
+  /** The hosts on which something else has its port. */
+  readonly blocked: Set<string>
+}
+
+export interface Backup {
+  readonly id: string
+  readonly spec: Spec
+  readonly contents: Contents
+  readonly dumped: readonly string[]
+}
+
+export class Model {
+  readonly stores = new Map<string, Store>()
+  /** By their letters. */
+  readonly projects = new Map<string, Project>()
+  #lastMarker = 0
+
+  addProject(letter: string, identity: Identity): Project {
+    const project: Project = {
+      ...identity,
+      file: { revision: 1, mounts: [] },
+      deployed: null,
+      plain: null,
+      mustRun: false,
+      hadPool: false,
+      isWarnedOfPrune: false,
+      versions: new Map(),
+      backups: [],
+      dumped: [],
+      blocked: new Set(),
+    }
+    this.projects.set(letter, project)
+    return project
+  }
+
+  addStore(id: string): Store {
+    const store: Store = { id, possible: [''], history: [], host: null, users: [], mayBeGone: false }
+    this.stores.set(id, store)
+    return store
+  }
+
+  /** @throws Error if there is none */
+  store(id: string): Store {
+    const store = this.stores.get(id)
+    if (store === undefined) throw new Error(`the model has no store "${id}"`)
+    return store
+  }
+
+  /** The stores that the project has worked on, including those that it no longer mounts. */
+  storesOf({ name }: Project): Store[] {
+    return [...this.stores.values()].filter(({ users }) => users.includes(name))
+  }
+
+  /** Whether another project than this one works on the store, also if it is stopped. */
+  isUsedByOther(store: Store, project: Project): boolean {
+    return [...this.projects.values()].some(
+      (other) => other !== project && store.users.includes(other.name) && mounts(other, store.id),
+    )
+  }
+
+  /** What a backup or a snapshot of the project would hold now. */
+  contentsOf(project: Project): Contents {
+    const kept = mountsOf(project).filter(({ isDisposable }) => !isDisposable)
+    const own = kept.map(({ store }) => this.store(store)).filter((store) => isUser(store, project.name))
+    return new Map(own.map(({ id, possible }) => [id, possible]))
+  }
+
+  /** The user has asked for older data. Stores that these lack, and those of other projects, must stay as they are. */
+  setBack(project: Project, contents: Contents): void {
+    for (const [id, possible] of contents) {
+      const store = this.store(id)
+      if (!this.isUsedByOther(store, project)) store.possible = possible
+    }
+  }
+
+  /** Lets the store also hold this. */
+  allow(store: Store, more: Possible): void {
+    store.possible = either(store.possible, more)
+  }
+
+  /** A takeover may lose the writes from this time on. */
+  allowLossSince(project: Project, fromMs: number): void {
+    for (const store of this.storesOf(project))
+      this.allow(store, heldBetween(store, fromMs, Number.POSITIVE_INFINITY))
+  }
+
+  /** The product runs this file now, or none. What was disposable and is no longer mounted may be lost. */
+  setDeployed(project: Project, spec: Spec | null): void {
+    const before = project.deployed?.mounts ?? []
+    project.deployed = spec
+    for (const { store, isDisposable } of before)
+      if (isDisposable && !mounts(project, store)) this.store(store).possible = null
+    if (spec === null) project.versions.clear()
+    else project.plain = null
+  }
+
+  /** Takes what a service of the project has shown as the state of the store. */
+  saw(store: Store, project: string, host: string, markers: Markers, atMs: number): void {
+    const active = [...this.projects.values()].filter((each) => mounts(each, store.id))
+    const others = store.users.filter((user) => user !== project && active.some(({ name }) => name === user))
+    Object.assign(store, { possible: [markers], host, users: [...others, project], mayBeGone: false })
+    if (store.history.at(-1)?.markers !== markers) store.history.push({ atMs, markers })
+  }
+
+  nextMarker(): number {
+    return ++this.#lastMarker
+  }
+
+  /** Adds a marker to a store whose state is known, and returns its number. */
+  write(store: Store, atMs: number, number = this.nextMarker()): number {
+    const markers = `${store.possible?.[0] ?? ''} ${number}`.trim()
+    store.possible = [markers]
+    store.history.push({ atMs, markers })
+    return number
+  }
+}
+
+/** The mounts of the file that the product or plain Compose runs. */
+export function mountsOf({ deployed, plain }: Project): readonly Mount[] {
+  return (deployed ?? plain?.spec)?.mounts ?? []
+}
+
+/** Whether this project must find the data of the store. */
+export function isUser({ users }: Store, project: string): boolean {
+  return users.length === 0 || users.includes(project)
+}
+
+/** All that the store has held at some moment between two times. Before its first marker it was empty. */
+export function heldBetween({ history }: Store, fromMs: number, toMs: number): Markers[] {
+  const held = history.filter(({ atMs }, at) => atMs <= toMs && (history[at + 1]?.atMs ?? toMs) >= fromMs)
+  return held.map(({ markers }) => markers)
+}
+
+export function either(one: Possible, other: Possible): Possible {
+  return one === null || other === null ? null : [...new Set([...one, ...other])]
+}
+
+function mounts(project: Project, store: string): boolean {
+  return mountsOf(project).some((mount) => mount.store === store)
+}

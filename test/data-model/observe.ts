@@ -1,0 +1,143 @@
+/* Looks at the hosts without asking the product, and without starting a process: through Docker's API and /proc. */
+
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { connect } from 'node:net'
+import { posix } from 'node:path'
+import { httpRequest } from '../../runtime/http-request.ts'
+import { PROJECTS_DIR } from '../lab/lab.ts'
+import type { Host } from '../real/hosts/host.ts'
+import {
+  type Identity,
+  INNER,
+  type Name,
+  PROJECT_LABEL,
+  SERVICE_LABEL,
+  type Service,
+  startsFile,
+} from './compose.ts'
+import type { Markers } from './model.ts'
+import type { RunningService, Sighting } from './oracle.ts'
+
+/** A running container of a project, with the folder of this machine through which its files can be reached. */
+export interface Container extends RunningService {
+  readonly root: string
+}
+
+interface Volume {
+  readonly Mountpoint: string
+  readonly Options: { readonly device?: string } | null
+}
+
+const LINKS_MAX = 40
+const DATA_ROOTS = `/var/lib/docker/volumes ${PROJECTS_DIR} /srv /home`
+
+/** A path of a host, as this machine reaches it. */
+export function onHost(host: Host, path: string): string {
+  return `/proc/${host.pid}/root${path}`
+}
+
+/** The file name of a marker. `prefix` tells the sequences apart that are played side by side. */
+export function markerFile(prefix: string, number: number): string {
+  return `${prefix}.${number}`
+}
+
+/** The running containers of these projects, whoever has started them. */
+export async function containersOn(host: Host, projects: readonly string[]): Promise<Container[]> {
+  type Listed = { Id: string; Labels: Record<string, string> }
+  const filters = encodeURIComponent(JSON.stringify({ label: [PROJECT_LABEL] }))
+  const listed = (await docker<Listed[]>(host, `/containers/json?filters=${filters}`)) ?? []
+  const own = listed.filter(({ Labels }) => projects.includes(Labels[PROJECT_LABEL] ?? ''))
+  const found = await Promise.all(
+    own.map(async ({ Id, Labels }): Promise<Container[]> => {
+      const pid = (await docker<{ State: { Pid: number } }>(host, `/containers/${Id}/json`))?.State.Pid
+      const root = onHost(host, `/proc/${pid}/root`)
+      const [project = '', service] = [Labels[PROJECT_LABEL], Labels[SERVICE_LABEL] as Service]
+      return existsSync(`${root}/log`) ? [{ id: Id, project, host: host.name, service, root }] : []
+    }),
+  )
+  return found.flat()
+}
+
+/** What a container sees in each of its mounts, and the folder of this machine that leads there. */
+export function mountedIn({ project, host, root }: Container): (Sighting & { readonly dir: string })[] {
+  const dirs = [
+    ...list(`${root}/data`).map((store) => ({ store, dir: `${root}/data/${store}` })),
+    ...list(`${root}/above`).map((store) => ({ store, dir: `${root}/above/${store}/${INNER}` })),
+  ]
+  const seen = dirs.map(({ store, dir }) => ({ project, host, store, dir, markers: markersOf(list(dir)) }))
+  // A container that has ended meanwhile must not look as if it had no data.
+  return existsSync(`${root}/log`) ? seen : []
+}
+
+/** The lines that the services of a project have written at their starts on this host. */
+export function startLines(host: Host, project: Identity): string[] {
+  const file = onHost(host, startsFile(project))
+  return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []
+}
+
+/** What one such line says about each mount. */
+export function sightingsOf(line: string, project: string, host: string): Sighting[] {
+  const paths = line.split(' ').filter((path) => !path.includes('*'))
+  return paths
+    .filter((path) => path.split('/').length === 3)
+    .map((dir) => {
+      const files = paths.filter((path) => path.startsWith(`${dir}/`)).map((path) => posix.basename(path))
+      return { project, host, store: posix.basename(dir), markers: markersOf(files) }
+    })
+}
+
+/** The markers that a new container or a program of the host would find under this name. */
+export async function markersUnder(host: Host, name: Name): Promise<Markers> {
+  const read = (path: string): Markers => markersOf(list(onHost(host, resolveOn(host, path))))
+  if ('path' in name) return read(name.path)
+  const volume = await docker<Volume>(host, `/volumes/${name.volume}`)
+  if (volume === null) return ''
+  // Docker mounts the device of a volume for its first container, and all others then get that mount.
+  const device = volume.Options?.device
+  return read(volume.Mountpoint) || (device === undefined ? '' : read(device))
+}
+
+/** Whether a file of this name is anywhere among the data of the host. */
+export async function hasFile(host: Host, file: string): Promise<boolean> {
+  return (await host.run(`find ${DATA_ROOTS} -name ${file} -print -quit 2>/dev/null || :`)).out !== ''
+}
+
+/** Null if Docker has no such thing. */
+async function docker<T>(host: Host, path: string): Promise<T | null> {
+  const connection = { createConnection: () => connect(onHost(host, '/run/docker.sock')) }
+  const { status, text } = await httpRequest(`http://localhost${path}`, { connection, bytesMax: 1 << 22 })
+  if (status === 404) return null
+  if (status !== 200) throw new Error(`Docker on ${host.name} answers ${path} with ${text}`)
+  return JSON.parse(text)
+}
+
+/** Follows symbolic links as the host would. The kernel would look for an absolute target on this machine. */
+function resolveOn(host: Host, path: string): string {
+  let done = '/'
+  let rest = path.split('/')
+  for (let links = 0; rest.length > 0 && links < LINKS_MAX; ) {
+    const next = posix.join(done, rest.shift() ?? '')
+    if (next === '/') continue
+    try {
+      rest = [...posix.resolve(done, readlinkSync(onHost(host, next))).split('/'), ...rest]
+      done = '/'
+      links++
+    } catch {
+      done = next
+    }
+  }
+  return done
+}
+
+function markersOf(files: readonly string[]): Markers {
+  const numbers = files.flatMap((file) => /^p\d+\.(\d+)$/.exec(file)?.[1] ?? []).map(Number)
+  return numbers.sort((a, b) => a - b).join(' ')
+}
+
+function list(dir: string): string[] {
+  try {
+    return readdirSync(dir)
+  } catch {
+    return []
+  }
+}

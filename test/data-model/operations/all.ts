@@ -1,0 +1,17 @@
+import type { HostOperation, ProjectOperation } from '../operation.ts'
+import { ADVICE } from './advice.ts'
+import { BACKUPS } from './backups.ts'
+import { BY_HAND } from './by-hand.ts'
+import { EDITS } from './edits.ts'
+import { HOSTS } from './hosts.ts'
+import { PROJECTS } from './projects.ts'
+
+export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
+  ...EDITS,
+  ...PROJECTS,
+  ...BACKUPS,
+  ...BY_HAND,
+  ...ADVICE,
+}
+
+export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = HOSTS

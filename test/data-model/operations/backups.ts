@@ -1,0 +1,133 @@
+/* Backups, restores, and the snapshots of a standby. */
+
+import { mkdirSync } from 'node:fs'
+import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
+import type { DataSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
+import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
+import { onHost } from '../observe.ts'
+import { type ProjectOperation, storesIn, when } from '../operation.ts'
+import { violation } from '../oracle.ts'
+import type { Play, Result } from '../play.ts'
+import { failingIf, holderOf, maybeFailing, otherHost } from './projects.ts'
+
+/** A snapshot is dated some time before or after the moment that it shows. */
+const SNAPSHOT_SLACK_MS = 10_000
+
+export const BACKUPS = {
+  /** `backup a files|dump|inside`. `inside` chooses a target within the project's own absolute path. */
+  backup: {
+    isBasic: true,
+    weight: ({ isDeployed, backups }) => when(isDeployed, backups === 0 ? 9 : 3),
+    draw(sketch, dice) {
+      const isFirst = sketch.backups++ === 0
+      if (isFirst && storesIn(sketch, 'path').length > 0 && dice.chance(0.4)) return ['inside']
+      return [isFirst && !sketch.hasStandby && dice.chance(0.4) ? 'dump' : 'files']
+    },
+    run: (play, project, how) => project.deployed !== null && backUp(play, project, how),
+  },
+  /** `restore a newest|first|elsewhere [failing]`, also after `remove`. */
+  restore: {
+    isBasic: true,
+    weight: ({ backups, isEdited }) => when(backups > 0, isEdited ? 3 : 7),
+    draw(sketch, dice) {
+      Object.assign(sketch, { isDeployed: true, isStopped: false, isEdited: true })
+      return [dice.pick(['newest', 'newest', 'newest', 'first', 'elsewhere']), ...maybeFailing(dice, 0.12)]
+    },
+    async run(play, project, which, how) {
+      const backup = project.backups.at(which === 'first' ? 0 : -1)
+      if (backup === undefined) return false
+      const on = which === 'elsewhere' ? await otherHost(play, project, '1') : undefined
+      const flags = which === 'first' ? `--backup ${backup.id}` : on === undefined ? '' : `--on ${on}`
+      return failingIf(play, project, how, () => restore(play, project, backup, flags))
+    },
+  },
+  /** `snapshot a restore|delete PERCENT`: the snapshot at that place in the list. */
+  snapshot: {
+    weight: ({ isDeployed, hasStandby }) => when(isDeployed && hasStandby, 4),
+    draw: (_, dice) => [dice.pick(['restore', 'delete']), dice.pick(['0', '50', '99'])],
+    async run(play, project, verb, percent) {
+      if (project.deployed === null) return false
+      const listed = await play.command(project, `projects snapshots ${project.name} --json`)
+      if (!listed.isDone) return false
+      const { snapshots }: DataSnapshotList = JSON.parse(listed.out)
+      const snapshot = snapshots[Math.floor((snapshots.length * Number(percent)) / 100)]
+      if (snapshot === undefined) return false
+      if (verb === 'delete')
+        return play.change(project, `projects snapshots ${project.name} --delete ${snapshot.id}`)
+      const atMs = Date.parse(snapshot.at)
+      // Unsent writes are dated by the return of their host, and a wrong clock dates anything wrongly.
+      const slackMs =
+        snapshot.kind === 'unsent' || play.cluster.hadWrongClock
+          ? Number.POSITIVE_INFINITY
+          : SNAPSHOT_SLACK_MS
+      const contents = play.model.storesOf(project).map((store) => {
+        const held = heldBetween(store, atMs - slackMs, atMs + slackMs)
+        // The snapshot may be from before the store came into the pool. It must then stay as it is.
+        const versions = [...project.versions].filter(([number]) => Math.abs(number - snapshot.version) <= 1)
+        const wasKept = versions.every(([, { spec }]) =>
+          spec.mounts.some((each) => each.store === store.id && !each.isDisposable),
+        )
+        return [
+          store.id,
+          wasKept && held.length > 0 ? held : store.possible && [...held, ...store.possible],
+        ] as const
+      })
+      const words = `projects restore ${project.name} --snapshot ${snapshot.id} --yes`
+      return play.change(project, words, { contents: new Map(contents) })
+    },
+  },
+} satisfies Record<string, ProjectOperation>
+
+/** Restores a backup, and checks that no backup is lost by that. */
+export async function restore(play: Play, project: Project, backup: Backup, flags: string): Promise<Result> {
+  // A service starts empty before its dump is loaded.
+  for (const id of backup.dumped) play.allowAtStart(id, [''])
+  const before = await listedBackups(play, project)
+  const result = await play.change(project, `projects restore ${project.name} --yes ${flags}`, backup)
+  const after = result.isDone ? await listedBackups(play, project) : null
+  const lost = after === null ? [] : (before ?? []).filter((id) => !after.includes(id))
+  if (lost.length > 0)
+    play.report(violation('2', 'backups-lost', `the restore of ${project.name} has lost the backups ${lost}`))
+  return result
+}
+
+export async function backUp(play: Play, project: Project, how: string): Promise<unknown> {
+  const { name, deployed } = project
+  const [holder, detail] = [await holderOf(play, project), await play.watch.detail(project)]
+  if (deployed === null || holder === undefined) return false
+  let flags = ''
+  if (!detail?.backups?.targets.length) {
+    const [path] = deployed.mounts.flatMap(({ source }) =>
+      source.kind === 'path' ? `${source.path}/backups` : [],
+    )
+    const isInside = how === 'inside' && path !== undefined
+    if (isInside) mkdirSync(onHost(play.cluster.host(holder), path), { recursive: true })
+    flags = `--to ${isInside ? path : await otherHost(play, project, '2')} --every never`
+  }
+  const ofDb = mountsOf(project).filter(({ service }) => service === 'db')
+  const isDumpable =
+    how === 'dump' &&
+    ofDb.length > 0 &&
+    ofDb.every(({ store, isDisposable }) => store[0] === name.at(-1) && !isDisposable)
+  const dumped = isDumpable ? ofDb.map(({ store }) => store) : project.dumped
+  if (isDumpable)
+    flags += ` --dump 'db=cd /data; tar -c $(ls -d ${dumped.join(' ')})' --load 'db=tar -x -C /data'`
+  const contents = play.model.contentsOf(project)
+  const result = await play.change(project, `projects backup ${name} --yes ${flags}`)
+  if ((await play.watch.detail(project))?.backups?.dumps.length) project.dumped = dumped
+  const ids = [...new Set(result.text.match(/(?<=backup )[0-9a-f]{8}\b/g))]
+  if (result.isDone && ids.length > 0)
+    project.backups.push({ id: ids.join(), spec: deployed, contents, dumped: project.dumped })
+  // The newest backup may be one that the model does not know.
+  else if (/^ {2}n\d {2}/m.test(result.text) || result.isDone) project.backups.length = 0
+  return result
+}
+
+/** Null if a target cannot be read. */
+async function listedBackups(play: Play, project: Project): Promise<string[] | null> {
+  // Listing starts a container, so it is done only where a restore could reach the repository.
+  const targets = (await play.watch.detail(project))?.backups?.targets ?? []
+  if (!targets.some(({ address }) => address.includes('/'))) return null
+  const { out } = await play.command(project, `projects backups ${project.name} --json`)
+  return out === '' ? null : (JSON.parse(out) as BackupList).backups.map(({ id }) => id)
+}

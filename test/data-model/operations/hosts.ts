@@ -1,0 +1,204 @@
+/* What happens to a whole host. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { WhatIfAnswer } from '../../../agent/features/what-if/answers.ts'
+import { api } from '../../lab/contenders/constellation.ts'
+import { PROJECTS_DIR } from '../../lab/lab.ts'
+import type { Host } from '../../real/hosts/host.ts'
+import { until } from '../../until.ts'
+import { type Cluster, FAKETIME } from '../cluster.ts'
+import type { Project } from '../model.ts'
+import type { HostOperation } from '../operation.ts'
+import type { Play } from '../play.ts'
+import { restore } from './backups.ts'
+
+/** By then a standby must have noticed that it lacks an image or a port. */
+const NOTICE_MS = 75_000
+/** The cut comes a moment after the forecast, and so it meets another phase of the copying. */
+const LOSS_SLACK_MS = 6_000
+const FILLER = '/srv/filler'
+const DROP_IN = '/run/systemd/system/constellation.service.d/clock.conf'
+
+export const HOSTS = {
+  /** `cut n1 wait|recover`: a power cut. With `recover`, the user brings up elsewhere what stays down, before the host returns. */
+  cut: {
+    weight: 4,
+    draw: (dice) => [dice.pick(['wait', 'recover', 'recover'])],
+    async run(cluster, plays, host, then) {
+      await sleep(
+        Math.max(
+          0,
+          ...cluster.hosts.map(({ name }) =>
+            name === host.name ? 0 : (cluster.disturbedMs.get(name) ?? 0) + NOTICE_MS - Date.now(),
+          ),
+        ),
+      )
+      const [witness] = cluster.hosts.filter((other) => other !== host)
+      const ran = plays.flatMap(({ projects }) => projects.filter(({ mustRun }) => mustRun))
+      const { out } = await witness.run(`constellation what-if ${host.name} --json`)
+      const forecast = (JSON.parse(out) as WhatIfAnswer).scenarios.flatMap(({ consequences }) => consequences)
+      await forEach(plays, async (play, project) => {
+        const own = forecast.filter(
+          ({ kind, name }) => kind === 'project' && name?.split('/')[0] === project.name,
+        )
+        play.log(`what-if ${host.name} says of ${project.name}: ${JSON.stringify(own)}`)
+        const claimedMs = 1000 * Math.max(0, ...own.map(({ lostSeconds = 0 }) => lostSeconds))
+        await allowTakeover(
+          play,
+          project,
+          host,
+          own.some(({ outcome }) => outcome === 'moves') ? claimedMs : undefined,
+        )
+        if (own.some(({ outcome }) => ['down', 'unknown', 'already-down'].includes(outcome)))
+          project.mustRun = false
+      })
+      await host.cutPower()
+      const isLost = async () =>
+        (await api<{ name: string; status: string }[]>(witness, 'nodes')).some(
+          ({ name, status }) => name === host.name && status !== 'alive',
+        )
+      await until(isLost, { within: 120_000, why: `${witness.name} misses ${host.name}` })
+      await Promise.all(
+        plays.map(async (play) => {
+          await play.check(play.projects, { 4: 'what-if' })
+          if (then !== 'recover') return
+          for (const project of play.projects)
+            if (!project.mustRun && ran.includes(project)) await recover(play, project, host)
+          await play.check(play.projects)
+        }),
+      )
+      await cluster.whole()
+      await forEach(plays, async (play, project) => {
+        // It cannot come back by itself if it has been taken over by a host on which its port is taken.
+        const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
+        project.mustRun ||= ran.includes(project) && !hosts.some((name) => project.blocked.has(name))
+      })
+    },
+  },
+  /** `prune n1 volumes|system|all [everywhere]`: `docker volume prune`, `docker system prune --volumes`, or that with all unused images. */
+  prune: {
+    weight: 5,
+    draw: (dice) => [
+      dice.pick(['volumes', 'volumes', 'system', 'all']),
+      ...(dice.chance(0.6) ? ['everywhere'] : []),
+    ],
+    async run(cluster, plays, first, what, where) {
+      const hosts = where === 'everywhere' ? cluster.hosts : [first]
+      const words =
+        { volumes: 'volume prune -f', system: 'system prune -f --volumes' }[what] ??
+        'system prune -af --volumes'
+      for (const play of plays) {
+        const { mounted } = await play.watch.services()
+        const guarded = play.projects.flatMap(({ deployed, isWarnedOfPrune, mustRun }) =>
+          isWarnedOfPrune && !mustRun && what !== 'volumes' ? [] : (deployed?.mounts ?? []),
+        )
+        // The product answers only for the data that a deployed project mounts.
+        for (const store of play.model.stores.values()) {
+          if (
+            [...mounted, ...guarded].some((each) => each.store === store.id) ||
+            !hosts.some(({ name }) => name === store.host)
+          )
+            continue
+          store.mayBeGone = true
+          play.model.allow(store, [''])
+        }
+      }
+      for (const host of hosts) {
+        const { out, err } = await host.run(`docker ${words}`)
+        for (const play of plays) play.log(`${host.name}$ docker ${words}\n${out}${err}`)
+        if (what === 'all') cluster.disturbedMs.set(host.name, Date.now())
+      }
+    },
+  },
+  /** The host stays drained until the next operation on a host. */
+  drain: {
+    weight: 2,
+    async run(_, plays, host) {
+      const { out, err } = await host.run(`constellation drain ${host.name} --timeout 100`)
+      for (const play of plays) play.log(`${host.name}$ constellation drain\n${out}${err}`)
+      await forEach(plays, (play, project) => play.watch.atRest(project))
+    },
+    end: (_, __, host) => host.must(`constellation uncordon ${host.name}`),
+  },
+  /** `fill n1 MEGABYTES`: leaves only that much room on the disk with the pools, the folders and the backups. */
+  fill: {
+    weight: 1.5,
+    draw: (dice) => [dice.pick(['0', '200'])],
+    async run(cluster, _, host, megabytes) {
+      cluster.hasFullDisk = true
+      const free = `$(( $(stat -f -c '%f * %S' ${PROJECTS_DIR}) - ${megabytes} * 1000000 ))`
+      await host.run(`fallocate -l ${free} ${FILLER}`)
+    },
+    async end(cluster, _, host) {
+      await host.must(`rm -f ${FILLER}`)
+      cluster.hasFullDisk = false
+    },
+  },
+  /** `clock n1 +30d`: the agent's clock is wrong until the next operation on a host. */
+  clock: {
+    weight: 2,
+    draw: (dice) => [dice.pick(['+30d', '+30d', '-2d'])],
+    async run(cluster, plays, host, offset) {
+      if (!cluster.hasFaketime) return false
+      const variables = `LD_PRELOAD=${FAKETIME} FAKETIME=${offset} FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1`
+      cluster.hadWrongClock = true
+      return restartAgent(
+        cluster,
+        plays,
+        host,
+        `mkdir -p $(dirname ${DROP_IN}); printf '[Service]\\nEnvironment=${variables}\\n' >${DROP_IN}`,
+      )
+    },
+    end: (cluster, plays, host) => restartAgent(cluster, plays, host, `rm -f ${DROP_IN}`),
+  },
+} satisfies Record<string, HostOperation>
+
+async function forEach(
+  plays: readonly Play[],
+  action: (play: Play, project: Project) => Promise<unknown>,
+): Promise<void> {
+  await Promise.all(plays.flatMap((play) => play.projects.map((project) => action(play, project))))
+}
+
+/** If the host holds the pool of the project, a takeover may lose as much as was claimed, or else what the standby lacks. */
+async function allowTakeover(play: Play, project: Project, host: Host, claimedMs?: number): Promise<void> {
+  const detail = await play.watch.detail(project)
+  for (const { standby } of detail === null ? [] : (detail.groups ?? [detail])) {
+    if (standby?.holder !== host.name) continue
+    const lostMs = claimedMs ?? standby.ageMs ?? Number.POSITIVE_INFINITY
+    play.model.allowLossSince(project, Date.now() - lostMs - LOSS_SLACK_MS)
+  }
+}
+
+/** A restart that takes too long leads to a takeover. */
+async function restartAgent(
+  cluster: Cluster,
+  plays: readonly Play[],
+  host: Host,
+  prepare: string,
+): Promise<void> {
+  await forEach(plays, (play, project) => allowTakeover(play, project, host))
+  await host.must(`${prepare}; systemctl daemon-reload; systemctl restart constellation`)
+  await cluster.whole()
+  await forEach(plays, (play, project) => play.watch.atRest(project))
+}
+
+/** Takes over from the lost host, or else restores the newest backup on another one. */
+async function recover(play: Play, project: Project, lost: Host): Promise<void> {
+  const standby = (await play.watch.detail(project))?.standby
+  const backup = project.backups.at(-1)
+  if (standby?.holder === lost.name && standby.node !== null) {
+    if (!project.blocked.has(standby.node))
+      await play.change(project, `projects takeover ${project.name} --yes`)
+  } else if (backup !== undefined && project.blocked.size === 0) {
+    // What the backup lacks is on the lost host, and cannot be carried over.
+    const others = play.model
+      .storesOf(project)
+      .filter(({ id, host }) => !backup.contents.has(id) && host === lost.name)
+    const contents = new Map([
+      ...backup.contents,
+      ...others.map(({ id, possible }) => [id, possible && [...possible, '']] as const),
+    ])
+    await restore(play, project, { ...backup, contents }, '')
+  }
+}

@@ -1,0 +1,247 @@
+/* The commands that deploy, move, stop and remove a project. */
+
+import { rmSync, writeFileSync } from 'node:fs'
+import { HOST_NAMES, IMAGE_FILES } from '../cluster.ts'
+import { folderOf, hookFile, imageOf, markersDir } from '../compose.ts'
+import { isUser, mountsOf, type Project } from '../model.ts'
+import { markerFile, onHost, sightingsOf } from '../observe.ts'
+import { type Dice, type ProjectOperation, type Sketch, storesIn, when } from '../operation.ts'
+import { judge } from '../oracle.ts'
+import type { Play, Result } from '../play.ts'
+
+export const PROJECTS = {
+  /** `deploy a [failing]` */
+  deploy: {
+    isBasic: true,
+    weight: ({ isDeployed, isEdited }) => (isDeployed ? (isEdited ? 30 : 0.5) : 25),
+    draw: (sketch, dice) => (deployed(sketch).versions > 1 ? maybeFailing(dice, 0.08) : []),
+    run: (play, project, how) => failingIf(play, project, how, () => deploy(play, project, '')),
+  },
+  /** `standby a auto|manual` */
+  standby: {
+    weight: ({ hasStandby }) => when(!hasStandby, 7),
+    draw(sketch, dice) {
+      deployed(sketch).hasStandby = true
+      return [dice.pick(['auto', 'auto', 'manual'])]
+    },
+    run(play, project, takeover) {
+      const paths = project.file.mounts.flatMap(({ source }) =>
+        source.kind === 'path' ? ` --standby-include ${source.path}` : [],
+      )
+      return deploy(play, project, `--standby --takeover ${takeover}${paths.join('')}`)
+    },
+  },
+  'no-standby': {
+    weight: ({ isDeployed, hasStandby }) => when(isDeployed && hasStandby, 2),
+    draw(sketch) {
+      deployed(sketch).hasStandby = false
+      return []
+    },
+    run: (play, project) => project.deployed !== null && deploy(play, project, '--no-standby'),
+  },
+  /** `regroup a HOST|none`: makes `web` a group of its own on that host, or joins the groups. */
+  regroup: {
+    weight: () => 1,
+    draw: (sketch, dice) => (deployed(sketch) ? [dice.pick([...HOST_NAMES, 'none'])] : []),
+    run: (play, project, host) => deploy(play, project, host === 'none' ? '--ungroup' : `--on web=${host}`),
+  },
+  /** `move a 1|2 [failing]`: to the next host, or the one after it. With a standby, 1 is the standby's host. */
+  move: {
+    weight: ({ isDeployed }) => when(isDeployed, 6),
+    draw: (_, dice) => [dice.pick(['1', '1', '2']), ...maybeFailing(dice, 0.12)],
+    async run(play, project, which, how) {
+      const to = await otherHost(play, project, which)
+      if (to === undefined) return false
+      using _ = how === 'failing' ? hook(play, project, [to], 'exit 1') : null
+      await play.change(project, `projects move ${project.name} ${to}`)
+      // The product must go back while the start still fails.
+      if (how === 'failing') await play.check([])
+    },
+  },
+  /** `rollback a STEPS data|files [failing]`: to the version that many before the present one. */
+  rollback: {
+    weight: ({ isDeployed, versions, hasStandby }) => when(isDeployed && versions > 1, hasStandby ? 6 : 2),
+    draw: ({ hasStandby }, dice) => [
+      dice.pick(['1', '1', '2']),
+      hasStandby && dice.chance(0.75) ? 'data' : 'files',
+      ...maybeFailing(dice, 0.3),
+    ],
+    run(play, project, steps, what, how) {
+      const [number, version] = [...project.versions].at(-1 - Number(steps)) ?? []
+      if (version === undefined) return false
+      const words = `projects rollback ${project.name} ${number} --yes${what === 'data' ? ' --with-data' : ''}`
+      const effect = { spec: version.spec, ...(what === 'data' && { contents: version.left }) }
+      return failingIf(play, project, how, () => play.change(project, words, effect))
+    },
+  },
+  stop: {
+    weight: ({ isDeployed, isStopped }) => when(isDeployed && !isStopped, 3),
+    draw(sketch) {
+      sketch.isStopped = true
+      return []
+    },
+    run: (play, project) => project.deployed !== null && stop(play, project),
+  },
+  start: {
+    isBasic: true,
+    weight: ({ isDeployed, isStopped }) => when(isDeployed && isStopped, 12),
+    draw(sketch) {
+      sketch.isStopped = false
+      return []
+    },
+    run: (play, project) =>
+      project.deployed !== null && play.change(project, `projects start ${project.name}`),
+  },
+  /** `remove a keep|volumes` */
+  remove: {
+    weight: ({ isDeployed }) => when(isDeployed, 3),
+    draw(sketch, dice) {
+      const what = dice.pick(['keep', 'keep', 'volumes'])
+      Object.assign(sketch, { isDeployed: false, isStopped: false, versions: 0 })
+      sketch.hasStandby &&= what === 'keep'
+      return [what]
+    },
+    async run(play, project, what) {
+      if (project.deployed === null) return false
+      const { model } = play
+      const own = model.storesOf(project).filter((store) => !model.isUsedByOther(store, project))
+      const words = `projects remove ${project.name}${what === 'volumes' ? ' --volumes --yes' : ''}`
+      await play.change(project, words)
+      if (project.deployed !== null) return
+      project.mustRun = false
+      // Which of its own data the command spares is its choice. It must not bring back older ones.
+      if (what === 'volumes') for (const store of own) model.allow(store, [''])
+    },
+  },
+  /** Has the scheduled job look at its volumes, and write to them. */
+  job: {
+    isBasic: true,
+    weight: (sketch) => when(sketch.isDeployed && !sketch.isStopped && storesIn(sketch, 'job').length > 0, 4),
+    run: runJob,
+  },
+} satisfies Record<string, ProjectOperation>
+
+/** Deploys the file in the project's folder. After a refusal, the user takes the edits back. */
+export async function deploy(play: Play, project: Project, flags: string): Promise<Result> {
+  const { model } = play
+  await buildImage(play, project, project.desk)
+  const isFirst = project.deployed === null
+  const stores = project.file.mounts.map(({ store }) => model.store(store))
+  const home =
+    stores.find((store) => isUser(store, project.name) && store.host !== null) ??
+    stores.find(({ host }) => host)
+  // A user names the host only once, and a project that is not pinned can be drained.
+  const on = home === undefined ? ` --on ${project.desk}` : ''
+  const first = isFirst ? ` --healthy-within 15s${on}` : ''
+  const result = await play.change(project, `deploy ${folderOf(project)}${first} ${flags}`, {
+    spec: project.file,
+  })
+  if (project.deployed === null && result.text.includes('--on') && home?.host)
+    return play.change(project, `deploy ${folderOf(project)}${first} --on ${home.host} ${flags}`, {
+      spec: project.file,
+    })
+  if (!result.isDone && project.deployed !== null) play.edit(project, project.deployed)
+  if (isFirst && project.deployed !== null) await runJob(play, project)
+  return result
+}
+
+/** Makes the project's image unless the host has it. No registry has it, so a prune takes it for good. */
+export async function buildImage(play: Play, project: Project, host: string): Promise<void> {
+  const image = imageOf(project)
+  const build = `docker import -c 'ENV PATH=/bin' -c 'LABEL of=${project.name}' ${IMAGE_FILES} ${image}`
+  await play.cluster.host(host).run(`docker image inspect ${image} >/dev/null 2>&1 || ${build}`)
+}
+
+export async function stop(play: Play, project: Project): Promise<Result> {
+  const result = await play.change(project, `projects stop ${project.name}`)
+  project.isWarnedOfPrune = result.text.includes('system prune')
+  return result
+}
+
+/** The host that should run a service of the project; undefined if it is not deployed. */
+export async function holderOf(play: Play, project: Project, service = 'db'): Promise<string | undefined> {
+  const detail = await play.watch.detail(project)
+  const group =
+    detail?.groups?.find(({ services }) => services.some(({ name }) => name === service)) ?? detail
+  return group?.summary.hosts[0] ?? project.plain?.host
+}
+
+/** The first or second of the hosts that do not have the project. Its standby is the first. */
+export async function otherHost(play: Play, project: Project, which: string): Promise<string | undefined> {
+  const detail = await play.watch.detail(project)
+  if (detail === null) return undefined
+  const at = HOST_NAMES.findIndex((name) => name === (detail.groups?.[0] ?? detail).summary.hosts[0])
+  const others = [1, 2].map((step) => HOST_NAMES[(at + step) % HOST_NAMES.length])
+  return (others[1] === detail.standby?.node ? others.reverse() : others)[Number(which) - 1]
+}
+
+export function maybeFailing(dice: Dice, probability: number): string[] {
+  return dice.chance(probability) ? ['failing'] : []
+}
+
+/** With `failing`, the services start during `action` only in their present version and on their newest data. */
+export async function failingIf<T>(
+  play: Play,
+  project: Project,
+  how: string | undefined,
+  action: () => Promise<T>,
+): Promise<T> {
+  if (how !== 'failing' || project.deployed === null || !project.mustRun) return action()
+  const needs = mountsOf(project).flatMap((mount) => {
+    const store = play.model.store(mount.store)
+    const newest = store.possible?.length === 1 ? store.possible[0]?.split(' ').at(-1) : undefined
+    if (!newest || mount.isDisposable || !isUser(store, project.name)) return []
+    return `[ ! -d ${markersDir(mount)} ] || [ -e ${markersDir(mount)}/${markerFile(play.prefix, Number(newest))} ] || exit 1`
+  })
+  const { revision } = project.deployed
+  using _ = hook(
+    play,
+    project,
+    HOST_NAMES,
+    [`[ \${REVISION:-${revision}} = ${revision} ] || exit 1`, ...needs].join('\n'),
+  )
+  const result = await action()
+  await play.check([])
+  return result
+}
+
+function hook(play: Play, project: Project, hosts: readonly string[], script: string): Disposable {
+  const files = hosts.map((name) => onHost(play.cluster.host(name), hookFile(project)))
+  for (const file of files) writeFileSync(file, `${script}\n`)
+  return {
+    [Symbol.dispose]() {
+      for (const file of files) rmSync(file, { force: true })
+    },
+  }
+}
+
+function deployed(sketch: Sketch): Sketch {
+  if (sketch.isEdited || !sketch.isDeployed) sketch.versions++
+  return Object.assign(sketch, { isDeployed: true, isEdited: false, isStopped: false })
+}
+
+async function runJob(play: Play, project: Project): Promise<unknown> {
+  const { model } = play
+  const mounts = project.deployed?.mounts.filter(({ service }) => service === 'job') ?? []
+  const host = await holderOf(play, project, 'job')
+  if (mounts.length === 0 || host === undefined || !project.mustRun) return false
+  const numbers = mounts.map(() => model.nextMarker())
+  const script = mounts.map(
+    (mount, at) => `touch ${markersDir(mount)}/${markerFile(play.prefix, numbers[at])}`,
+  )
+  const look = 'echo /data/* /data/*/*'
+  const result = await play.command(
+    project,
+    `projects run ${project.name} job -- sh -ec '${look}; ${script.join('; ')}; sync -f /data/*'`,
+  )
+  const mounted = sightingsOf(/^\/data.*/m.exec(result.out)?.[0] ?? '', project.name, host)
+  const nothing = { running: [], starts: [], named: [], vanished: [] }
+  play.report(...judge(model, { ...nothing, mounted }, new Map()).filter(({ kind }) => kind !== 'down'))
+  for (const { store: id, markers } of mounted) {
+    const store = model.store(id)
+    model.saw(store, project.name, host, markers, Date.now())
+    model.write(store, Date.now(), numbers[mounts.findIndex((mount) => mount.store === id)])
+    if (!result.isDone) model.allow(store, [markers])
+  }
+  return true
+}

@@ -1,0 +1,208 @@
+/* One sequence while it is played: its model, and what operations need to act on the hosts. */
+
+import { mkdirSync, writeFileSync } from 'node:fs'
+import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
+import { quoted } from '../lab/lab.ts'
+import type { Finished } from '../real/command.ts'
+import type { Host } from '../real/hosts/host.ts'
+import type { Cluster } from './cluster.ts'
+import { composeFile, folderOf, type Mount, type Spec } from './compose.ts'
+import { type Contents, either, Model, type Possible, type Project } from './model.ts'
+import { onHost } from './observe.ts'
+import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation } from './oracle.ts'
+import { type Look, Watch } from './watch.ts'
+
+const COMMAND_SECONDS_MAX = 150
+/** The exit codes of a change that may still come about: the product's own, and that of `timeout`. */
+const OPEN = [75, 124]
+const PROGRESS = /^ {2}n\d {2}|^Failed: /m
+
+export interface PlayOptions {
+  readonly rules: readonly Rule[]
+  /** Takes the commands and their output. */
+  log(text: string): void
+}
+
+/** What a command does to the model if it succeeds. */
+export interface Effect {
+  /** The file that runs afterwards. */
+  readonly spec?: Spec
+  /** The older data that the user has asked for. */
+  readonly contents?: Contents
+}
+
+export interface Result extends Finished {
+  readonly isDone: boolean
+  /** Standard output and standard error. */
+  readonly text: string
+}
+
+export class Play {
+  readonly model = new Model()
+  readonly cluster: Cluster
+  readonly watch: Watch
+  /** Each sequence on the same hosts has its own, for its names and ports. */
+  readonly number: number
+  readonly prefix: string
+  /** Those of the present step. */
+  readonly violations: Violation[] = []
+  /** All that the product has printed about each project, oldest first. */
+  readonly printed = new Map<Project, string[]>()
+  /** The mounts that edits have taken out, by their stores. */
+  readonly dropped = new Map<string, Mount>()
+  /** What became of each command: done, refused, failed or open. */
+  readonly outcomes: string[] = []
+  readonly #options: PlayOptions
+  /** What services may have found at a start since the last check. */
+  #before = new Map<string, Possible>()
+
+  constructor(cluster: Cluster, number: number, options: PlayOptions) {
+    this.cluster = cluster
+    this.number = number
+    this.prefix = `p${number}`
+    this.watch = new Watch(cluster, this.model, this.prefix)
+    this.#options = options
+  }
+
+  get projects(): Project[] {
+    return [...this.model.projects.values()]
+  }
+
+  /** Writes into the log of this sequence. */
+  readonly log = (text: string): void => this.#options.log(text)
+
+  report(...violations: readonly Violation[]): void {
+    this.violations.push(...violations.filter(({ rule }) => this.#options.rules.includes(rule)))
+  }
+
+  /** Changes the Compose file in the project's folder. */
+  edit(project: Project, change: Partial<Spec>): void {
+    project.file = { ...project.file, ...change }
+    const folder = onHost(this.cluster.host(project.desk), folderOf(project))
+    mkdirSync(folder, { recursive: true })
+    writeFileSync(`${folder}/compose.yaml`, composeFile(project, project.file), { flush: true })
+  }
+
+  /** Runs a shell command on a host, and writes it into the log. */
+  async shell(host: Host, command: string): Promise<Result> {
+    const limited = `timeout ${COMMAND_SECONDS_MAX} sh -ec ${quoted(command)}`
+    const finished = await host.run(limited, '', 2_000 * COMMAND_SECONDS_MAX)
+    const text = `${finished.out}${finished.err}`
+    this.#options.log(
+      `${host.name}$ ${command}\n${text}[exit ${finished.code} after ${Math.round(finished.ms)} ms]`,
+    )
+    return { ...finished, text, isDone: finished.code === 0 }
+  }
+
+  /** Runs `constellation WORDS` where the user has the project's folder, or on another host while that one is off. */
+  async command(project: Project, words: string): Promise<Result> {
+    const desk = this.cluster.host(project.desk)
+    const result = await this.shell(desk.isOn ? desk : this.cluster.living[0], `constellation ${words}`)
+    this.printed.set(project, [...(this.printed.get(project) ?? []), result.text])
+    this.report(...judgeOutput(words, result.text))
+    return result
+  }
+
+  /** Runs a command that changes a project, waits for the end of the change, and tells the model. */
+  async change(project: Project, words: string, { spec, contents }: Effect = {}): Promise<Result> {
+    const { model, watch } = this
+    const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
+    const result = await this.command(project, words)
+    const isOpen = OPEN.includes(result.code ?? 0)
+    const isRefused = !result.isDone && !isOpen && !PROGRESS.test(result.text)
+    this.outcomes.push(result.isDone ? 'done' : isOpen ? 'open' : isRefused ? 'refused' : 'failed')
+    if (isRefused && project.mustRun)
+      this.report(...judgeRefusal(words, stateBefore, await this.#state(project)))
+    const detail = await watch.atRest(project)
+    if (contents !== undefined && (result.isDone || isOpen)) {
+      model.setBack(project, contents)
+      if (isOpen) for (const [id, possible] of left) model.allow(model.store(id), possible)
+    }
+    // A start on the data that the user has asked for is no fault, even if the product then goes back.
+    for (const [id, possible] of contents ?? []) this.allowAtStart(id, possible)
+    // A deploy can fail in its conversion after its version has been rolled out.
+    const hasTakenEffect = result.isDone || isOpen || words.startsWith('deploy')
+    this.#follow(project, detail, hasTakenEffect ? spec : undefined, left, result.isDone)
+    if (result.isDone)
+      project.mustRun =
+        detail?.summary.wanted === 'running' && (project.mustRun || !this.#mayLackData(project))
+    return result
+  }
+
+  /** Lets a service find this at a start before the next check. */
+  allowAtStart(store: string, possible: Possible): void {
+    const before = this.#before.get(store)
+    this.#before.set(store, before === undefined ? possible : either(before, possible))
+  }
+
+  /** Writes into the log what the product says about each project. */
+  async logState(): Promise<void> {
+    for (const { name } of this.projects)
+      await this.shell(this.cluster.living[0], `constellation projects ${name}`)
+  }
+
+  /**
+   * Judges the state of all projects by the rules, and has the services of `writers` write their next markers.
+   * @param instead the rules that are broken in place of others after this step
+   */
+  async check(writers: readonly Project[], instead: Partial<Record<Rule, Rule>> = {}): Promise<Look> {
+    const meant = (rule: Rule): Rule => instead[rule] ?? rule
+    const rules = RULES.filter(
+      (rule) => this.#options.rules.includes(meant(rule)) && (rule !== '4' || !this.cluster.hasFullDisk),
+    )
+    const { look, violations } = await this.watch.settle(this.#before, rules)
+    this.report(...violations.map((each) => ({ ...each, rule: meant(each.rule) })))
+    // What a full disk keeps down must come back when there is room again.
+    const excused = this.cluster.hasFullDisk ? this.projects.filter(({ mustRun }) => mustRun) : []
+    this.watch.adopt(look)
+    for (const project of excused) project.mustRun = true
+    this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))
+    await this.watch.write(look, writers)
+    for (const { id, possible } of this.model.stores.values()) this.allowAtStart(id, possible)
+    return look
+  }
+
+  /** Follows the product to the version that it runs now. */
+  #follow(
+    project: Project,
+    detail: ProjectDetail | null,
+    spec: Spec | undefined,
+    left: Contents,
+    isDone: boolean,
+  ): void {
+    if (detail === null) {
+      this.model.setDeployed(project, null)
+      return
+    }
+    const { version } = detail.summary
+    const last = [...project.versions.values()].at(-1)
+    project.hadPool ||= (detail.groups ?? [detail]).some(({ standby }) => standby !== undefined)
+    const isNew = version !== null && !project.versions.has(version)
+    const next = (isNew || isDone ? spec : undefined) ?? project.deployed ?? spec ?? project.file
+    if (isNew && last !== undefined) last.left = left
+    if (isNew) project.versions.set(version, { spec: next, left: new Map() })
+    this.model.setDeployed(project, next)
+  }
+
+  #mayLackData(project: Project): boolean {
+    return this.model.storesOf(project).some(({ mayBeGone }) => mayBeGone)
+  }
+
+  /** What a refusal must leave as it is. */
+  async #state(project: Project): Promise<string> {
+    const detail = await this.watch.detail(project)
+    const { running } = await this.watch.services()
+    const ids = running.filter((each) => each.project === project.name).map(({ id }) => id.slice(0, 8))
+    const { version, wanted, placement } = detail?.summary ?? {}
+    const targets = detail?.backups?.targets.map(({ address }) => address)
+    return JSON.stringify([
+      version,
+      wanted,
+      placement,
+      detail?.standby?.epoch,
+      detail?.data,
+      targets,
+      ids.sort(),
+    ])
+  }
+}

@@ -1,0 +1,213 @@
+/* Waits until the projects of one sequence are at rest, judges what is there, and has their services write the next markers. */
+
+import { open } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
+import { api } from '../lab/contenders/constellation.ts'
+import type { Cluster } from './cluster.ts'
+import { nameOf } from './compose.ts'
+import { type Contents, isUser, type Model, mountsOf, type Project, type Store } from './model.ts'
+import {
+  containersOn,
+  hasFile,
+  markerFile,
+  markersUnder,
+  mountedIn,
+  sightingsOf,
+  startLines,
+} from './observe.ts'
+import { fits, judge, type Observation, type Rule, runs, type Sighting, type Violation } from './oracle.ts'
+
+/** How long a project may stay down or busy. Patience on a busy machine, not a bound on the product. */
+const REST_MS_MAX = 80_000
+/** How long a wrong state of the data may last, for example until a former host has heard of a move. */
+const WRONG_MS_MAX = 15_000
+const PAUSE_MS = 700
+
+export interface Look extends Observation {
+  readonly mounted: readonly (Sighting & { readonly dir: string })[]
+}
+
+export class Watch {
+  readonly #cluster: Cluster
+  readonly #model: Model
+  readonly #prefix: string
+  /** How many lines of starts have been taken, by project and host. */
+  readonly #taken = new Map<string, number>()
+
+  constructor(cluster: Cluster, model: Model, prefix: string) {
+    this.#cluster = cluster
+    this.#model = model
+    this.#prefix = prefix
+  }
+
+  /** What the product says about a project; null if it has none of that name. */
+  async detail({ name, desk }: Project): Promise<ProjectDetail | null> {
+    const { living } = this.#cluster
+    for (let tries = 1; ; tries++) {
+      try {
+        return await api<ProjectDetail>(
+          living.find((host) => host.name === desk) ?? living[0],
+          `projects/${name}`,
+        )
+      } catch (error) {
+        if (/no project/.test(String(error))) return null
+        if (tries === 60) throw error
+        await sleep(PAUSE_MS)
+      }
+    }
+  }
+
+  /** Waits until no rollout, move or backup of the project is under way, or the time is up. */
+  async atRest(project: Project): Promise<ProjectDetail | null> {
+    for (const endMs = Date.now() + REST_MS_MAX; ; await sleep(PAUSE_MS)) {
+      const detail = await this.detail(project)
+      if (detail === null || !isBusy(detail) || Date.now() > endMs) return detail
+    }
+  }
+
+  /** The running containers of all projects, and what they see. */
+  async services(): Promise<Pick<Look, 'running' | 'mounted'>> {
+    const names = [...this.#model.projects.values()].map(({ name }) => name)
+    const running = (await Promise.all(this.#cluster.living.map((host) => containersOn(host, names)))).flat()
+    return { running, mounted: running.flatMap(mountedIn) }
+  }
+
+  /** What services have found at their starts since the last call. */
+  takeStarts(): Sighting[] {
+    return [...this.#model.projects.values()].flatMap((project) =>
+      this.#cluster.living.flatMap((host) => {
+        const [key, lines] = [`${project.name} ${host.name}`, startLines(host, project)]
+        const fresh = lines.slice(this.#taken.get(key) ?? 0)
+        this.#taken.set(key, lines.length)
+        return [...new Set(fresh)].flatMap((line) => sightingsOf(line, project.name, host.name))
+      }),
+    )
+  }
+
+  /** Looks until the rules hold or the time is up. Returns the last look with its violations. */
+  async settle(before: Contents, rules: readonly Rule[]): Promise<{ look: Look; violations: Violation[] }> {
+    const startMs = Date.now()
+    const starts: Sighting[] = []
+    for (; ; await sleep(PAUSE_MS)) {
+      const services = await this.services()
+      starts.push(...this.takeStarts())
+      const named = await this.#named()
+      const look = {
+        ...services,
+        starts,
+        named,
+        vanished: await this.#vanished([...services.mounted, ...named]),
+      }
+      const violations = judge(this.#model, look, before).filter(({ rule }) => rules.includes(rule))
+      const mayPass =
+        violations.some(({ kind }) => kind === 'twice') ||
+        (violations.some(({ kind }) => kind === 'down') && (await this.#isStarting(look)))
+      const patienceMs = mayPass ? REST_MS_MAX : WRONG_MS_MAX
+      if (violations.length === 0 || Date.now() - startMs > patienceMs) return { look, violations }
+    }
+  }
+
+  /** Tells the model what was seen. Also what is wrong counts from now on, so that one fault is reported once. */
+  adopt({ mounted, running, vanished }: Look): void {
+    const model = this.#model
+    for (const id of vanished) Object.assign(model.store(id), { mayBeGone: true, possible: null })
+    for (const project of model.projects.values()) {
+      project.mustRun = project.deployed !== null && runs(project, running)
+      for (const { store, isDisposable } of project.deployed?.mounts ?? [])
+        if (isDisposable) model.store(store).possible = null
+    }
+    const taken = new Map<string, string>()
+    for (const { store: id, project, host, markers } of mounted) {
+      const store = model.store(id)
+      const isOwn = isUser(store, project) || (markers !== '' && fits(store.possible, markers))
+      if (isOwn && (taken.get(id) ?? markers) === markers) {
+        model.saw(store, project, host, markers, Date.now())
+        taken.set(id, markers)
+      } else store.users = store.users.filter((user) => user !== project)
+    }
+  }
+
+  /** Writes one marker into each store that these projects may write to, through the mounts of their containers. */
+  async write({ mounted }: Look, projects: readonly Project[]): Promise<void> {
+    const written = new Set<string>()
+    for (const { store: id, project: name, dir } of mounted) {
+      const project = projects.find((each) => each.name === name)
+      const mount = project && mountsOf(project).find(({ store }) => store === id)
+      const store = this.#model.store(id)
+      if (mount === undefined || mount.isReadOnly || written.has(id) || !store.users.includes(name)) continue
+      written.add(id)
+      await this.writeMarker(store, dir)
+    }
+  }
+
+  /** Writes the next marker as a database would, with fsync. If that fails, as on a full disk, it may be there or not. */
+  async writeMarker(store: Store, dir: string): Promise<void> {
+    const before = store.possible
+    const file = `${dir}/${markerFile(this.#prefix, this.#model.write(store, Date.now()))}`
+    try {
+      for (const [path, flags] of [
+        [file, 'w'],
+        [dir, 'r'],
+      ] as const) {
+        await using handle = await open(path, flags)
+        await handle.sync()
+      }
+    } catch {
+      this.#model.allow(store, before)
+    }
+  }
+
+  /** Whether the product still means to run a project that is down. */
+  async #isStarting({ running }: Look): Promise<boolean> {
+    const down = [...this.#model.projects.values()].filter((each) => each.mustRun && !runs(each, running))
+    const details = await Promise.all(down.map((project) => this.detail(project)))
+    return details.some((detail) => detail?.summary.wanted === 'running')
+  }
+
+  async #named(): Promise<Sighting[]> {
+    const asked = [...this.#model.projects.values()].flatMap((project) =>
+      (project.deployed?.mounts ?? []).flatMap((mount) => {
+        const name = nameOf(project, mount)
+        // Only the host with the Compose file has a folder beside it.
+        const hosts = this.#cluster.living.filter(
+          (host) => mount.source.kind !== 'folder' || host.name === project.desk,
+        )
+        if (name === null) return []
+        return hosts.map(async (host) => ({
+          project: project.name,
+          host: host.name,
+          store: mount.store,
+          markers: await markersUnder(host, name),
+        }))
+      }),
+    )
+    return Promise.all(asked)
+  }
+
+  /** Searches the disks for the stores that nobody sees. A pool of a removed project need not be mounted, so it cannot be searched. */
+  async #vanished(seen: readonly Sighting[]): Promise<string[]> {
+    const { living, hosts } = this.#cluster
+    const hidden = [...this.#model.projects.values()].filter(
+      ({ hadPool, deployed }) => hadPool && deployed === null,
+    )
+    const vanished: string[] = []
+    for (const { id, possible, mayBeGone, users } of living.length < hosts.length
+      ? []
+      : this.#model.stores.values()) {
+      const newest = possible?.length === 1 ? possible[0]?.split(' ').at(-1) : undefined
+      if (!newest || mayBeGone || hidden.some(({ name }) => users.includes(name))) continue
+      if (seen.some(({ store, markers }) => store === id && fits(possible, markers))) continue
+      const file = markerFile(this.#prefix, Number(newest))
+      if (!(await Promise.all(living.map((host) => hasFile(host, file)))).includes(true)) vanished.push(id)
+    }
+    return vanished
+  }
+}
+
+function isBusy(detail: ProjectDetail): boolean {
+  return (detail.groups ?? [detail]).some(
+    ({ summary, rollout, move, backups }) =>
+      rollout !== null || move !== null || Boolean(backups?.running) || summary.wanted.startsWith('removed'),
+  )
+}
