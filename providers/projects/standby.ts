@@ -48,6 +48,8 @@ export interface DataEpoch {
   readonly last: string | null
   /** The holder has created the subvolume, so a missing subvolume means lost data. */
   readonly isCreated: boolean
+  /** The holder makes the names of the Compose file lead to the data. An epoch of 0.7.0 has only names with the id of the pool. */
+  readonly isNamed?: true
   /** The epoch begins with a backup that has brought its own version. */
   readonly versions?: { readonly replaced: number; readonly restored: number }
 }

@@ -34,7 +34,7 @@ export interface RootContainersOptions {
   /** The root of the repository, for a process that was not started with `agent/main.ts`. */
   readonly sources?: string
   /** What the containers are for, if not for backups. Those of another purpose are left alone. */
-  readonly purpose?: 'moves'
+  readonly purpose?: 'moves' | 'names'
 }
 
 export interface RootContainersCollaborators {

@@ -17,6 +17,8 @@ export interface RootCommand {
   readonly mounts?: readonly Docker.MountSettings[]
   readonly capabilities?: readonly string[]
   readonly hasNetwork?: boolean
+  /** The command mounts file systems, which Docker's AppArmor profile forbids. */
+  readonly isMounting?: boolean
   readonly hostname?: string
   /** The command is long and nobody waits for it, so it leaves the CPU to the applications. */
   readonly isBackground?: boolean
@@ -98,7 +100,11 @@ export function commandDefinition(
       Init: false,
       CapDrop: ['ALL'],
       CapAdd: ['DAC_OVERRIDE', ...(order.capabilities ?? [])],
-      SecurityOpt: ['no-new-privileges', 'label=disable'],
+      SecurityOpt: [
+        'no-new-privileges',
+        'label=disable',
+        ...(order.isMounting ? ['apparmor=unconfined'] : []),
+      ],
       UsernsMode: 'host',
       CpuShares: order.isBackground ? 256 : 0,
       LogConfig: { Type: 'none', Config: {} },

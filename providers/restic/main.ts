@@ -1,10 +1,14 @@
 /* The program of the helper containers, which work on the files of the host as root. It loads no library, so that it starts fast. */
 
 import { encodeError } from './errors.ts'
+import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
 import { serveStore } from './helper/rest-server.ts'
 import { completeSwap, createPaths, discardSwap, planSwap } from './helper/swaps.ts'
 
-const TASKS = { serveStore, createPaths, planSwap, completeSwap, discardSwap }
+const TASKS = {
+  ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
+  ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
+}
 export type BackupHelperTasks = typeof TASKS
 
 const [task = '', args = '[]'] = process.argv.slice(3)

@@ -16,6 +16,8 @@ export interface Choice {
   readonly ifMissing: 'refuse' | 'create' | 'leave'
   /** The running version uses the place as disposable, so it is current even if a mark calls it stale. */
   readonly isInUse?: boolean
+  /** The place has a name of its own only so that the item does not begin with old data. */
+  readonly isUnused?: true
 }
 
 /** What this host knows about the data of a project. */

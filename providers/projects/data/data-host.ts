@@ -4,6 +4,7 @@ import type { ProjectStore } from '../store.ts'
 import type { DataMarks } from './marks.ts'
 import type { MoveHelpers } from './move/helpers.ts'
 import type { MoveAttempt, MoveSteps } from './move/steps.ts'
+import type { NameHelper } from './names/helper.ts'
 import type { Storage } from './storage.ts'
 
 /** What the code that manages projects' data needs of this host. */
@@ -21,6 +22,8 @@ export interface DataHost {
   readonly mayName?: (signal: AbortSignal) => Promise<boolean>
   /** The records, which tell who else uses a place. Without them, only containers count. */
   readonly records?: Pick<ProjectStore, 'projects' | 'backups'>
+  /** Loads the helper that renames data. A host without it must not have `mayName`. */
+  readonly names?: () => NameHelper
   readonly restores: () => HostRestores
   /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
   readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }

@@ -9,6 +9,8 @@ import type { DataHost } from './data-host.ts'
 import { mountPoints } from './file-systems.ts'
 import { usedPlace } from './local-data.ts'
 import { leftMarkOf, wasUsed } from './marks.ts'
+import { aliasesOf } from './names/aliases.ts'
+import { isSetAside } from './names/departure.ts'
 import { holds, nestedPlace, splitKey, usualPlace, withoutEnd } from './places.ts'
 import { demandMounted } from './presence.ts'
 import type { PathContent, Storage } from './storage.ts'
@@ -75,8 +77,11 @@ export async function surveyHost(
   const others = new Map<string, DataPlace>()
   const final = marks.left.filter(({ isFinal }) => isFinal)
   const scopeOf = (key: string | null) => shape.data.find((item) => item.key === key)?.scope ?? 'local'
+  const aliases = await aliasesOf(host, question, marks, Volumes ?? [], signal)
   const ignored = [
     ...traces.flatMap(({ key, place }) => (scopeOf(key) === 'local' ? [] : [place])),
+    ...marks.kept.flatMap((mark) => Object.values(mark.places)),
+    ...aliases,
     ...marks.copies.flatMap((copy) => (copy.isEqual ? [] : Object.values(copy.places))),
   ]
   const current = traces.filter(
@@ -105,13 +110,15 @@ export async function surveyHost(
     [...left, ...outside].map(([, place]) => place),
     signal,
   )
-  for (const [key, place] of left) if (['filled', 'file'].includes(foundAt(place))) outdated[key] = place
+  for (const [key, place] of left)
+    if (['filled', 'file'].includes(foundAt(place)) || (await isSetAside(host, place, marks, signal)))
+      outdated[key] = place
 
   const isCertain = Object.keys(places).length > 0
   const lacking: string[] = []
   const neverUsed: string[] = []
   for (const [item, place] of outside) {
-    const found = foundAt(place)
+    const found = aliases.some((each) => holds(each, place)) ? 'missing' : foundAt(place)
     const hasTrace = wasUsed(place, marks) || traces.some((trace) => holds(place, trace.place))
     if (found === 'missing' && !hasTrace) neverUsed.push(item.key)
     if (found === 'missing') lacking.push(item.key)

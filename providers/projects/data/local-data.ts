@@ -12,7 +12,11 @@ import type { DataHost } from './data-host.ts'
 import { recordedApart } from './declared.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
 import { itemsOf } from './items.ts'
-import { leftMarkOf, type ProjectMarks, wasUsed } from './marks.ts'
+import { leftMarkOf, type ProjectMarks, usedMark, wasUsed } from './marks.ts'
+import { unblock } from './names/arrival.ts'
+import { isSetAside, leaving, vacateLeft } from './names/departure.ts'
+import { clearForEmptyStart, nameForNewItem } from './names/empty-start.ts'
+import { FolderLinks, poolFoldersOf } from './names/folder-links.ts'
 import { requireNoNestedLinks } from './nested-links.ts'
 import { historyOf } from './origins.ts'
 import {
@@ -26,7 +30,7 @@ import {
 } from './places.ts'
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
-import { homeOf, settle, usedMark } from './settle.ts'
+import { homeOf, settle } from './settle.ts'
 import type { CarriedItem } from './standby/carrying.ts'
 import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
@@ -35,10 +39,12 @@ import { tarOf } from './tar.ts'
 export class LocalData implements RunnerData {
   readonly #host: DataHost
   readonly #standbys: () => Standbys
+  readonly #links: FolderLinks
 
   constructor(host: DataHost, standbys: () => Standbys) {
     this.#standbys = standbys
     this.#host = host
+    this.#links = new FolderLinks(host)
   }
 
   itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]> {
@@ -71,13 +77,28 @@ export class LocalData implements RunnerData {
     if (isPooled(project))
       await requireNoNestedLinks(this.#host, version.shape, { ...home?.places, ...pooled }, signal)
     const others = items.filter(({ key }) => !(key in pooled))
-    if (others.length === 0) return pooled
-    return {
+    const { marks } = this.#host
+    const places = {
       ...pooled,
-      ...(await this.#host.marks.alone(project.name, () =>
-        this.#open(project, version, others, home, signal),
-      )),
+      ...(others.length > 0 &&
+        (await marks.alone(project.name, () => this.#open(project, version, others, home, signal)))),
     }
+    // Compose would mount the blocker that an earlier move has left under the name of a volume.
+    const ofCompose = all.filter(({ key, volume }) => volume && !(key in places))
+    await unblock(
+      this.#host,
+      project.name,
+      ofCompose.map((item) => usualPlace(project.name, item, '')),
+      [],
+      signal,
+    )
+    await this.#links.link(
+      project,
+      version,
+      isPooled(project) ? { ...places, ...poolFoldersOf(project, pooled, this.#host.dataDir()) } : places,
+      signal,
+    )
+    return places
   }
 
   writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void> {
@@ -107,10 +128,14 @@ export class LocalData implements RunnerData {
   ): Promise<DataLocations> {
     const host = this.#host
     const { name } = project
-    const marks = await settle(host, project, signal)
+    const marks = await clearForEmptyStart(host, project, items, await settle(host, project, signal), signal)
     const places: Record<string, DataPlace> = {}
     const fresh: Choice[] = []
-    const choices = await choicesOf(items, this.#known(project, home, marks), signal)
+    const choices: Choice[] = []
+    for (const choice of await choicesOf(items, this.#known(project, home, marks), signal)) {
+      const named = choice.isUnused && (await nameForNewItem(host, project, { ...choice, marks }, signal))
+      choices.push(named ? { ...choice, place: named } : choice)
+    }
     const chosen = Object.fromEntries(choices.map(({ item, place }) => [item.key, place]))
     await requireNoNestedLinks(host, version.shape, { ...home?.places, ...chosen }, signal)
     for (const choice of choices) {
@@ -124,13 +149,22 @@ export class LocalData implements RunnerData {
         'path' in place &&
         leftMarkOf(marks.left, place) &&
         (await host.storage.look(place.path, signal)) === 'empty'
+      const hasHadData = async (): Promise<boolean> =>
+        isThere || (!choice.isUnused && (await isSetAside(host, place, marks, signal)))
       if (isCleared || choice.isInUse) fresh.push(choice)
-      else if (isThere && item.scope === 'local') demandCurrent(host, name, place, marks)
+      else if (item.scope === 'local' && (await hasHadData())) demandCurrent(host, name, place, marks)
       if (ifMissing === 'refuse') await demandPresent(host, project, item, place, marks, signal)
       if (!isThere && ifMissing === 'create') fresh.push(choice)
       if (isThere || ifMissing === 'create') places[item.key] = place
     }
     // Only now, so that a refusal leaves nothing behind.
+    await unblock(
+      host,
+      name,
+      fresh.map(({ place }) => place),
+      marks.renamed,
+      signal,
+    )
     for (const { item, place } of fresh)
       await host.storage.create(place, volumeLabels(name, item.key), signal)
     await host.marks.reuse(
@@ -182,7 +216,7 @@ export class LocalData implements RunnerData {
     if (nested !== null && nested !== 'scattered') return { item, place: nested, ifMissing: 'create' }
     // The user has asked for an empty start, whatever this host may have from earlier times.
     if (home?.acceptedAt !== undefined && (!volume?.name || Object.keys(home.places).length === 0))
-      return { item, place: usual(shortHash(home.acceptedAt)), ifMissing: 'create' }
+      return { item, place: usual(shortHash(home.acceptedAt)), ifMissing: 'create', isUnused: true }
     return { item, place: usedPlace(item, marks) ?? usual(null), ifMissing: 'create' }
   }
 
@@ -201,8 +235,14 @@ export class LocalData implements RunnerData {
       if (key in places && !goesOn && !leftMarkOf(before.left, old) && (await storage.has(old, signal)))
         replaced[key] = old
     }
-    const mark = { id: shortHash(at), at, to: node, places: replaced, isFinal: true }
-    if (Object.keys(replaced).length > 0) await marks.write(project, `left-${mark.id}`, mark, signal)
+    if (Object.keys(replaced).length === 0) return
+    const mark = await leaving(
+      this.#host,
+      { id: shortHash(at), at, to: node, places: replaced, isFinal: true },
+      signal,
+    )
+    await marks.write(project, `left-${mark.id}`, mark, signal)
+    await vacateLeft(this.#host, project, { ...before, left: [mark] }, signal)
   }
 
   async #remember(

@@ -1,10 +1,12 @@
 import { posix } from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { isDeepStrictEqual } from 'node:util'
 import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { PathSwap } from '../../restic/repository.ts'
-import type { DataPlace } from '../project.ts'
+import type { DataPlace, Project } from '../project.ts'
+import type { DataItem } from '../version.ts'
 import { type DataLocations, holds } from './places.ts'
 import { isMissingPath, type Storage, TOP } from './storage.ts'
 import { entriesOf, TYPES, tarOf } from './tar.ts'
@@ -38,6 +40,22 @@ export interface LeftMark {
   readonly places: DataLocations
   /** False until this host has seen that the move was not given up. */
   readonly isFinal: boolean
+  /** Once the mark is final, the data are set aside and their names are blocked. A `KeptMark` with the same id then says where they are. */
+  readonly vacates?: true
+}
+
+/** A change of what lies under one of the user's names. */
+export interface NameSwap {
+  readonly key: string
+  readonly name: DataPlace
+  /** Of a path: the name after following its links. */
+  readonly resolved?: string
+  /** The data that take the name; absent if it is only vacated. */
+  readonly staged?: DataPlace
+  /** Of a path: where the staged data are fetched from. */
+  readonly source?: DataPlace
+  /** Where the data go that the name has had. */
+  readonly kept: DataPlace
 }
 
 /**
@@ -52,6 +70,26 @@ export interface KeptMark {
   readonly places: DataLocations
   /** Where they were, by the same keys. */
   readonly names: DataLocations
+  /** The renaming that sets them aside. It is unfinished until a `RenamedMark` has its id. */
+  readonly swaps?: readonly NameSwap[]
+  /** The host that has the current data, if the names are blocked. */
+  readonly movedTo?: string
+}
+
+/** A renaming that has ended. It outlasts the data that it has kept, since it must never happen again. */
+export interface RenamedMark {
+  readonly id: string
+  readonly at: string
+  /** The names. */
+  readonly places: DataLocations
+}
+
+/** The user's names that lead into a pool. They hold no data of their own. */
+export interface ShownMark {
+  readonly pool: string
+  readonly places: DataLocations
+  /** The paths in the pool, by the same keys. */
+  readonly targets: Readonly<Record<string, string>>
 }
 
 /** What this host has made as the target of a move. */
@@ -60,6 +98,8 @@ export interface CopyMark {
   readonly places: DataLocations
   /** The comparison has passed, so the project may have started on them. */
   readonly isEqual: boolean
+  /** How `places` get the user's names once the record has switched to them. Absent if they keep their own names. */
+  readonly swaps?: readonly NameSwap[]
 }
 
 /** `ready`: all data are written. `switched`: the record has named them, so the swaps may have begun. */
@@ -80,6 +120,8 @@ export interface RestoreMark {
   readonly replaced: DataLocations
   readonly created: readonly DataPlace[]
   readonly swaps: readonly PathSwap[]
+  /** How the data get the user's names, which includes `swaps`. Absent if the volumes and folders keep their own names. */
+  readonly renames?: readonly NameSwap[]
 }
 
 /** All marks of one project on this host. */
@@ -90,17 +132,22 @@ export interface ProjectMarks {
   readonly left: readonly LeftMark[]
   /** Oldest first. */
   readonly kept: readonly KeptMark[]
+  /** Oldest first. */
+  readonly renamed: readonly RenamedMark[]
+  readonly shown: ShownMark | null
   readonly copies: readonly CopyMark[]
   /** In the order of their states. */
   readonly restores: readonly RestoreMark[]
 }
 
-type Mark = UsedMark | DisksMark | LeftMark | KeptMark | CopyMark | RestoreMark
+type Mark = UsedMark | DisksMark | LeftMark | KeptMark | RenamedMark | ShownMark | CopyMark | RestoreMark
 type MarkName =
   | 'used'
   | 'disks'
   | `left-${string}`
+  | 'shown'
   | `kept-${string}`
+  | `renamed-${string}`
   | `copy-${string}`
   | `restore-${string}`
 
@@ -151,6 +198,8 @@ export class DataMarks {
       disks: named<DisksMark>('disks.')[0]?.disks ?? {},
       left: named<LeftMark>('left-').sort((a, b) => compareText(a.at, b.at)),
       kept: named<KeptMark>('kept-').sort((a, b) => compareText(a.at, b.at)),
+      renamed: named<RenamedMark>('renamed-').sort((a, b) => compareText(a.at, b.at)),
+      shown: named<ShownMark>('shown.')[0] ?? null,
       copies: named<CopyMark>('copy-'),
       restores: RESTORE_STATES.flatMap((state) =>
         named<RestoreMark>('restore-').filter((mark) => mark.state === state),
@@ -220,6 +269,38 @@ export function wasUsed(place: DataPlace, { used, left }: ProjectMarks): boolean
   return (
     earlier.some((old) => holds(old, place) || holds(place, old)) || leftMarkOf(left, place) !== undefined
   )
+}
+
+/** The mark after `places` have been used for some of these items. */
+export function usedMark(
+  project: Pick<Project, 'versions'>,
+  before: UsedMark | null,
+  places: DataLocations,
+  items: readonly DataItem[],
+): UsedMark {
+  const names = { ...before?.names }
+  const foreign = new Set(before?.foreign)
+  for (const { key, scope, volume } of items.filter((item) => item.key in places)) {
+    if (volume?.name) names[key] = volume.name
+    else delete names[key]
+    if (scope === 'shared' || volume?.isExternal) foreign.add(key)
+    else foreign.delete(key)
+  }
+  const all = { ...before?.places, ...places }
+  const at = before !== null && isDeepStrictEqual(all, before.places) ? before.at : new Date().toISOString()
+  return {
+    ...before,
+    at,
+    versionAt: newestVersionAt(project),
+    places: all,
+    names,
+    foreign: [...foreign].sort(),
+  }
+}
+
+/** Tells a record from a later one of the same name, which a restore may have undone. */
+export function newestVersionAt({ versions }: Pick<Project, 'versions'>): string {
+  return versions.reduce((newest, { at }) => (at > newest ? at : newest), '')
 }
 
 function fileOf(name: MarkName): string {

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { abridged } from '../../../runtime/text.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
@@ -85,6 +86,18 @@ export function withoutEnd(path: string, subpath: string): string | null {
 export function holds(outer: DataPlace, inner: DataPlace): boolean {
   if ('volume' in outer) return 'volume' in inner && inner.volume === outer.volume
   return 'path' in inner && pathBelow(outer.path, inner.path) !== null
+}
+
+/** Returns the keys of each of the outermost places. The first key of a group is one of the outermost place itself. */
+export function groupsOf(places: DataLocations): readonly (readonly string[])[] {
+  const entries = Object.entries(places)
+  const keysAt = (place: DataPlace): string[] =>
+    entries.flatMap(([key, each]) => (isDeepStrictEqual(each, place) ? key : []))
+  return entries.flatMap(([key, place]) => {
+    const keys = keysAt(place)
+    const isWithin = entries.some(([other, outer]) => !keys.includes(other) && holds(outer, place))
+    return keys[0] === key && !isWithin ? [keys] : []
+  })
 }
 
 /** Such as `the volume "shop_db"`. */

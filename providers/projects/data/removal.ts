@@ -2,8 +2,9 @@ import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { isPooled } from '../pooled.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
+import { newestVersionAt } from './marks.ts'
 import { holds, splitKey, usualPlace } from './places.ts'
-import { deletePlace, homeOf, newestVersionAt } from './settle.ts'
+import { deletePlace, homeOf } from './settle.ts'
 
 /**
  * Deletes the volumes and folders of a project on this host, also those that moves have left. These stay: external volumes,

@@ -2,11 +2,15 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Home, Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { DataItem } from '../version.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
-import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark } from './marks.ts'
-import { type DataLocations, leftBehindText, placeText, shortHash } from './places.ts'
+import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark, usedMark } from './marks.ts'
+import { discardStaged, takeBack } from './names/arrival.ts'
+import { leaving, vacateLeft } from './names/departure.ts'
+import { forgetPool } from './names/hiding.ts'
+import { placesAfter } from './names/planning.ts'
+import { finishRenamings, rename } from './names/renaming.ts'
+import { type DataLocations, holds, leftBehindText, placeText, shortHash } from './places.ts'
 
 /** What the record says about the data on a host; also about those that no copy uses now. */
 export function homeOf({ homes, formerHomes = [] }: Project, node: string): Home | undefined {
@@ -32,7 +36,7 @@ export async function updateMarks(
   const { name } = project
   const home = homeOf(project, node)
   if (home?.restoredBy !== undefined) await host.restores().complete(project, signal)
-  const before = await marks.read(name, signal)
+  const before = await withNamesSettled(host, project, signal)
   const isHome = (places: DataLocations) =>
     home !== undefined &&
     Object.entries(places).every(([key, place]) => isDeepStrictEqual(home.places[key], place))
@@ -58,7 +62,7 @@ export async function updateMarks(
   }
   let { used } = before
   for (const copy of before.copies) {
-    if (copy.isEqual && (hasMoved(copy.id) || isHome(copy.places)))
+    if (copy.isEqual && (hasMoved(copy.id) || home?.movedBy === copy.id || isHome(copy.places)))
       steps.push(async () => {
         used = await keepCopy(host, project, copy, used, signal)
       })
@@ -75,12 +79,34 @@ export async function updateMarks(
   const places = ownPlaces(before)
   if (home === undefined && heir?.acceptedAt !== undefined && Object.keys(places).length > 0) {
     const mark = { id: shortHash(heir.acceptedAt), at: heir.acceptedAt, to: heir.node, places, isFinal: true }
-    steps.push(() => marks.write(name, `left-${mark.id}`, mark, signal))
+    steps.push(async () => marks.write(name, `left-${mark.id}`, await leaving(host, mark, signal), signal))
   }
-  if (steps.length === 0) return before
+  if (steps.length === 0) return (await vacateLeft(host, name, before, signal)) ? null : before
   for (const step of steps) await step()
   await syncDisks(signal)
+  if (host.names !== undefined && (before.left.length > 0 || heir !== undefined))
+    await vacateLeft(host, name, await marks.read(name, signal), signal)
   return null
+}
+
+/** Finishes interrupted renamings, frees the names from a pool that has ended, puts back what a user has accepted, and returns the marks. */
+async function withNamesSettled(
+  host: DataHost,
+  project: Project,
+  signal: AbortSignal,
+): Promise<ProjectMarks> {
+  const { name, standby } = project
+  const home = homeOf(project, host.node)
+  let marks = await host.marks.read(name, signal)
+  const readAgain = async (): Promise<void> => {
+    marks = await host.marks.read(name, signal)
+  }
+  if (await finishRenamings(host, name, marks, signal)) await readAgain()
+  // A project that has no record of its own yet, as at its first deploy after a removal, may still find that pool.
+  if (marks.shown !== null && marks.shown.pool !== standby?.pool && project.homes.length > 0)
+    await forgetPool(host, name, marks.shown, signal).then(readAgain)
+  if (home !== undefined && (await takeBack(host, name, home, marks, signal))) await readAgain()
+  return marks
 }
 
 /** Deletes the volumes and folders of a copy. Absolute paths stay: they are the user's, and could be a file server's. */
@@ -91,8 +117,12 @@ export async function deleteCopy(
   signal: AbortSignal,
 ): Promise<void> {
   await host.moveHelpers?.get().end(project)
+  const { swaps = [] } = copy
+  await discardStaged(host, swaps, signal)
+  const isStaged = (place: DataPlace): boolean =>
+    'path' in place && swaps.some(({ staged }) => staged && holds(staged, place))
   for (const [key, place] of Object.entries(copy.places))
-    if (!key.startsWith('path:')) await deletePlace(host, project, place, signal)
+    if (!key.startsWith('path:') && !isStaged(place)) await deletePlace(host, project, place, signal)
 }
 
 /** Deletes a volume that no container uses, or a folder that we have made for the project. Others stay. @throws DockerError */
@@ -120,52 +150,28 @@ export async function deletePlace(
 }
 
 async function keepCopy(
-  { marks }: DataHost,
+  host: DataHost,
   project: Project,
   copy: CopyMark,
   before: UsedMark | null,
   signal: AbortSignal,
 ): Promise<UsedMark> {
+  const { marks } = host
   const { name, versions, current } = project
+  const { id, swaps = [] } = copy
+  const places = placesAfter(copy.places, swaps)
+  if (swaps.length > 0) {
+    const present = await marks.read(name, signal)
+    await rename(host, name, { id, swaps }, present, signal)
+    await marks.reuse(name, present.left, Object.values(places), signal)
+  }
   const items = versions.find(({ number }) => number === current)?.shape.data ?? []
-  const used = usedMark(project, before, copy.places, items)
+  const used = usedMark(project, before, places, items)
   await marks.write(name, 'used', used, signal)
   // Without either mark nothing would find these data after `remove`.
   await syncDisks(signal)
   await marks.erase(name, `copy-${copy.id}`, signal)
   return used
-}
-
-/** The mark after `places` have been used for some of these items. */
-export function usedMark(
-  project: Pick<Project, 'versions'>,
-  before: UsedMark | null,
-  places: DataLocations,
-  items: readonly DataItem[],
-): UsedMark {
-  const names = { ...before?.names }
-  const foreign = new Set(before?.foreign)
-  for (const { key, scope, volume } of items.filter((item) => item.key in places)) {
-    if (volume?.name) names[key] = volume.name
-    else delete names[key]
-    if (scope === 'shared' || volume?.isExternal) foreign.add(key)
-    else foreign.delete(key)
-  }
-  const all = { ...before?.places, ...places }
-  const at = before !== null && isDeepStrictEqual(all, before.places) ? before.at : new Date().toISOString()
-  return {
-    ...before,
-    at,
-    versionAt: newestVersionAt(project),
-    places: all,
-    names,
-    foreign: [...foreign].sort(),
-  }
-}
-
-/** Tells a record from a later one of the same name, which a restore may have undone. */
-export function newestVersionAt({ versions }: Pick<Project, 'versions'>): string {
-  return versions.reduce((newest, { at }) => (at > newest ? at : newest), '')
 }
 
 /** The used places that no mark calls outdated yet. */

@@ -30,6 +30,11 @@ export const STALL_MS = 60_000
 /** The name of the top entry in what `read` gives and `write` takes, unless it is a single file. */
 export const TOP = 'data'
 
+/** The label of the volumes that are bound to a pool. Its value is the name of the pool. */
+export const POOL_LABEL = 'io.constellation.pool'
+/** The label of a blocker: a volume that stands where data were, and at which every use fails. Its value is the host that has the data. */
+export const BLOCKER_LABEL = 'io.constellation.moved-to'
+
 const IMAGE = { repo: 'localhost/constellation-empty', tag: '1' }
 /** Its value is the name of the node. */
 const LABEL = 'io.constellation.data-access'
@@ -75,9 +80,11 @@ export class Storage {
     ).catch(unlessStatus(404))
   }
 
+  /** Tells whether a place exists. A blocker does not count, nor does a link that leads nowhere. */
   async has(place: DataPlace, signal: AbortSignal): Promise<boolean> {
-    if ('volume' in place) return (await this.volume(place.volume, signal)) !== null
-    return (await this.existing([place.path], signal)).size > 0
+    if ('path' in place) return (await this.existing([place.path], signal)).size > 0
+    const volume = await this.volume(place.volume, signal)
+    return volume !== null && volume.Labels?.[BLOCKER_LABEL] === undefined
   }
 
   /** Returns those of the paths that exist. This is much cheaper than `lookAll`, because the engine mounts and reads nothing. */

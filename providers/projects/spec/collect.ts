@@ -1,6 +1,7 @@
 import { basename, dirname } from 'node:path'
 import { relative, resolve } from '../../../runtime/slash-path.ts'
 import { ComposeError } from '../../compose/errors.ts'
+import { isOwnLink } from '../../restic/name-changes.ts'
 import { type BundleFiles, excessOf, SHIP_LESS } from './bounds.ts'
 import { discover } from './discover.ts'
 import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
@@ -146,6 +147,7 @@ function filled(
   folder: string,
 ): FilledFolder | null {
   const path = resolve(folder, source)
+  if (isOwnLink(disk.linkTarget(path) ?? '')) return null
   const isFilled = holdsFiles(disk, path)
   // A link says that the data belong somewhere else, such as on a larger disk.
   if (!isFilled && disk.linkTarget(path) === null) return null

@@ -1,20 +1,15 @@
 /* Prepares the paths that a restore writes, and puts them in place. `Restic` describes the calls. */
 
-import { chmod, mkdir, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { chmod, chown, mkdir, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { run } from '../../pools/helper/programs.ts'
 import { ResticError } from '../errors.ts'
 import type { PathSwap } from '../repository.ts'
-import {
-  createFolder,
-  hostPathOf,
-  mountedPaths,
-  resolveMounted,
-  statIfThere,
-  syncFolder,
-} from './host-files.ts'
+import { createFolder, hostPathOf, resolveMounted, statIfThere, syncFolder } from './host-files.ts'
+import { dropPlaceholder, entryAt, mountsByKind, resolveName } from './placeholders.ts'
 
-const HIDDEN = '.constellation-'
+/** Begins the names of the staged and the kept folder within a mount point. */
+export const HIDDEN = '.constellation-'
 
 /** Creates empty files and folders, so that the engine can mount them. */
 export async function createPaths(paths: readonly { path: string; isFile: boolean }[]): Promise<void> {
@@ -26,9 +21,9 @@ export async function createPaths(paths: readonly { path: string; isFile: boolea
 }
 
 export async function planSwap(given: string, id: string): Promise<PathSwap> {
-  const resolved = await resolveMounted(given)
+  const resolved = await resolveName(given)
   const path = hostPathOf(resolved)
-  const mounted = mountedPaths()
+  const mounted = mountsByKind().others
   const isFolder = (await statIfThere(resolved))?.isDirectory()
   const obstacle = mounted.find((point) => (isFolder ? point.startsWith(`${resolved}/`) : point === resolved))
   if (obstacle !== undefined)
@@ -46,36 +41,42 @@ export async function completeSwap(swap: PathSwap): Promise<void> {
     entryAt(swap.staged),
     entryAt(swap.kept),
   ])
-  if ((await statIfThere(staged)) !== null)
-    await (dirname(staged) === path ? swapContents : swapNames)(path, staged, kept)
+  if ((await statIfThere(staged)) !== null) {
+    await setAside(path, kept)
+    await (dirname(staged) === path ? swapContents(path, staged) : rename(staged, path))
+  }
   await syncFolder(dirname(staged))
+  // The folders of volumes have different parents.
+  for (const other of [path, kept]) if (dirname(other) !== dirname(staged)) await syncFolder(dirname(other))
+}
+
+/** Moves what lies at a path of the helper to `kept`. Of a mount point, the entries move, and `kept` appears when all have left. */
+export async function setAside(path: string, kept: string): Promise<void> {
+  const found = await statIfThere(kept)
+  if (dirname(kept) === path) {
+    if (found !== null) return
+    const partial = `${kept}.partial`
+    await createFolder(partial)
+    await moveEntries(path, partial, (name) => !name.toString().startsWith(HIDDEN))
+    const { uid, gid, mode } = await stat(path)
+    await chown(partial, uid, gid)
+    await chmod(partial, mode)
+    await rename(partial, kept)
+    return syncFolder(path)
+  }
+  await dropPlaceholder(path)
+  if ((await statIfThere(path)) === null) return
+  // A new volume has an empty folder already. After a crash between two steps, the engine may have created the path again.
+  const isFree = found === null || (found.isDirectory() && (await readdir(kept)).length === 0)
+  await rename(path, isFree ? kept : `${kept}.${Date.now()}`)
 }
 
 export async function discardSwap({ staged }: PathSwap): Promise<void> {
   await rm(await entryAt(staged), { recursive: true, force: true })
 }
 
-/** Does not follow the last name, which a container may have replaced with a link. */
-async function entryAt(path: string): Promise<string> {
-  return join(await resolveMounted(dirname(path)), basename(path))
-}
-
-async function swapNames(path: string, staged: string, kept: string): Promise<void> {
-  // After a crash between the two steps, the engine may have created the path again.
-  if ((await statIfThere(path)) !== null)
-    await rename(path, (await statIfThere(kept)) === null ? kept : `${kept}.${Date.now()}`)
-  await rename(staged, path)
-}
-
-/** A mount point cannot be renamed, so its entries move. `kept` appears only when all old entries have left. */
-async function swapContents(path: string, staged: string, kept: string): Promise<void> {
-  if ((await statIfThere(kept)) === null) {
-    const partial = `${kept}.partial`
-    await createFolder(partial)
-    await moveEntries(path, partial, (name) => !name.toString().startsWith(HIDDEN))
-    await rename(partial, kept)
-    await syncFolder(path)
-  }
+/** A mount point cannot be renamed, so its entries move. */
+async function swapContents(path: string, staged: string): Promise<void> {
   await moveEntries(staged, path, () => true)
   // The folder is empty now, so this copies only its owner, mode and extended attributes.
   await run(['cp', '--archive', '--no-target-directory', staged, path])

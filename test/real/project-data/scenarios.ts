@@ -2,6 +2,7 @@ import t from 'tap'
 import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
+import { nameScenarios } from './names.ts'
 import { nestedLinkScenarios } from './nested-links.ts'
 import { oddFileScenarios } from './odd-files.ts'
 import { openingScenarios } from './opening.ts'
@@ -19,3 +20,4 @@ passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
 nestedLinkScenarios(t, n1, n2)
 oddFileScenarios(t, n1, n2)
+nameScenarios(t, n1, n2)

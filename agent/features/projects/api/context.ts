@@ -17,6 +17,8 @@ import type { RouteAnswers } from './answers.ts'
 
 /** What stands behind the routes of projects. */
 export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'volumesOf' | 'platformsOf'> {
+  /** The name of this node. */
+  readonly node: string
   /** The cluster as this node sees it now. It needs no leader. */
   clusterOf(): Cluster
   /** Asks all hosts what they have of a project. */

@@ -23,6 +23,7 @@ import {
 } from './adoption.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
 import { type DeployChange, dataEffects, serviceEffects } from './effects.ts'
+import { unusedFolderNotes, withFolder } from './folders.ts'
 import { dataRemarks, knownItems } from './image-volumes.ts'
 import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import { memoryNotes } from './memory-notes.ts'
@@ -140,7 +141,13 @@ function changeOf(
       version.number,
     )
     const hosts = previewOf(next, cluster).hosts.toSorted()
-    return { old, next: withNewFolders(next, inquiry, hosts), version, operations, hosts }
+    return {
+      old,
+      next: withFolder(withNewFolders(next, inquiry, hosts), old, context.node, request),
+      version,
+      operations,
+      hosts,
+    }
   } catch (error) {
     if (error instanceof ProjectError) return refusal(error.message)
     throw error
@@ -183,6 +190,7 @@ function remarksOf(
     notes: [
       ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
       ...found.notes,
+      ...unusedFolderNotes(inquiry.request, next, context.node),
       ...data.notes,
       ...standby.notes,
       ...updates.notes,

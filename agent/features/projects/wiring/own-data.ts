@@ -18,6 +18,7 @@ import type { RunnerData } from '../../../../providers/projects/runner/collabora
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
@@ -27,6 +28,11 @@ const ownPoolsModule = onFirstUse<typeof import('./own-pools.ts')>(import.meta, 
 const helpersModule = onFirstUse<typeof import('../../../../providers/projects/data/move/helpers.ts')>(
   import.meta,
   '../../../../providers/projects/data/move/helpers.ts',
+)
+
+const namesModule = onFirstUse<typeof import('../../../../providers/projects/data/names/helper.ts')>(
+  import.meta,
+  '../../../../providers/projects/data/names/helper.ts',
 )
 
 /** Names the protocol of the standby's rounds. An incompatible one gets another name. */
@@ -63,7 +69,21 @@ export function setUpOwnData(
       )
     },
   })
+  const { get: names } = onDemand(host, store, {
+    name: 'the helper for the names of data',
+    isNeeded: () => false,
+    start: () => {
+      const folder = join(runtimeDirectory(process.env) ?? host.config().dataDir, 'names')
+      return new (namesModule().NameHelper)({ node, stateDir: folder, runtimeDir: folder }, { engine, log })
+    },
+  })
+  const mayName = async (signal: AbortSignal): Promise<boolean> => {
+    if (host.levels.refusal(LEVEL.dataNames) !== null || !(await names().isAvailable(signal))) return false
+    await host.levels.require(LEVEL.dataNames, { signal })
+    return true
+  }
   const own: DataHost = {
+    ...{ names, mayName },
     moveHelpers,
     node,
     log,

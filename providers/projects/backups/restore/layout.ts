@@ -1,8 +1,16 @@
 import { posix } from 'node:path'
 import type { PathSwap, ResticPart } from '../../../restic/repository.ts'
-import type { RestoreMark } from '../../data/marks.ts'
-import { leftMarkOf, type ProjectMarks } from '../../data/marks.ts'
-import { areOverlapping, type DataLocations, holds, splitKey, usualPlace } from '../../data/places.ts'
+import { leftMarkOf, type NameSwap, type ProjectMarks, type RestoreMark } from '../../data/marks.ts'
+import { planArrival } from '../../data/names/arrival.ts'
+import { placesAfter, stagedPlaces } from '../../data/names/planning.ts'
+import {
+  areOverlapping,
+  type DataLocations,
+  groupsOf,
+  holds,
+  splitKey,
+  usualPlace,
+} from '../../data/places.ts'
 import { demandMounted } from '../../data/presence.ts'
 import { homeOf, settle } from '../../data/settle.ts'
 import { pathInPool } from '../../data/standby/layout.ts'
@@ -24,8 +32,9 @@ export interface RestoreLayout {
 }
 
 /**
- * Chooses new volumes and folders for all items. An absolute bind is staged beside its path, unless the data go into a pool or to an
- * isolated project. What the backup lacks stays as it is if this host has it, and otherwise begins empty.
+ * Chooses new volumes and folders for all items, which get the user's names at the switch. An absolute bind is staged beside its path,
+ * unless the data go into a pool or to an isolated project. What the backup lacks stays as it is if this host has it, and otherwise
+ * begins empty.
  * @throws ProjectError, ResticError, DockerError
  */
 export async function layoutOf(
@@ -64,20 +73,32 @@ export async function layoutOf(
     demandMounted(host, name, path, marks)
     if (restored.includes(item)) swaps.push(await host.restic.planSwap(path, move.id, signal))
   }
-  const places = { ...untouched, ...Object.fromEntries(added.map((item) => [item.key, fresh(item)])) }
+  const unnamed = Object.fromEntries(added.map((item) => [item.key, fresh(item)]))
+  const groups = groupsOf(unnamed).filter(([key]) => !key?.startsWith('path:'))
+  const arrival = { id: move.id, groups, marks, shape, live: Object.values(present) }
+  const named = isPrivate ? undefined : await planArrival(host, project, arrival, signal)
+  const renames = named && [...named, ...swaps.map(nameSwapOf)]
+  const stagedItems = stagedPlaces(unnamed, named ?? [])
+  const places = { ...untouched, ...placesAfter(stagedItems, named ?? []) }
   const isReplaced = ([key, old]: readonly [string, DataPlace]): boolean =>
     overlaps(key) && !Object.values(places).some((place) => holds(place, old) || holds(old, place))
   const before =
     move.kind === undefined ? { ...(await existing(host, marks.used?.places ?? {}, signal)), ...present } : {}
   const replaced = Object.fromEntries(Object.entries(before).filter(isReplaced))
-  const created = [{ path: folder }, ...added.map(fresh).filter((place) => 'volume' in place)]
-  const stagedAt = (item: BackupItem): DataPlace =>
-    item.key.startsWith('path:') ? staged(fresh(item), swaps) : fresh(item)
+  const created = [{ path: folder }, ...Object.values(stagedItems).filter((place) => 'volume' in place)]
+  const stagedAt = ({ key }: BackupItem): DataPlace => {
+    const place = stagedItems[key] as DataPlace
+    return key.startsWith('path:') ? staged(place, swaps) : place
+  }
   return {
-    mark: { id: move.id, project: name, places, replaced, created, swaps },
+    mark: { id: move.id, project: name, places, replaced, created, swaps, ...(renames && { renames }) },
     parts: restored.map((item) => ({ place: stagedAt(item), path: item.path, isFile: item.isFile })),
     written: Object.fromEntries(added.map((item) => [item.key, stagedAt(item)])),
   }
+}
+
+function nameSwapOf({ path, resolved, staged, kept }: PathSwap): NameSwap {
+  return { key: `path:${path}`, name: { path }, resolved, staged: { path: staged }, kept: { path: kept } }
 }
 
 function staged(place: DataPlace, swaps: readonly PathSwap[]): DataPlace {

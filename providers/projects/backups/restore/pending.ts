@@ -1,7 +1,9 @@
 import { Loop } from '../../../../runtime/loop.ts'
 import { syncDisks } from '../../data/file-systems.ts'
-import { RESTORE_MARKS, RESTORE_STATES, type RestoreMark } from '../../data/marks.ts'
-import { deletePlace, homeOf, usedMark } from '../../data/settle.ts'
+import { RESTORE_MARKS, RESTORE_STATES, type RestoreMark, usedMark } from '../../data/marks.ts'
+import { discardStaged } from '../../data/names/arrival.ts'
+import { rename } from '../../data/names/renaming.ts'
+import { deletePlace, homeOf } from '../../data/settle.ts'
 import type { Project } from '../../project.ts'
 import { versionOf } from '../../record.ts'
 import type { BackupHost } from '../backup-host.ts'
@@ -68,6 +70,7 @@ export class PendingRestores {
     await host.runner.sweepLoads(signal)
     await host.restic.sweep(signal)
     for (const swap of mark.swaps) await host.restic.discardSwap(swap, signal)
+    await discardStaged(host, mark.renames ?? [], signal)
     for (const place of mark.created) await deletePlace(host, mark.project, place, signal)
     await this.#erase(mark, signal)
   }
@@ -81,17 +84,27 @@ export class PendingRestores {
   /** @param project undefined if it was removed meanwhile; a later deploy then finds the restored data by the marks */
   async #switchTo(mark: RestoreMark, project: Project | undefined, signal: AbortSignal): Promise<void> {
     const { marks, node, restic } = this.#host
-    const { id, project: name, places, replaced } = mark
+    const { id, project: name, places, replaced, renames } = mark
     if (mark.state !== 'switched') await this.#save({ ...mark, state: 'switched' }, signal)
-    for (const swap of mark.swaps) await restic.completeSwap(swap, signal)
+    const before = await marks.read(name, signal)
+    if (renames !== undefined) await rename(this.#host, name, { id, swaps: renames }, before, signal)
+    else for (const swap of mark.swaps) await restic.completeSwap(swap, signal)
     const items = (project && versionOf(project, project.current))?.shape.data ?? []
-    const { used, left } = await marks.read(name, signal)
+    const { used, left } = before
     await marks.reuse(name, left, Object.values(places), signal)
+    // Setting these aside is a renaming of its own, and so needs an id of its own.
+    const outdated = {
+      id: renames ? `${id}o` : id,
+      at: new Date().toISOString(),
+      to: node,
+      places: replaced,
+      isFinal: true,
+    }
     if (Object.keys(replaced).length > 0)
       await marks.write(
         name,
-        `left-${id}`,
-        { id, at: new Date().toISOString(), to: node, places: replaced, isFinal: true },
+        `left-${outdated.id}`,
+        renames ? { ...outdated, vacates: true } : outdated,
         signal,
       )
     await marks.write(name, 'used', usedMark(project ?? { versions: [] }, used, places, items), signal)

@@ -7,6 +7,7 @@ import type { PathSwap, ResticPart, TransferListener } from '../../../restic/rep
 import { demandRest, refusal } from '../../data/move/parts.ts'
 import { roomCheckOf } from '../../data/move/room.ts'
 import type { MoveProgress, MoveSteps } from '../../data/move/steps.ts'
+import { namesRemark } from '../../data/names/arrival.ts'
 import { type DataLocations, leftBehindText, placeText, volumeLabels } from '../../data/places.ts'
 import { homeOf } from '../../data/settle.ts'
 import { type PoolMoveAttempt, progressOf } from '../../data/standby/switch-target.ts'
@@ -105,6 +106,9 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text)
   await requireNoOtherWriter(attempt, mark.swaps)
   const kept: Record<string, DataPlace> = { ...mark.replaced }
+  for (const swap of mark.renames ?? [])
+    if (!swap.key.startsWith('path:') && (await host.storage.has(swap.name, signal)))
+      kept[`${swap.key} kept`] = swap.kept
   for (const swap of mark.swaps)
     if (await host.storage.has({ path: swap.path }, signal)) kept[swap.path] = { path: swap.kept }
   const left = new Map([
@@ -116,7 +120,10 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
       ? (backup.hasExclusions ? excludedText : leftBehindText)(node, places)
       : [],
   )
-  return { ...progressOf('equal', [text, ...remarks].join('; '), backup.bytes), places: mark.places }
+  const taken = mark.renames
+    ? namesRemark(host, project, mark.places, versionOf(project, backup.version)?.shape)
+    : ''
+  return { ...progressOf('equal', [text, ...remarks].join('; ') + taken, backup.bytes), places: mark.places }
 }
 
 /** Offers no command for the deletion, because the user must first look at what only these places have. */

@@ -8,6 +8,7 @@ import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
+import { leaving } from '../names/departure.ts'
 import { placeText, splitKey } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
@@ -80,7 +81,8 @@ export class MoveSource {
     if (request.kind === 'list') return parts
     if (request.kind === 'leave') {
       const places = Object.fromEntries(parts.map(({ key, place }) => [key, place]))
-      const mark = { id: move.id, at: new Date().toISOString(), to: move.to, places, isFinal: false }
+      const at = new Date().toISOString()
+      const mark = await leaving(this.#host, { id: move.id, at, to: move.to, places, isFinal: false }, signal)
       await marks.alone(project.name, async () => {
         // Once the move has been given up, the project may run here again, and nothing would lift the mark.
         this.#moveOf(from, request)

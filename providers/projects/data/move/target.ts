@@ -6,8 +6,17 @@ import type { DataPlace, Move, Project } from '../../project.ts'
 import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
-import type { CopyMark, ProjectMarks } from '../marks.ts'
-import { type DataLocations, leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
+import type { CopyMark, NameSwap, ProjectMarks } from '../marks.ts'
+import { namesRemark, planArrival, unblock } from '../names/arrival.ts'
+import { placesAfter, stagedPlaces } from '../names/planning.ts'
+import {
+  type DataLocations,
+  groupsOf,
+  leftBehindText,
+  placeText,
+  usualPlace,
+  volumeLabels,
+} from '../places.ts'
 import { demandMounted } from '../presence.ts'
 import { deleteCopy, settle } from '../settle.ts'
 import { digestOf } from '../tar.ts'
@@ -39,6 +48,8 @@ export class MoveTarget implements MoveSteps {
   readonly #move: Move
   readonly #signal: AbortSignal
   #bytes = 0
+  /** How the copies get the user's names; undefined if they keep names of their own. */
+  #swaps: readonly NameSwap[] | undefined
 
   constructor(host: DataHost, connect: Connect, attempt: MoveAttempt) {
     this.#host = host
@@ -52,8 +63,9 @@ export class MoveTarget implements MoveSteps {
   /** Checks that this host can take the data, and copies what it can while the project runs. */
   async check(): Promise<MoveProgress> {
     await demandDocker(this.#host, this.#project.name, this.#move, this.#signal)
-    const copies = this.#copiesOf(await this.#source.ask('measure'))
+    const parts = await this.#source.ask('measure')
     const marks = await this.#settle()
+    const copies = await this.#copiesOf(parts, marks)
     const earlier = marks.copies.find(({ id }) => id === this.#move.id)
     const fresh = copies.filter(({ part }) => !earlier?.places[part.key])
     await this.#demandFree(fresh, marks)
@@ -75,7 +87,7 @@ export class MoveTarget implements MoveSteps {
     const { name } = this.#project
     const { id, from } = this.#move
     const [parts, marks] = await Promise.all([this.#source.ask('list'), this.#settle()])
-    const copies = this.#copiesOf(parts)
+    const copies = await this.#copiesOf(parts, marks)
     const outermost = copies.filter(({ part }) => part.within === null)
     const places = placesOf(copies)
     const earlier = marks.copies.find((copy) => copy.id === id)
@@ -90,6 +102,13 @@ export class MoveTarget implements MoveSteps {
         rest = outermost.filter(({ part }) => !part.hasPasses)
       else if (earlier !== undefined) await deleteCopy(host, name, earlier, signal)
       if (rest.length > 0) await this.#mark(places, false)
+      await unblock(
+        host,
+        name,
+        rest.flatMap(({ part, place }) => (part.key.startsWith('path:') ? [place] : [])),
+        marks.renamed,
+        signal,
+      )
       for (const copy of rest) await this.#fetch(copy)
       this.#tell('comparing', `writing ${sizeText(this.#bytes)} to the disk`)
       await syncDisks(signal)
@@ -99,7 +118,9 @@ export class MoveTarget implements MoveSteps {
     await this.#mark(places, true)
     await this.#source.ask('leave')
     const old = Object.fromEntries(outermost.map(({ part }) => [part.key, part.place]))
-    return { state: 'equal', text: leftBehindText(from, old), bytes: this.#bytes, places }
+    const named = placesAfter(places, this.#swaps ?? [])
+    const remark = this.#swaps ? namesRemark(host, this.#project, named) : ''
+    return { state: 'equal', text: leftBehindText(from, old) + remark, bytes: this.#bytes, places: named }
   }
 
   /** Returns why the helpers cannot copy; null if they have copied, or have nothing to copy. */
@@ -166,20 +187,33 @@ export class MoveTarget implements MoveSteps {
   async #mark(places: DataLocations, isEqual: boolean): Promise<CopyMark> {
     const { marks } = this.#host
     const { name } = this.#project
-    const mark = { id: this.#move.id, places, isEqual }
+    const mark = { id: this.#move.id, places, isEqual, ...(this.#swaps && { swaps: this.#swaps }) }
     await marks.alone(name, () => marks.write(name, `copy-${mark.id}`, mark, this.#signal))
     await syncDisks(this.#signal)
     return mark
   }
 
-  #copiesOf(parts: readonly MovedItem[]): readonly Copy[] {
-    const fresh = (key: string) =>
-      usualPlace(this.#project.name, { key }, this.#host.dataDir(), this.#move.id)
-    return parts.map((part) => {
-      const place = fresh(part.within?.key ?? part.key)
-      const subpath = part.within?.subpath ?? ''
-      return { part, place: 'path' in place ? { path: posix.join(place.path, subpath) } : place }
-    })
+  /** An absolute path is written in place, since it must be empty here. All else is staged, and gets its name at the switch. */
+  async #copiesOf(parts: readonly MovedItem[], marks: ProjectMarks): Promise<readonly Copy[]> {
+    const { id } = this.#move
+    const placeOf = ({ key, within }: MovedItem): DataPlace => {
+      const place = usualPlace(this.#project.name, { key: within?.key ?? key }, this.#host.dataDir(), id)
+      return 'path' in place ? { path: posix.join(place.path, within?.subpath ?? '') } : place
+    }
+    const fresh = Object.fromEntries(parts.map((part) => [part.key, placeOf(part)]))
+    const earlier = marks.copies.find((copy) => copy.id === id)
+    const groups = groupsOf(fresh).filter(([key]) => !key?.startsWith('path:'))
+    const isPlanned = (key: string): boolean => earlier?.places[key] !== undefined
+    const arrival = { id, groups: groups.filter((keys) => !keys.some(isPlanned)), marks }
+    const added =
+      earlier && !earlier.swaps
+        ? undefined
+        : await planArrival(this.#host, this.#project, arrival, this.#signal)
+    this.#swaps = earlier?.swaps
+      ? [...earlier.swaps.filter(({ key }) => isPlanned(key)), ...(added ?? [])]
+      : added
+    const places = stagedPlaces(fresh, this.#swaps ?? [])
+    return parts.map((part) => ({ part, place: places[part.key] as DataPlace }))
   }
 
   async #demandFree(copies: readonly Copy[], marks: ProjectMarks): Promise<void> {

@@ -5,10 +5,21 @@ import type { CopyOrder } from '../../../pools/pool.ts'
 import type { DataPlace } from '../../project.ts'
 import { itemText } from '../changes.ts'
 import { syncDisks } from '../file-systems.ts'
+import type { CopyMark } from '../marks.ts'
 import { demandRest, partsOf, refusal } from '../move/parts.ts'
 import { demandRoom } from '../move/room.ts'
 import type { MoveSteps } from '../move/steps.ts'
-import { type DataLocations, leftBehindText, placeText, usualPlace, volumeLabels } from '../places.ts'
+import { planArrival } from '../names/arrival.ts'
+import { leaving } from '../names/departure.ts'
+import { placesAfter, stagedPlaces } from '../names/planning.ts'
+import {
+  type DataLocations,
+  groupsOf,
+  leftBehindText,
+  placeText,
+  usualPlace,
+  volumeLabels,
+} from '../places.ts'
 import { demandMounted } from '../presence.ts'
 import { pathInPool, readIndex, requireMovablePool, writeIndex } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
@@ -51,7 +62,8 @@ export function adoption(attempt: PoolMoveAttempt): MoveSteps {
     async copy() {
       const places = await pass(true)
       const snapshot = await pool.alone(signal, () => pool.present(project, 0, signal))
-      const mark = { id: move.id, at: new Date().toISOString(), to: move.to, places, isFinal: false }
+      const at = new Date().toISOString()
+      const mark = await leaving(host, { id: move.id, at, to: move.to, places, isFinal: false }, signal)
       await host.marks.alone(project.name, () =>
         host.marks.write(project.name, `left-${move.id}`, mark, signal),
       )
@@ -79,11 +91,11 @@ export function release(attempt: PoolMoveAttempt): MoveSteps {
   const { pool } = keeper
   const { marks, storage, dataDir } = pool.host
   const { name } = project
-  const mark = async (places: DataLocations, isEqual: boolean): Promise<void> => {
+  const mark = async (copy: CopyMark): Promise<void> => {
     await marks.alone(name, async () => {
-      if (isEqual)
-        await marks.reuse(name, (await marks.read(name, signal)).left, Object.values(places), signal)
-      await marks.write(name, `copy-${move.id}`, { id: move.id, places, isEqual }, signal)
+      if (copy.isEqual)
+        await marks.reuse(name, (await marks.read(name, signal)).left, Object.values(copy.places), signal)
+      await marks.write(name, `copy-${move.id}`, copy, signal)
     })
     await syncDisks(signal)
   }
@@ -95,17 +107,33 @@ export function release(attempt: PoolMoveAttempt): MoveSteps {
     // A volume that has had several keys stays one volume.
     const placeOf = (path: string): DataPlace =>
       usualPlace(name, { key: index.find((each) => each[1] === path)?.[0] ?? '' }, dataDir(), move.id)
-    const copies = index.map(([key, path]) => ({ key, place: placeOf(path), path: posix.join('live', path) }))
-    const places = Object.fromEntries(copies.map(({ key, place }) => [key, place]))
-    const earlier = (await marks.read(name, signal)).copies.find(({ id }) => id === move.id)
+    const fresh = Object.fromEntries(index.map(([key, path]) => [key, placeOf(path)]))
+    const present = await marks.read(name, signal)
+    const earlier = present.copies.find(({ id }) => id === move.id)
+    const arrival = {
+      id: move.id,
+      groups: groupsOf(fresh),
+      marks: present,
+      live: Object.values(present.shown?.places ?? {}),
+    }
+    const swaps =
+      earlier === undefined ? await planArrival(pool.host, project, arrival, signal) : earlier.swaps
+    const places = stagedPlaces(fresh, swaps ?? [])
+    const copy = { id: move.id, places, isEqual: false, ...(swaps && { swaps }) }
+    const copies = index.map(([key, path]) => ({
+      key,
+      place: places[key] as DataPlace,
+      path: posix.join('live', path),
+    }))
     // An equal copy is never touched again: its report may be on its way, and the project about to start on it.
-    if (earlier?.isEqual) return places
-    if (earlier === undefined) await demandFree(attempt, copies).then(() => mark(places, false))
-    for (const { key, place } of copies)
-      if ('volume' in place) await storage.create(place, volumeLabels(name, key), signal)
-    await copyAll(attempt, copies, { direction: 'out', isFinal })
-    if (isFinal) await mark(places, true)
-    return places
+    if (!earlier?.isEqual) {
+      if (earlier === undefined) await demandFree(attempt, copies).then(() => mark(copy))
+      for (const { key, place } of copies)
+        if ('volume' in place) await storage.create(place, volumeLabels(name, key), signal)
+      await copyAll(attempt, copies, { direction: 'out', isFinal })
+      if (isFinal) await mark({ ...copy, isEqual: true })
+    }
+    return placesAfter(places, swaps ?? [])
   }
   return {
     check: () => pass(false).then(() => progressOf('checked', 'most of the data are out of the pool')),

@@ -8,7 +8,8 @@ import { requireMovableLinks } from '../nested-links.ts'
 import { historyOf, originsOf } from '../origins.ts'
 import { type DataLocations, placeText, splitKey, usualPlace, volumeLabels } from '../places.ts'
 import { demandCurrent, demandMounted, noData } from '../presence.ts'
-import { POOL_LABEL, type ProjectPool } from './project-pool.ts'
+import { POOL_LABEL } from '../storage.ts'
+import type { ProjectPool } from './project-pool.ts'
 
 /** The path of each data item within a subvolume, by its key. The index is a file of the subvolume, so each snapshot has its own. */
 export type PoolIndex = Readonly<Record<string, string>>

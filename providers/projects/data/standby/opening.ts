@@ -1,9 +1,11 @@
 import { PoolError } from '../../../pools/errors.ts'
 import { dataHolderOf, epochOf } from '../../pooled.ts'
+import { versionOf } from '../../record.ts'
 import { NotYet } from '../../runner/errors.ts'
 import { snapshotsIn } from '../../snapshots.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataItem } from '../../version.ts'
+import { withVolumeNames } from '../names/pool-names.ts'
 import type { DataLocations } from '../places.ts'
 import { carryIn, continuedIn, type ScopeChanges } from './carrying.ts'
 import { openItems } from './layout.ts'
@@ -67,7 +69,9 @@ export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise
     return await pool.alone(signal, async () => {
       await pool.activate(project, signal)
       if (lacksDeploySnapshot(pool, opening)) await pool.preserve(project, 'deploy', version, signal)
-      return openItems(pool, project, [...items, ...(await continuedIn(pool, opening))], signal)
+      const places = await openItems(pool, project, [...items, ...(await continuedIn(pool, opening))], signal)
+      const shape = versionOf(project, version)?.shape
+      return shape === undefined ? places : withVolumeNames({ pool, project, shape }, places, signal)
     })
   } catch (error) {
     throw error instanceof PoolError && error.code === 'POOL_AWAY' ? new NotYet(error.message) : error

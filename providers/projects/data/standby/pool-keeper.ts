@@ -12,8 +12,9 @@ import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
-import { isRemoved } from '../../record.ts'
+import { isRemoved, versionOf } from '../../record.ts'
 import { LAG_MS, type PoolReport, ROUND_MS } from '../../standby.ts'
+import { showPool } from '../names/pool-names.ts'
 import type { ProjectPool } from './project-pool.ts'
 import { prunableIn } from './pruning.ts'
 import { type HostDialer, PoolReceiver } from './receiver.ts'
@@ -34,6 +35,7 @@ const PATIENCE_MS = 10_000
 const PROBLEM_KEPT_MS = 60_000
 /** The interval of the holder's own snapshots while no standby asks for any. */
 const HISTORY_MS = 60_000
+const SHOW_RETRY_MS = 60_000
 
 /** Does what the record asks of this host's pool: as the holder, as a replica, or as a host that was one of those. */
 export class PoolKeeper {
@@ -45,6 +47,7 @@ export class PoolKeeper {
   #attempt = new AbortController()
   #failingSinceMs: number | null = null
   #problem: { readonly text: string; readonly atMs: number } | null = null
+  #shown = { state: '', untilMs: 0 }
   #historyAtMs = Number.NEGATIVE_INFINITY
 
   constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
@@ -78,7 +81,9 @@ export class PoolKeeper {
         each.current === null,
       ].join()
     const isNew = partIn(project) !== partIn(this.#project)
+    const hasOtherNames = namesStateOf(project) !== namesStateOf(this.#project)
     this.#project = project
+    if (hasOtherNames && this.#isHolder) this.#loop.wake()
     if (!isNew) return
     this.#failingSinceMs = null
     this.#problem = null
@@ -183,6 +188,7 @@ export class PoolKeeper {
   async #hold(project: PooledProject, signal: AbortSignal): Promise<void> {
     const { pool } = this
     await pool.activate(project, signal)
+    await this.#showNames(project, signal)
     const { uptimeMs, wallMs } = pool.host.now()
     const isDue =
       Math.min(uptimeMs - this.#historyAtMs, Math.abs(wallMs - (pool.snapshots.at(-1)?.atMs ?? 0))) >=
@@ -190,6 +196,24 @@ export class PoolKeeper {
     if (!isDue || project.current === null || project.move !== null || pool.space?.pressure !== 'none') return
     this.#historyAtMs = uptimeMs
     await pool.present(project, epochOf(project), signal)
+  }
+
+  /** A failure is only logged, because the project and its copies do not depend on the names. */
+  async #showNames(project: PooledProject, signal: AbortSignal): Promise<void> {
+    const { pool } = this
+    const version = versionOf(project, project.current)
+    const { uptimeMs } = pool.host.now()
+    const state = namesStateOf(project)
+    if (version === undefined || (state === this.#shown.state && uptimeMs < this.#shown.untilMs)) return
+    const isDone = await showPool({ pool, project, shape: version.shape }, signal).catch((err) => {
+      signal.throwIfAborted()
+      pool.host.log.warn(
+        { err, project: project.name },
+        'the names of the Compose file do not lead to the pool yet',
+      )
+      return false
+    })
+    this.#shown = { state, untilMs: isDone ? Number.POSITIVE_INFINITY : uptimeMs + SHOW_RETRY_MS }
   }
 
   #failed(err: unknown): void {
@@ -207,4 +231,9 @@ export class PoolKeeper {
     if (isNews) this.#problem = { text, atMs }
     this.#with.onChange()
   }
+}
+
+/** Returns a text that changes whenever the user's names may have to lead to other data. */
+function namesStateOf(project: Project): string {
+  return [epochOf(project), project.current, Object.keys(project.homes[0]?.places ?? {}).length].join()
 }

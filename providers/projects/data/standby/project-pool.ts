@@ -8,7 +8,9 @@ import { LABELS, type Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type DataSnapshot, type DataSnapshotKind, snapshotName, snapshotsIn } from '../../snapshots.ts'
 import type { DataHost } from '../data-host.ts'
+import { hidePool } from '../names/hiding.ts'
 import { noData } from '../presence.ts'
+import { POOL_LABEL } from '../storage.ts'
 import { type HostMoment, SyncState } from './sync-state.ts'
 
 /** What the code that manages standby copies needs of this host. */
@@ -18,9 +20,6 @@ export interface PoolHost extends DataHost {
   readonly stateDir: string
   readonly now: () => HostMoment
 }
-
-/** The label of the volumes that are bound to a pool. Its value is the name of the pool. */
-export const POOL_LABEL = 'io.constellation.pool'
 
 /**
  * The pool of a project on this host, with its epochs and snapshots. Its fields are as of the last `alone`, and the methods that change
@@ -115,7 +114,7 @@ export class ProjectPool {
     const isStaging = project.move?.backup !== undefined && project.move.step !== 'starting'
     const lastEnded = epochOf(project) - Number(dataHolderOf(project) === node)
     for (const epoch of this.live.filter((each) => each <= lastEnded && !(each === 0 && isStaging))) {
-      if (epoch > 0) await this.requireNoWriter(signal)
+      if (epoch > 0) await this.requireNoWriter(signal).then(() => this.hideNames(signal))
       const kept = this.snapshots.findLast((each) => each.epoch === epoch && each.kind === 'unsent')?.name
       const unlessSameAs = kept ?? project.standby.epochs.find(({ number }) => number > epoch)?.last ?? null
       const unsent =
@@ -174,15 +173,33 @@ export class ProjectPool {
     const { storage, pools, log } = this.host
     if (!this.exists) return
     await this.requireNoWriter(signal)
-    const filters = { label: [`${POOL_LABEL}=${this.name}`] }
-    const { Volumes } = await storage.call(signal, (docker, abortSignal) =>
-      docker.listVolumes({ filters, abortSignal }),
-    )
-    for (const { Name } of Volumes ?? []) await storage.deleteVolume(Name, signal)
+    await this.hideNames(signal)
+    // Otherwise one of these names could get the data of a move between the list and the deletion.
+    await this.host.marks.alone(this.#project, async () => {
+      const filters = { label: [`${POOL_LABEL}=${this.name}`] }
+      const { Volumes } = await storage.call(signal, (docker, abortSignal) =>
+        docker.listVolumes({ filters, abortSignal }),
+      )
+      for (const { Name } of Volumes ?? []) await storage.deleteVolume(Name, signal)
+    })
     await this.sync.delete()
     await pools.delete(this.name, signal)
     log.info({ pool: this.name }, 'a pool was deleted')
     await this.#read(signal)
+  }
+
+  /** Ends the mounts of its folders under the user's names. */
+  async hideNames(signal: AbortSignal): Promise<void> {
+    const { marks, names } = this.host
+    if (names === undefined) return
+    await marks.alone(this.#project, async () => {
+      const { shown } = await marks.read(this.#project, signal)
+      if (shown?.pool === this.name) await hidePool(this.host, shown, signal)
+    })
+  }
+
+  get #project(): string {
+    return this.name.split('.')[0] ?? ''
   }
 
   async #snapshot(

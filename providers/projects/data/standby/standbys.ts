@@ -164,6 +164,10 @@ export class Standbys {
       if (store.projects.values.get(name)?.standby !== undefined) continue
       this.keepers.delete(name)
       await keeper.stop()
+      // After a removal nobody would mount the folders again at the next boot.
+      await keeper.pool
+        .hideNames(signal)
+        .catch((err) => this.#host.log.warn({ err, project: name }, 'the folders of a pool stay mounted'))
     }
     onChange()
     return this.keepers.values().some(({ pool }) => pool.exists !== false)

@@ -31,7 +31,11 @@ export async function offering(
   last: string | null = base,
 ): Promise<MoveProgress> {
   const places = placesIn(pool, project.name, await readIndex(pool, `snapshots/${base}`, signal))
-  return { ...progressOf('equal', text), places, epoch: { number: pool.newestEpoch + 1, base, last } }
+  return {
+    ...progressOf('equal', text),
+    places,
+    epoch: { number: pool.newestEpoch + 1, base, last, ...(pool.host.names && { isNamed: true }) },
+  }
 }
 
 /** Pulls until little is left to copy, and once more after the holder has stopped. */

@@ -63,7 +63,9 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     old === undefined &&
     !mayHaveWritten(project) &&
     [...project.homes, ...(project.formerHomes ?? [])].every(({ places }) => Object.keys(places).length === 0)
-  const epochs = isNew ? [{ number: 1, base: null, last: null, isCreated: false }] : []
+  const epochs = isNew
+    ? [{ number: 1, base: null, last: null, isCreated: false, isNamed: true as const }]
+    : []
   const standby: Standby = {
     ...(old ?? { ...NEW_STANDBY, pool: poolName(project.name, order.id), epochs }),
     isWanted,
@@ -104,7 +106,7 @@ export function requirePoolable(project: Project): void {
     if (isPooled(project)) requireCarriable(project, key)
     if (kind === 'path' && !project.standby.includes.includes(rest))
       throw refused(
-        `a standby would lack ${itemText(key)}; ${declare}, or copy it into the pool with --standby-include ${JSON.stringify(rest)}, after which the host's own path is no longer written`,
+        `a standby would lack ${itemText(key)}; ${declare}, or copy it into the pool with --standby-include ${JSON.stringify(rest)}, which the host that runs the project then shows at that path`,
       )
     if (volume?.isExternal || volume?.hasDriver)
       throw refused(
@@ -163,7 +165,15 @@ function withFoundPool(
     .map(splitKey)
     .flatMap(({ kind, rest }) => (kind === 'path' ? [rest] : []))
   // A holder goes on with its subvolume. A host that only has a copy begins a new epoch.
-  const epochs = [{ number: base === null ? epoch : epoch + 1, base, last: base, isCreated: base === null }]
+  const epochs = [
+    {
+      number: base === null ? epoch : epoch + 1,
+      base,
+      last: base,
+      isCreated: base === null,
+      isNamed: true as const,
+    },
+  ]
   return {
     ...project,
     homes: [{ node, places }],

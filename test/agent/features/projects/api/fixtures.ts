@@ -169,6 +169,7 @@ export function projectsOver(client: ConsensusClient) {
     ),
     imageCheck: () => world.imageCheck,
     ownCopyOf: () => world.ownCopy,
+    node: 'n1',
     projectHosts: () => world.projectHosts,
     sources: {
       get: (name) => records.sources.values.get(name),

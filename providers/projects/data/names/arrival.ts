@@ -1,0 +1,214 @@
+/* Data that come under the user's names. All functions throw ProjectError, DockerError or ResticError. */
+
+import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { abridged } from '../../../../runtime/text.ts'
+import { ProjectError } from '../../errors.ts'
+import type { DataPlace, Home, Project } from '../../project.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import { type KeptMark, type NameSwap, type ProjectMarks, type RenamedMark, usedMark } from '../marks.ts'
+import { type DataLocations, groupsOf, holds, placeText, shortHash, splitKey } from '../places.ts'
+import { BLOCKER_LABEL } from '../storage.ts'
+import { folderLinksOf } from './folder-links.ts'
+import { forgetPool } from './hiding.ts'
+import { isEmpty, placesAfter, planSwaps, userNamesOn } from './planning.ts'
+import { hasBegun, helperOf, rename } from './renaming.ts'
+import { userNameOf } from './user-names.ts'
+import { dropVolume } from './volumes.ts'
+
+/** The data of a move or a restore, which are written elsewhere and then get their names. */
+export interface Arrival {
+  readonly id: string
+  /** For each place, the keys that it has had. The swap gets the first. */
+  readonly groups: readonly (readonly string[])[]
+  readonly marks: ProjectMarks
+  /** The version that will run on them, if that is not the current one. */
+  readonly shape?: ProjectShape
+  /** The places that have the current data on this host. */
+  readonly live?: readonly DataPlace[]
+}
+
+/** Returns a swap for each place that can get the user's name; undefined if this host renames nothing. It changes nothing. */
+export async function planArrival(
+  host: DataHost,
+  project: Project,
+  arrival: Arrival,
+  signal: AbortSignal,
+): Promise<readonly NameSwap[] | undefined> {
+  if (!(await host.mayName?.(signal))) return undefined
+  const names = await userNamesOn(host, project, arrival, signal)
+  const planned = await planSwaps(host, project.name, { ...arrival, names }, signal)
+  return planned.map(({ hasData: _, ...swap }) => swap)
+}
+
+/** Returns the end of a result, which names the volumes that could not get the user's name; "" if there is none. */
+export function namesRemark(
+  { node, dataDir }: DataHost,
+  project: Project,
+  places: DataLocations,
+  shape?: ProjectShape,
+): string {
+  const taken = groupsOf(places).flatMap((keys) => {
+    const name = userNameOf(project, keys, { dataDir: dataDir(), adopted: {} }, shape)
+    const isTaken =
+      name !== null && 'volume' in name && !Object.values(places).some((place) => holds(place, name))
+    return isTaken ? placeText(name) : []
+  })
+  return taken.length === 0
+    ? ''
+    : `; ${abridged(taken, 3)} on ${node} is in use for something else, and does not lead to the project's data`
+}
+
+/** Removes the blockers at places that are about to be created. */
+export async function unblock(
+  host: DataHost,
+  project: string,
+  places: readonly DataPlace[],
+  renamed: readonly RenamedMark[],
+  signal: AbortSignal,
+): Promise<void> {
+  const links = []
+  for (const place of places) {
+    const wasRenamed = renamed.some((mark) => Object.values(mark.places).some((name) => holds(name, place)))
+    if ('path' in place && wasRenamed) links.push({ name: place.path, target: '' })
+    if (
+      'volume' in place &&
+      (await host.storage.volume(place.volume, signal))?.Labels?.[BLOCKER_LABEL] !== undefined
+    )
+      await dropVolume(host.storage, project, place.volume, signal)
+  }
+  if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
+}
+
+/** Deletes the staged paths of swaps that have not begun. */
+export async function discardStaged(
+  host: DataHost,
+  swaps: readonly NameSwap[],
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { staged } of swaps)
+    if (staged && 'path' in staged)
+      await helperOf(host).run(
+        'discardSwap',
+        [{ path: '', resolved: '', kept: '', staged: staged.path }],
+        signal,
+      )
+}
+
+/**
+ * Puts replaced data back under their names, because a user has accepted them with `move --existing`, or because the restore that has
+ * replaced them did not start. Returns false if there was nothing to do. Call it within `DataMarks.alone`.
+ */
+export async function takeBack(
+  host: DataHost,
+  project: string,
+  home: Home,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { acceptedAt, undoneRestore } = home
+  if (acceptedAt === undefined || home.restoredBy !== undefined) return false
+  const id = `b${shortHash(acceptedAt)}`
+  if (hasBegun(marks, id)) return false
+  const isNamed = (name: DataPlace): boolean => Object.values(home.places).some((place) => holds(name, place))
+  const isWanted = (mark: KeptMark, name: DataPlace): boolean =>
+    mark.id === undoneRestore ||
+    marks.left.some(
+      (left) =>
+        left.id === mark.id &&
+        acceptedAt > left.at &&
+        Object.values(left.places).some((old) => holds(name, old)),
+    )
+  const earlier = marks.kept.flatMap((mark) =>
+    (mark.swaps ?? []).filter(({ name }) => isNamed(name) && isWanted(mark, name)),
+  )
+  if (earlier.length === 0) return false
+  const names = Object.fromEntries(earlier.map(({ key, name }) => [key, name]))
+  const swaps: NameSwap[] = []
+  const isUndoing = marks.kept.some((mark) => mark.id === undoneRestore)
+  for (const { staged: _, hasData, ...swap } of await planSwaps(
+    host,
+    project,
+    { id, names, marks, live: Object.values(names) },
+    signal,
+  )) {
+    // A user who has put other data under the name means those.
+    if (!isUndoing && hasData && ('path' in swap.name || !(await isEmpty(host, swap.name, signal)))) continue
+    const staged = earlier.findLast(({ key }) => key === swap.key)?.kept as DataPlace
+    if (await host.storage.has(staged, signal)) swaps.push({ ...swap, staged })
+    // The project must not start on the data of the failed restore, even if the replaced data are gone.
+    else if (isUndoing) swaps.push(swap)
+  }
+  await rename(host, project, { id, swaps }, marks, signal)
+  return true
+}
+
+/**
+ * Puts the data of a stopped project without a pool under the user's names, with its folders beside the Compose file, and returns their
+ * places. It may be repeated. Call it within `DataMarks.alone`.
+ * @throws ProjectError `PRJ_REFUSED` if a name has other data; then nothing has changed
+ */
+export async function bringUnderNames(
+  host: DataHost,
+  project: Project,
+  { id, folder }: { readonly id: string; readonly folder: string },
+  signal: AbortSignal,
+): Promise<DataLocations> {
+  const { name, versions, current } = project
+  let marks = await host.marks.read(name, signal)
+  if (marks.shown !== null) await forgetPool(host, name, marks.shown, signal)
+  const before = project.homes.find(({ node }) => node === host.node)?.places ?? {}
+  const swaps =
+    marks.kept.find((mark) => mark.id === id)?.swaps ??
+    (hasBegun(marks, id) ? [] : await planBeside(host, project, { id, folder, before, marks }, signal))
+  if (swaps.length > 0) await rename(host, name, { id, swaps }, marks, signal)
+  const places = placesAfter(before, swaps)
+  marks = await host.marks.read(name, signal)
+  await host.marks.reuse(name, marks.left, Object.values(places), signal)
+  const items = versions.find(({ number }) => number === current)?.shape.data ?? []
+  await host.marks.write(name, 'used', usedMark(project, marks.used, places, items), signal)
+  await syncDisks(signal)
+  return places
+}
+
+async function planBeside(
+  host: DataHost,
+  project: Project,
+  {
+    id,
+    folder,
+    before,
+    marks,
+  }: {
+    readonly id: string
+    readonly folder: string
+    readonly before: DataLocations
+    readonly marks: ProjectMarks
+  },
+  signal: AbortSignal,
+): Promise<readonly NameSwap[]> {
+  const usual = await userNamesOn(host, project, { groups: groupsOf(before), marks }, signal)
+  const beside = Object.entries(usual).map(([key, name]) => {
+    const { kind, rest } = splitKey(key)
+    return [key, kind === 'folder' ? { path: posix.resolve(folder, rest) } : name] as const
+  })
+  const names = Object.fromEntries(beside.filter(([key, name]) => !isDeepStrictEqual(name, before[key])))
+  if (Object.keys(names).length === 0) return []
+  const links = folderLinksOf(folder, before)
+  const linked = await (links.length === 0 ? [] : helperOf(host).run('unlinkNames', [links], signal))
+  const planned = await planSwaps(host, project.name, { id, names, marks }, signal)
+  const taken = Object.entries(names).find(([key]) => !planned.some((swap) => swap.key === key))
+  if (taken !== undefined) {
+    if (linked.length > 0) await helperOf(host).run('linkNames', [linked, folder], signal)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `${placeText(taken[1])} on ${host.node} has other data, or something else uses it; move those aside, or choose another folder`,
+    )
+  }
+  return planned.map(({ hasData: _, ...swap }) => {
+    const place = before[swap.key] as DataPlace
+    return 'volume' in place ? { ...swap, staged: place } : { ...swap, source: place }
+  })
+}

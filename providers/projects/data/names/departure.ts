@@ -1,0 +1,60 @@
+/* Stale data that leave the user's names. Call these functions within `DataMarks.alone`. They throw ProjectError, DockerError or ResticError. */
+
+import type { DataPlace } from '../../project.ts'
+import type { DataHost } from '../data-host.ts'
+import { type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
+import { type DataLocations, groupsOf, holds } from '../places.ts'
+import { planSwaps } from './planning.ts'
+import { hasBegun, rename } from './renaming.ts'
+
+/** Returns the mark for data that the project leaves now, which has them set aside if this host may do that. */
+export async function leaving(host: DataHost, mark: LeftMark, signal: AbortSignal): Promise<LeftMark> {
+  return (await host.mayName?.(signal)) ? { ...mark, vacates: true } : mark
+}
+
+/** Sets aside the data that the project has left on this host, and blocks their names. Returns false if there was nothing to do. */
+export async function vacateLeft(
+  host: DataHost,
+  project: string,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const due = marks.left.filter(({ id, isFinal, vacates }) => isFinal && vacates && !hasBegun(marks, id))
+  for (const { id, to, places } of due)
+    await vacate(host, project, { id, places, movedTo: to }, marks, signal)
+  return due.length > 0
+}
+
+/**
+ * Sets aside what the project has at these places, once for each id. A place stays if somebody else uses it, or if its data are not the project's.
+ * @param movedTo the host that has the current data. With it, each use of a name fails afterwards; without it, the names are free
+ */
+export async function vacate(
+  host: DataHost,
+  project: string,
+  { id, places, movedTo }: { readonly id: string; readonly places: DataLocations; readonly movedTo?: string },
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  if (hasBegun(marks, id)) return
+  // No user knows the name of an unnamed volume.
+  const keys = groupsOf(places).flatMap(([key = '']) => (key.startsWith('anonymous:') ? [] : key))
+  const names = Object.fromEntries(Object.entries(places).filter(([key]) => keys.includes(key)))
+  const planned = await planSwaps(host, project, { id, names, marks }, signal)
+  const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
+  await rename(host, project, { id, swaps, ...(movedTo !== undefined && { movedTo }) }, marks, signal)
+}
+
+/** Tells whether the project has left data under a name, which are kept beside it now. */
+export async function isSetAside(
+  { storage }: DataHost,
+  name: DataPlace,
+  { left, kept }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { id } = leftMarkOf(left, name) ?? {}
+  const swap = kept
+    .find((mark) => mark.id === id)
+    ?.swaps?.find((each) => holds(each.name, name) || holds(name, each.name))
+  return swap !== undefined && storage.has(swap.kept, signal)
+}

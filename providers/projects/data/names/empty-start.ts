@@ -1,0 +1,64 @@
+/* The names of data that begin empty after `move --empty`, `move --existing` or a restore. Call these functions within `DataMarks.alone`. */
+
+import type { DataPlace, Project } from '../../project.ts'
+import type { DataItem } from '../../version.ts'
+import type { DataHost } from '../data-host.ts'
+import { leftMarkOf, type ProjectMarks } from '../marks.ts'
+import { holds, shortHash, usualPlace } from '../places.ts'
+import { homeOf } from '../settle.ts'
+import { vacate } from './departure.ts'
+import { userNamesOn } from './planning.ts'
+import { hasBegun } from './renaming.ts'
+
+/** After `move --empty`, sets aside what the user's names have on this host, once. Returns the marks as they are then. */
+export async function clearForEmptyStart(
+  host: DataHost,
+  project: Project,
+  items: readonly DataItem[],
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<ProjectMarks> {
+  const id = emptyStartOf(host, project)
+  if (id === null || hasBegun(marks, id) || !(await host.mayName?.(signal))) return marks
+  const own = items.filter(
+    ({ key, volume }) => !key.startsWith('path:') && !volume?.isExternal && !volume?.hasDriver,
+  )
+  const places = await userNamesOn(host, project, { groups: own.map(({ key }) => [key]), marks }, signal)
+  await vacate(host, project.name, { id, places }, marks, signal)
+  return host.marks.read(project.name, signal)
+}
+
+/**
+ * Returns the user's name for an item that the record does not list yet; null if the item must not begin with what that name has.
+ * @param place where the item begins otherwise
+ */
+export async function nameForNewItem(
+  host: DataHost,
+  project: Project,
+  {
+    item,
+    place,
+    marks,
+  }: { readonly item: DataItem; readonly place: DataPlace; readonly marks: ProjectMarks },
+  signal: AbortSignal,
+): Promise<DataPlace | null> {
+  const { storage } = host
+  if (marks.renamed.length === 0 || (await storage.has(place, signal))) return null
+  const id = emptyStartOf(host, project)
+  if (id !== null) return marks.renamed.find((mark) => mark.id === id)?.places[item.key] ?? null
+  if (item.key.startsWith('anonymous:')) return null
+  const used = marks.used?.places[item.key]
+  const name = used && 'path' in used ? used : usualPlace(project.name, item, host.dataDir())
+  const isOutdated =
+    leftMarkOf(marks.left, name) !== undefined ||
+    marks.kept.some(({ places }) => Object.values(places).some((kept) => holds(kept, name)))
+  return isOutdated && (await storage.has(name, signal)) ? null : name
+}
+
+/** Returns the id of the renaming for an empty start that the record asks of this host; null if it asks for none. */
+function emptyStartOf({ node }: DataHost, project: Project): string | null {
+  const { acceptedAt, restoredBy, places = {} } = homeOf(project, node) ?? {}
+  return acceptedAt === undefined || restoredBy !== undefined || Object.keys(places).length > 0
+    ? null
+    : `e${shortHash(acceptedAt)}`
+}

@@ -1,0 +1,58 @@
+import { posix } from 'node:path'
+import { type NameLink, ownLinkTo } from '../../../restic/name-changes.ts'
+import type { PooledProject } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import type { Version } from '../../version.ts'
+import type { DataHost } from '../data-host.ts'
+import { type DataLocations, groupsOf, holds, splitKey, usualPlace } from '../places.ts'
+
+/**
+ * Links folders such as `./inbox` beside the Compose file to their data. The data stay in `projects.data_dir`, so that deleting or
+ * cleaning a checkout deletes none of them.
+ */
+export class FolderLinks {
+  readonly #host: DataHost
+  /** What this run of the agent has linked last, by project. */
+  readonly #linked = new Map<string, string>()
+
+  constructor(host: DataHost) {
+    this.#host = host
+  }
+
+  /** Creates the links that are missing, once for each version. Never rejects, since the project can run without them. */
+  async link(project: Project, version: Version, places: DataLocations, signal: AbortSignal): Promise<void> {
+    const { node, log, names } = this.#host
+    const folder = project.folders?.[node]
+    if (folder === undefined || names === undefined || version.shape.isolation) return
+    const links = folderLinksOf(folder, places)
+    const state = JSON.stringify([version.at, links])
+    if (links.length === 0 || this.#linked.get(project.name) === state) return
+    try {
+      if (await names().isAvailable(signal)) await names().run('linkNames', [links, folder], signal)
+      this.#linked.set(project.name, state)
+    } catch (err) {
+      if (!signal.aborted)
+        log.warn(
+          { err, project: project.name },
+          'the folders beside the Compose file were not linked to their data',
+        )
+    }
+  }
+}
+
+/** Returns a link for each of the outermost folders of a project that does not lie beside its Compose file. */
+export function folderLinksOf(folder: string, places: DataLocations): readonly NameLink[] {
+  return groupsOf(places).flatMap(([key = '']) => {
+    const [{ kind, rest }, place] = [splitKey(key), places[key]]
+    const name = posix.resolve(folder, rest)
+    const isLinked =
+      kind === 'folder' && place !== undefined && 'path' in place && !holds({ path: name }, { path: folder })
+    return isLinked && place.path !== name ? [{ name, target: ownLinkTo(place.path) }] : []
+  })
+}
+
+/** Returns where `projects.data_dir` shows the folders of a pool. A link to the pool itself would not outlast the pool. */
+export function poolFoldersOf(project: PooledProject, places: DataLocations, dataDir: string): DataLocations {
+  const keys = Object.keys(places).filter((key) => key.startsWith('folder:'))
+  return Object.fromEntries(keys.map((key) => [key, usualPlace(project.name, { key }, dataDir)]))
+}

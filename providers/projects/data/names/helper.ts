@@ -1,0 +1,53 @@
+import { hostProgramsProblem } from '../../../guard/host-programs.ts'
+import { HELPER_PATHS } from '../../../pools/invocation.ts'
+import {
+  RootContainers,
+  type RootContainersCollaborators,
+  type RootContainersOptions,
+} from '../../../restic/containers.ts'
+import { mountOf } from '../../../restic/definition.ts'
+import type { BackupHelperTasks } from '../../../restic/main.ts'
+
+type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap'
+
+/** Renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
+export class NameHelper {
+  readonly #containers: RootContainers
+  readonly #engine: RootContainersCollaborators['engine']
+
+  constructor(options: RootContainersOptions, collaborators: RootContainersCollaborators) {
+    this.#containers = new RootContainers({ ...options, purpose: 'names' }, collaborators)
+    this.#engine = collaborators.engine
+  }
+
+  /** Returns false with Podman, and for an agent in a container. @throws DockerError */
+  async isAvailable(signal: AbortSignal): Promise<boolean> {
+    return (await hostProgramsProblem(this.#engine, signal)) === null
+  }
+
+  /** Runs a task, and returns its result. @throws ResticError, DockerError */
+  async run<Task extends NameTask>(
+    task: Task,
+    args: Parameters<BackupHelperTasks[Task]>,
+    signal: AbortSignal,
+  ): Promise<Awaited<ReturnType<BackupHelperTasks[Task]>>> {
+    const command = this.#containers.helper(task, ...args)
+    // The propagation takes the helper's mounts to the host. The other tasks also work where the host shares no mounts.
+    const shared = {
+      ...mountOf({ path: '/' }, HELPER_PATHS.host),
+      BindOptions: { Propagation: 'rshared' as const },
+    }
+    const isMounting = task === 'showNames' || task === 'hideNames'
+    const lines: string[] = []
+    await this.#containers.demand(
+      isMounting ? { ...command, mounts: [shared], isMounting } : command,
+      signal,
+      (line) => lines.push(line),
+    )
+    return JSON.parse(lines.join(''))
+  }
+
+  stop(): Promise<void> {
+    return this.#containers.stop()
+  }
+}

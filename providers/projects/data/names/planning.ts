@@ -1,0 +1,162 @@
+/* Decides which of the user's names this host may change. Nothing here changes anything. All functions throw DockerError or ResticError. */
+
+import { posix } from 'node:path'
+import { refusalIn } from '../../../docker/engine/refusals.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import type { DataPlace, Project } from '../../project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import type { ProjectShape } from '../../version.ts'
+import { usersOf } from '../account/users.ts'
+import type { DataHost } from '../data-host.ts'
+import { type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
+import { type DataLocations, holds } from '../places.ts'
+import { TOP } from '../storage.ts'
+import { entriesOf } from '../tar.ts'
+import { adoptedFolders, userNameOf } from './user-names.ts'
+import { isBound } from './volumes.ts'
+
+/** A name that may change. `staged` is a free place from which a rename reaches it. */
+export interface PlannedSwap extends NameSwap {
+  readonly staged: DataPlace
+  /** Whether the name has data now. */
+  readonly hasData: boolean
+}
+
+/**
+ * Returns the user's names of some data on this host, by the first key of each. No name is given out twice.
+ * @param groups for each place, the keys that it has had
+ */
+export async function userNamesOn(
+  host: DataHost,
+  project: Project,
+  {
+    groups,
+    marks,
+    shape,
+  }: {
+    readonly groups: readonly (readonly string[])[]
+    readonly marks: ProjectMarks
+    readonly shape?: ProjectShape
+  },
+  signal: AbortSignal,
+): Promise<DataLocations> {
+  const dataDir = host.dataDir()
+  const aboveOf = ([, place]: readonly [string, DataPlace]): string =>
+    posix.dirname('path' in place ? place.path : '/')
+  const known = Object.entries(adoptedFolders(marks, dataDir))
+  // A user may have deleted the folder of the Compose file since.
+  const existing = await host.storage.existing(known.map(aboveOf), signal)
+  const adopted = Object.fromEntries(known.filter((entry) => existing.has(aboveOf(entry))))
+  const inUse =
+    (shape ?? project.versions.find(({ number }) => number === project.current)?.shape)?.data ?? []
+  const isInUse = (keys: readonly string[]): number => Number(inUse.some(({ key }) => keys.includes(key)))
+  const names: Record<string, DataPlace> = {}
+  for (const keys of groups.toSorted((a, b) => isInUse(b) - isInUse(a))) {
+    const name = userNameOf(project, keys, { dataDir, adopted }, shape)
+    const isGiven =
+      name !== null && Object.values(names).some((other) => holds(other, name) || holds(name, other))
+    if (name !== null && !isGiven) names[keys[0] ?? ''] = name
+  }
+  return names
+}
+
+/**
+ * Plans a swap for each of these names that is free, or has data of this project that nobody else uses.
+ * @param live names that have the project's current data. The caller has checked who uses those
+ */
+export async function planSwaps(
+  host: DataHost,
+  project: string,
+  {
+    id,
+    names,
+    marks,
+    live = [],
+  }: {
+    readonly id: string
+    readonly names: DataLocations
+    readonly marks: ProjectMarks
+    readonly live?: readonly DataPlace[]
+  },
+  signal: AbortSignal,
+): Promise<readonly PlannedSwap[]> {
+  const word = id.replace(/[^\w-]/g, '')
+  const entries = Object.entries(names)
+  const paths = entries.flatMap(([, name]) => ('path' in name ? name.path : []))
+  const plans =
+    paths.length === 0 ? [] : await host.names?.().run('planNames', [paths, word, host.dataDir()], signal)
+  const swaps: PlannedSwap[] = []
+  for (const [key, name] of entries) {
+    const isLive = live.some((each) => holds(each, name) || holds(name, each))
+    let isOwn =
+      isLive ||
+      wasUsed(name, marks) ||
+      Object.values(marks.shown?.places ?? {}).some((each) => holds(each, name))
+    let swap: PlannedSwap
+    if ('path' in name) {
+      const plan = plans?.[paths.indexOf(name.path)]
+      // Within other data, a container may have put a link on the way.
+      const isNested = live.some((each) => holds(each, name) && !holds(name, each))
+      if (plan == null || (isNested && plan.resolved !== name.path)) continue
+      const { resolved, hasData } = plan
+      swap = { key, name, resolved, hasData, staged: { path: plan.staged }, kept: { path: plan.kept } }
+      isOwn ||= key.startsWith('folder:') && pathBelow(host.dataDir(), name.path) !== null
+    } else {
+      const found = await host.storage.volume(name.volume, signal)
+      const hasData = found !== null && !isBound(found)
+      if (hasData && (found.Driver !== 'local' || Object.keys(found.Options ?? {}).length > 0)) continue
+      swap = {
+        key,
+        name,
+        hasData,
+        staged: { volume: `${name.volume}_${word}` },
+        kept: { volume: `${name.volume}_replaced_${word}` },
+      }
+      isOwn ||= found?.Labels?.[COMPOSE_LABELS.project] === project
+      if (found !== null && !isOwn && (!hasData || !(await isEmpty(host, name, signal)))) continue
+      isOwn = true
+    }
+    if (swap.hasData && !isOwn) continue
+    const mayBeUsed = !isLive && (swap.hasData || 'volume' in name)
+    if (!mayBeUsed || (await usersOf(host, project, [name], signal)).length === 0) swaps.push(swap)
+  }
+  return swaps
+}
+
+/** Returns these places as they are once the swaps are done. */
+export function placesAfter(places: DataLocations, swaps: readonly NameSwap[]): DataLocations {
+  return mapped(
+    places,
+    swaps.flatMap(({ name, staged, source = staged }) => (source ? [[source, name] as const] : [])),
+  )
+}
+
+/** Returns these places with those that get a name replaced by where they are staged. */
+export function stagedPlaces(places: DataLocations, swaps: readonly NameSwap[]): DataLocations {
+  return mapped(
+    places,
+    swaps.flatMap(({ key, staged }) => (staged && places[key] ? [[places[key], staged] as const] : [])),
+  )
+}
+
+/** Replaces each place that is the first of a pair, or lies within it. */
+function mapped(places: DataLocations, pairs: readonly (readonly [DataPlace, DataPlace])[]): DataLocations {
+  const map = (place: DataPlace): DataPlace => {
+    const [from, to = place] = pairs.find(([each]) => holds(each, place)) ?? []
+    return from && 'path' in from && 'path' in to && 'path' in place
+      ? { path: posix.join(to.path, pathBelow(from.path, place.path) ?? '') }
+      : to
+  }
+  return Object.fromEntries(Object.entries(places).map(([key, place]) => [key, map(place)]))
+}
+
+/** Tells whether a volume that exists has no files. One whose folder was set aside cannot be mounted, and has none either. */
+export function isEmpty({ storage }: DataHost, volume: DataPlace, signal: AbortSignal): Promise<boolean> {
+  const look = async (tar: AsyncIterable<Buffer>): Promise<boolean> => {
+    for await (const { name } of entriesOf(tar)) if (name !== TOP) return false
+    return true
+  }
+  return storage
+    .read(volume, TOP, signal, look)
+    .catch((error) => /no such file/.test(refusalIn(error)?.message ?? '') || Promise.reject(error))
+}

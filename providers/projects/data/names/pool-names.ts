@@ -1,0 +1,161 @@
+/* The user's names of data in a pool. All functions throw ProjectError, PoolError, DockerError or ResticError. */
+
+import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import type { PooledProject } from '../../pooled.ts'
+import type { DataPlace } from '../../project.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { ProjectMarks } from '../marks.ts'
+import { type DataLocations, groupsOf, holds, placeText, volumeLabels } from '../places.ts'
+import { settle } from '../settle.ts'
+import { placesIn, readIndex } from '../standby/layout.ts'
+import type { ProjectPool } from '../standby/project-pool.ts'
+import { POOL_LABEL } from '../storage.ts'
+import { planSwaps, userNamesOn } from './planning.ts'
+import { helperOf, rename } from './renaming.ts'
+import { userNameOf } from './user-names.ts'
+import { createBound, dropVolume, isBound } from './volumes.ts'
+
+/** The data of a version in the pool of their holder. */
+interface PooledData {
+  readonly pool: ProjectPool
+  readonly project: PooledProject
+  readonly shape: ProjectShape
+}
+
+const LEVEL_MS = 5_000
+
+/**
+ * Returns these places of a pool with the user's name for each volume that can have it, so that containers see that name too. Call it
+ * within `ProjectPool.alone`.
+ */
+export async function withVolumeNames(
+  data: PooledData,
+  places: DataLocations,
+  signal: AbortSignal,
+): Promise<DataLocations> {
+  const { pool, project, shape } = data
+  const { storage, dataDir } = pool.host
+  if (!(await isNamed(data, signal))) return places
+  const index = await readIndex(pool, 'live', signal)
+  const named = { ...places }
+  let isShown = false
+  for (const [key, place] of Object.entries(places)) {
+    const name = 'volume' in place && userNameOf(project, [key], { dataDir: dataDir(), adopted: {} }, shape)
+    if (!name || !('volume' in name)) continue
+    // In a takeover the name is usually free or bound already, which costs no look at the marks.
+    const found = await storage.volume(name.volume, signal)
+    if (found !== null && !isBound(found) && !isShown) {
+      await showPool(data, signal)
+      isShown = true
+    }
+    if (await bind(data, key, name.volume, index[key] ?? '', signal)) named[key] = name
+  }
+  return named
+}
+
+/**
+ * Makes the user's names lead to the live data of a pool, and sets aside the stale data that they have. Returns false if it may succeed
+ * later, because a name is taken or a member is of an older release. Call it within `ProjectPool.alone`.
+ */
+export async function showPool(data: PooledData, signal: AbortSignal): Promise<boolean> {
+  const { pool, project, shape } = data
+  const { host } = pool
+  if (!(await isNamed(data, signal))) return project.standby.epochs.at(-1)?.isNamed !== true
+  const index = await readIndex(pool, 'live', signal)
+  const isUsed = (key: string): boolean =>
+    shape.data.some((item) => item.key === key && item.scope === 'local')
+  const all = placesIn(pool, project.name, index)
+  // A folder that only an earlier version has bound is shown too if the current version binds a part of it.
+  const isNeeded = ([key = '']: readonly string[]): boolean =>
+    Object.entries(all).some(([each, place]) => isUsed(each) && holds(all[key] as DataPlace, place))
+  return host.marks.alone(project.name, async () => {
+    const marks = await settle(host, project, signal)
+    const wanted = await userNamesOn(
+      host,
+      project,
+      { groups: groupsOf(all).filter(isNeeded), marks, shape },
+      signal,
+    )
+    const id = `p${Math.floor(host.now().wallMs).toString(36)}`
+    const planned = await planSwaps(host, project.name, { id, names: wanted, marks }, signal)
+    const swaps = planned.flatMap(({ staged: _, hasData, ...swap }) => (hasData ? [swap] : []))
+    if (swaps.length > 0) await rename(host, project.name, { id, swaps }, marks, signal)
+    const isOurs = async ([key, name]: readonly [string, DataPlace]): Promise<boolean> =>
+      planned.some((swap) => swap.key === key) ||
+      ('volume' in name &&
+        (await host.storage.volume(name.volume, signal))?.Labels?.[POOL_LABEL] === pool.name)
+    const names: Record<string, DataPlace> = {}
+    for (const entry of Object.entries(wanted))
+      if (await isOurs(entry)) names[entry[0]] = entry[1]
+      else
+        host.log.warn(
+          { project: project.name },
+          `${placeText(entry[1])} belongs to something else, and does not lead to the data of "${project.name}"`,
+        )
+    await markShown(data, names, index, marks, signal)
+    const links = []
+    for (const [key, name] of Object.entries(names))
+      if ('volume' in name) await bind(data, key, name.volume, index[key] ?? '', signal)
+      else links.push({ name: name.path, target: posix.join('live', index[key] ?? '') })
+    if (links.length > 0) await helperOf(host).run('showNames', [links, pool.files.path], signal)
+    return Object.keys(names).length === Object.keys(wanted).length
+  })
+}
+
+/** A holder must be able to start without a quorum, when the level of the cluster cannot be raised. */
+async function isNamed({ pool, project }: PooledData, signal: AbortSignal): Promise<boolean> {
+  if (project.standby.epochs.at(-1)?.isNamed !== true) return false
+  const asked = pool.host.mayName?.(AbortSignal.any([signal, AbortSignal.timeout(LEVEL_MS)]))
+  const mayName = await asked?.catch(() => false)
+  signal.throwIfAborted()
+  return mayName === true
+}
+
+/** From now on these names lead to live data, so no mark may call them outdated or list them as data outside the pool. */
+async function markShown(
+  { pool, project }: PooledData,
+  names: DataLocations,
+  index: Readonly<Record<string, string>>,
+  { shown, left, used }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  const { marks } = pool.host
+  const targets = Object.entries(names).map(([key]) => [
+    key,
+    posix.join(pool.files.path, 'live', index[key] ?? ''),
+  ])
+  const mark = {
+    pool: pool.name,
+    places: { ...shown?.places, ...names },
+    targets: { ...shown?.targets, ...Object.fromEntries(targets) },
+  }
+  if (!isDeepStrictEqual(mark, shown)) await marks.write(project.name, 'shown', mark, signal)
+  await marks.reuse(project.name, left, Object.values(names), signal)
+  const before = Object.entries(used?.places ?? {})
+  const rest = before.filter(([, place]) => !Object.values(names).some((name) => holds(name, place)))
+  if (used !== null && rest.length < before.length)
+    await marks.write(project.name, 'used', { ...used, places: Object.fromEntries(rest) }, signal)
+}
+
+/** Binds a volume to a path of the live data; false if the volume has other data, or a container keeps it bound elsewhere. */
+async function bind(
+  { pool, project }: PooledData,
+  key: string,
+  name: string,
+  path: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { storage } = pool.host
+  const device = posix.join(pool.files.path, 'live', path)
+  const found = await storage.volume(name, signal)
+  if (found?.Options?.device === device) return true
+  const labels = { ...volumeLabels(project.name, key), [POOL_LABEL]: pool.name }
+  const isReplaceable =
+    found !== null && isBound(found) && found.Labels?.[COMPOSE_LABELS.project] === project.name
+  if (found !== null && !(isReplaceable && (await dropVolume(storage, project.name, name, signal))))
+    return false
+  await createBound(storage, { name, device, labels }, signal)
+  return true
+}

@@ -1,0 +1,143 @@
+/* Changes what lies under the user's names. Call these functions within `DataMarks.alone`. They throw ProjectError, DockerError or ResticError. */
+
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import type { NameChange } from '../../../restic/name-changes.ts'
+import type { DataPlace } from '../../project.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import type { KeptMark, NameSwap, ProjectMarks } from '../marks.ts'
+import { type DataLocations, placeText, volumeLabels } from '../places.ts'
+import { noData } from '../presence.ts'
+import { BLOCKER_LABEL } from '../storage.ts'
+import type { NameHelper } from './helper.ts'
+import { createBound, dropVolume, isBound, nowhereOf } from './volumes.ts'
+
+/** Swaps that happen together, and once. */
+export type Renaming = Required<Pick<KeptMark, 'id' | 'swaps'>> & Pick<KeptMark, 'movedTo'>
+
+/** Tells whether a renaming has begun on this host, or has ended. */
+export function hasBegun({ kept, renamed }: ProjectMarks, id: string): boolean {
+  return [...kept, ...renamed].some((mark) => mark.id === id)
+}
+
+/** Carries out a renaming, or what is left of it. @param marks as they were before this call */
+export async function rename(
+  host: DataHost,
+  project: string,
+  renaming: Renaming,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id, swaps } = renaming
+  if (marks.renamed.some((mark) => mark.id === id)) return
+  let mark = marks.kept.find((each) => each.id === id)
+  if (mark === undefined) {
+    // Once it has begun, staged data that are missing count as renamed.
+    const staged = swaps.flatMap((swap) => swap.source ?? swap.staged ?? [])
+    const existing = await host.storage.existing(
+      staged.flatMap((place) => ('path' in place ? place.path : [])),
+      signal,
+    )
+    for (const place of staged) if ('path' in place && !existing.has(place.path)) throw gone(host, place)
+    const by = (field: 'kept' | 'name'): DataLocations =>
+      Object.fromEntries(swaps.map((swap) => [swap.key, swap[field]]))
+    mark = { ...renaming, at: new Date().toISOString(), places: by('kept'), names: by('name') }
+    await host.marks.write(project, `kept-${id}`, mark, signal)
+  }
+  await finish(host, project, mark, signal)
+}
+
+/** Finishes the renamings that a crash has interrupted. Returns false if there was none. */
+export async function finishRenamings(
+  host: DataHost,
+  project: string,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const begun = marks.kept.filter(
+    ({ id, swaps }) => swaps !== undefined && !marks.renamed.some((mark) => mark.id === id),
+  )
+  for (const mark of begun) await finish(host, project, mark, signal)
+  return begun.length > 0
+}
+
+/** Returns the helper of a host. @throws ProjectError on a host that has none */
+export function helperOf({ names, node }: DataHost): NameHelper {
+  if (names === undefined)
+    throw noData(`${node} cannot rename data; install the agent on the host itself, with Docker`)
+  return names()
+}
+
+async function finish(host: DataHost, project: string, mark: KeptMark, signal: AbortSignal): Promise<void> {
+  const { storage, marks } = host
+  const { id, at, names, swaps = [], movedTo } = mark
+  const link = movedTo === undefined ? undefined : nowhereOf(project, movedTo)
+  const changes: NameChange[] = []
+  for (const swap of swaps) {
+    const change =
+      'path' in swap.name ? pathChange(swap, link) : await volumeChange(host, project, swap, signal)
+    if (change !== null) changes.push(change)
+  }
+  // The mark and the engine's new volumes must be on the disk before any data are renamed.
+  await syncDisks(signal)
+  if (changes.length > 0) await helperOf(host).run('changeNames', [changes], signal)
+  for (const { key, name, staged } of swaps) {
+    if (staged !== undefined || 'path' in name) continue
+    // A volume that a container keeps in existence has no folder any more, so each use of it fails too.
+    if (!(await dropVolume(storage, project, name.volume, signal)) || link === undefined) continue
+    const labels = { ...volumeLabels(project, key), [BLOCKER_LABEL]: movedTo ?? '' }
+    await createBound(storage, { name: name.volume, device: link, labels }, signal)
+  }
+  await marks.write(project, `renamed-${id}`, { id, at, places: names }, signal)
+  await syncDisks(signal)
+  // Only now, because a staged volume that is missing earlier has been deleted with its data.
+  for (const { staged } of swaps)
+    if (staged && 'volume' in staged) await storage.deleteVolume(staged.volume, signal)
+}
+
+function pathChange(
+  { name, resolved, kept, staged, source }: NameSwap,
+  link: string | undefined,
+): NameChange {
+  const pathOf = (place: DataPlace): string => ('path' in place ? place.path : '')
+  return {
+    resolved: resolved ?? pathOf(name),
+    kept: pathOf(kept),
+    ...(staged ? { staged: pathOf(staged) } : link && { link }),
+    ...(source && { source: pathOf(source) }),
+  }
+}
+
+/** Docker cannot rename a volume, so the folders of the volumes change places. This creates the volumes; null if nothing is to move. */
+async function volumeChange(
+  host: DataHost,
+  project: string,
+  { key, name, staged, kept }: NameSwap,
+  signal: AbortSignal,
+): Promise<NameChange | null> {
+  const { storage, node } = host
+  const inspect = (place: DataPlace) => storage.volume('volume' in place ? place.volume : '', signal)
+  const [from, found] = [staged && (await inspect(staged)), await inspect(name)]
+  if (staged && from === null) throw gone(host, staged)
+  const hasData = found !== null && !isBound(found)
+  if (!from && !hasData) return null
+  if (found !== null && !hasData && !(await dropVolume(storage, project, found.Name, signal)))
+    throw noData(
+      `${placeText(name)} on ${node} cannot get the data while a container has it; \`docker ps -a --filter volume=${found.Name}\` shows which to remove`,
+    )
+  // The empty folder of a new volume is not worth a volume of its own, so it goes away with the staged volume.
+  const keptVolume = hasData ? kept : null
+  if (!hasData) await storage.create(name, volumeLabels(project, key), signal)
+  if (keptVolume) await storage.create(keptVolume, { [COMPOSE_LABELS.project]: project }, signal)
+  const [to, aside] = [await inspect(name), keptVolume && (await inspect(keptVolume))]
+  if (to === null) throw gone(host, name)
+  return {
+    resolved: to.Mountpoint,
+    kept: aside?.Mountpoint ?? `${from?.Mountpoint}.unused`,
+    ...(from && { staged: from.Mountpoint }),
+  }
+}
+
+function gone({ node }: DataHost, place: DataPlace): Error {
+  return noData(`${placeText(place)} has gone from ${node} before its data got their name`)
+}

@@ -1,0 +1,54 @@
+/*
+ * The user's names: the volume names and folders that the Compose file gives. ADR 58 explains the design.
+ *
+ * The model
+ * - A move or a restore writes to places that nothing uses. Once the record has switched, the host renames them under the user's names.
+ * - What was under a name is set aside, and a `KeptMark` lists it. A former host leaves a blocker, at which every use fails.
+ * - A pool cannot be renamed, so its holder binds volumes and mounts folders under the names.
+ *
+ * Invariants
+ * - Nothing here deletes data.
+ * - A renaming is on the disk as a `KeptMark` before it begins, and is finished before the project starts.
+ * - A name that has data of somebody else stays as it is, and the project's data keep a name of their own.
+ *
+ * Files: `planning.ts` decides which names may change, `renaming.ts` changes them, `arrival.ts` and `departure.ts` do so when data come
+ * and go, `pool-names.ts` for pools, and `folder-links.ts` beside the Compose file.
+ */
+
+import type { DataPlace, Project } from '../../project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { ProjectMarks } from '../marks.ts'
+import { type DataLocations, nestedPlace, splitKey, usualPlace } from '../places.ts'
+
+/**
+ * Returns the user's name of some data on this host; null for an unnamed volume, and in a project that was restored beside its original.
+ * @param keys the keys that the data have had. The first version that knows one of them decides
+ * @param adopted the result of `adoptedFolders`
+ * @param shape the version that is about to start, if that is not the current one
+ */
+export function userNameOf(
+  { name, versions, current }: Pick<Project, 'name' | 'versions' | 'current'>,
+  keys: readonly string[],
+  { dataDir, adopted }: { readonly dataDir: string; readonly adopted: DataLocations },
+  shape = versions.find(({ number }) => number === current)?.shape,
+): DataPlace | null {
+  const shapes: readonly ProjectShape[] = [shape ?? [], versions.map((each) => each.shape).reverse()].flat()
+  const item = shapes.flatMap(({ data }) => data).find(({ key }) => keys.includes(key)) ?? {
+    key: keys[0] ?? '',
+  }
+  if (splitKey(item.key).kind === 'anonymous' || shapes[0]?.isolation) return null
+  const nested = nestedPlace(item.key, adopted)
+  return nested === null || nested === 'scattered' ? usualPlace(name, item, dataDir) : nested
+}
+
+/** Returns the folders of a project that this host has had beside a Compose file, and not in `projects.data_dir`. The latest counts. */
+export function adoptedFolders({ renamed, left, used, shown }: ProjectMarks, dataDir: string): DataLocations {
+  const all = [...renamed, ...left, shown, used].flatMap((mark) => Object.entries(mark?.places ?? {}))
+  return Object.fromEntries(
+    all.filter(
+      ([key, place]) =>
+        key.startsWith('folder:') && 'path' in place && pathBelow(dataDir, place.path) === null,
+    ),
+  )
+}

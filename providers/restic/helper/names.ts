@@ -1,0 +1,157 @@
+/* Makes the paths of a Compose file lead to the current data. Each task is on the disk at its end, and may be repeated at any point. */
+
+import { mkdir, readdir, readlink, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { resolveOnHost } from '../../pools/helper/host-paths.ts'
+import { openEntry } from '../../pools/helper/pool-paths.ts'
+import { flush, run } from '../../pools/helper/programs.ts'
+import { isWithin } from '../../pools/protocol.ts'
+import { ResticError } from '../errors.ts'
+import {
+  isOwnLink,
+  isPlaceholderTarget,
+  type NameChange,
+  type NameLink,
+  type NamePlan,
+} from '../name-changes.ts'
+import { hostPathOf, statIfThere, syncFolder } from './host-files.ts'
+import { dropPlaceholder, entryAt, isPlaceholder, mountsByKind, resolveName } from './placeholders.ts'
+import { completeSwap, HIDDEN, planSwap, setAside } from './swaps.ts'
+
+/** The host itself or its users live in these folders, so they stay even if a project binds one as its data. */
+const NEVER_RENAMED = /^\/((root|home(\/[^/]+)?|opt|srv|mnt|media|var(\/[^/]+)?)?|(etc|usr)(\/.*)?)$/
+
+/** Plans a swap for each path, and changes nothing. A path that must stay gets null. @param dataDir `projects.data_dir` */
+export async function planNames(
+  paths: readonly string[],
+  id: string,
+  dataDir: string,
+): Promise<(NamePlan | null)[]> {
+  const own = hostPathOf(await resolveOnHost(dataDir))
+  const plans: (NamePlan | null)[] = []
+  for (const path of paths) {
+    const swap = await planSwap(path, id).catch((error) =>
+      error instanceof ResticError ? null : Promise.reject(error),
+    )
+    const mustStay = (at: string): boolean =>
+      isPlaceholderTarget(at) || isWithin(own, at) || (!isWithin(at, own) && NEVER_RENAMED.test(at))
+    plans.push(
+      swap === null || mustStay(swap.resolved) ? null : { ...swap, hasData: await hasData(swap.resolved) },
+    )
+  }
+  return plans
+}
+
+export async function changeNames(changes: readonly NameChange[]): Promise<void> {
+  for (const { resolved, kept, staged, source, link } of changes) {
+    if (staged === undefined) await vacate(await entryAt(resolved), await entryAt(kept), link)
+    else {
+      if (source !== undefined) await fetchBeside(await entryAt(source), await entryAt(staged))
+      await completeSwap({ path: resolved, resolved, staged, kept })
+      if (source !== undefined) await rm(`${await entryAt(source)}.copied`, { recursive: true, force: true })
+    }
+  }
+}
+
+/** Creates links within a folder, if that exists. A name that has anything but a link of the agent stays as it is. */
+export async function linkNames(links: readonly NameLink[], folder: string): Promise<void> {
+  if (!(await statIfThere(await resolveOnHost(folder)))?.isDirectory()) return
+  for (const { name, target } of links) {
+    const entry = await entryAt(name)
+    if (isPlaceholderTarget(hostPathOf(entry)) || mountsByKind().ofPools.includes(entry)) continue
+    const present = await readlink(entry).catch(() => '')
+    if (present !== target && isOwnLink(present)) await rm(entry)
+    if ((await statIfThere(entry)) !== null) continue
+    await mkdir(dirname(entry), { recursive: true })
+    await symlink(target, entry)
+    await syncFolder(dirname(entry))
+  }
+}
+
+/** Deletes the links that lead to exactly these targets, and returns them. It also deletes placeholders under these names. */
+export async function unlinkNames(links: readonly NameLink[]): Promise<NameLink[]> {
+  const deleted: NameLink[] = []
+  for (const link of links) {
+    const entry = await entryAt(link.name)
+    if ((await readlink(entry).catch(() => null)) === link.target) {
+      await rm(entry)
+      deleted.push(link)
+    } else await dropPlaceholder(await resolveName(link.name))
+  }
+  return deleted
+}
+
+/**
+ * Mounts paths of a pool under these names. A name that has other data stays as it is.
+ * @param links their targets are relative to `pool`
+ */
+export async function showNames(links: readonly NameLink[], pool: string): Promise<void> {
+  for (const { name, target } of links) {
+    const entry = await resolveName(name)
+    await using source = await openEntry(await resolveOnHost(pool), target, false)
+    const wanted = await statIfThere(source.path)
+    if (!wanted?.isDirectory() && !wanted?.isFile()) continue
+    const found = await stat(entry).catch(() => null)
+    const isMounted = mountsByKind().ofPools.includes(entry)
+    if (isMounted && found?.dev === wanted.dev && found.ino === wanted.ino) continue
+    await unmount(entry)
+    if (await hasData(hostPathOf(entry))) continue
+    if (!mountsByKind().others.includes(entry)) {
+      await rm(entry, { recursive: true, force: true })
+      await mkdir(dirname(entry), { recursive: true })
+      // Between a boot and this mount, the mode keeps ordinary users from writing below it.
+      await (wanted.isDirectory() ? mkdir(entry, 0) : writeFile(entry, '', { mode: 0 }))
+    }
+    await run(['mount', '--no-mtab', '--no-canonicalize', '--bind', source.path, entry])
+  }
+}
+
+/** Ends the mounts of `showNames`, and leaves links into the pool, which lead nowhere unless this host has the live data. */
+export async function hideNames(links: readonly NameLink[]): Promise<void> {
+  for (const { name, target } of links) {
+    const entry = await resolveName(name)
+    await unmount(entry)
+    if (!(await isPlaceholder(entry))) continue
+    await dropPlaceholder(entry)
+    await symlink(target, entry)
+    await syncFolder(dirname(entry))
+  }
+}
+
+async function unmount(entry: string): Promise<void> {
+  while (mountsByKind().ofPools.includes(entry)) await run(['umount', '--no-mtab', '--lazy', entry])
+}
+
+async function hasData(path: string): Promise<boolean> {
+  const entry = await entryAt(path)
+  const stats = await statIfThere(entry)
+  const { ofPools, others } = mountsByKind()
+  if (stats === null || ofPools.includes(entry) || (await isPlaceholder(entry))) return false
+  if (!stats.isDirectory()) return true
+  const isOfDisk = (name: string): boolean =>
+    others.includes(entry) && (name === 'lost+found' || name.startsWith(HIDDEN))
+  return !(await readdir(entry)).every(isOfDisk)
+}
+
+async function vacate(path: string, kept: string, link: string | undefined): Promise<void> {
+  await setAside(path, kept)
+  // A mount point stays, and is empty now.
+  if (link !== undefined && (await statIfThere(path)) === null) await symlink(link, path)
+  await syncFolder(dirname(kept))
+  await syncFolder(dirname(path))
+}
+
+/** The source keeps its name until the copy is whole and on the disk. */
+async function fetchBeside(source: string, staged: string): Promise<void> {
+  if ((await statIfThere(source)) === null) return
+  await mkdir(dirname(staged), { recursive: true })
+  await rm(staged, { recursive: true, force: true })
+  await rename(source, staged).catch(async (error) => {
+    if (error.code !== 'EXDEV') throw error
+    await run(['cp', '--archive', '--no-target-directory', source, staged])
+    await flush(staged)
+    await rename(source, `${source}.copied`)
+  })
+  await syncFolder(dirname(staged))
+  await syncFolder(dirname(source))
+}

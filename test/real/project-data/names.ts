@@ -1,0 +1,241 @@
+import { execFileSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
+import { layoutOf } from '../../../providers/projects/backups/restore/layout.ts'
+import { PendingRestores } from '../../../providers/projects/backups/restore/pending.ts'
+import { localKeysOf, selectionOf } from '../../../providers/projects/backups/selection.ts'
+import { bringUnderNames } from '../../../providers/projects/data/names/arrival.ts'
+import { NameHelper } from '../../../providers/projects/data/names/helper.ts'
+import { settle } from '../../../providers/projects/data/settle.ts'
+import type { DataPlace, Project } from '../../../providers/projects/project.ts'
+import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
+import { safety } from '../../safety.ts'
+import { log, NEVER, type TestHost } from './hosts.ts'
+import { Moves } from './moves.ts'
+
+/** Lets hosts rename data, as in a cluster of 0.8.0, for one test. */
+function withNames(t: Test, ...hosts: TestHost[]): void {
+  for (const host of hosts) {
+    const folder = join(host.engine.folder, 'names')
+    const helper = new NameHelper(
+      {
+        node: host.node,
+        stateDir: folder,
+        runtimeDir: folder,
+        sources: join(import.meta.dirname, '../../..'),
+      },
+      { engine: new DockerEngine({ address: { kind: 'unix', path: host.engine.socket } }), log },
+    )
+    Object.assign(host, { names: () => helper, mayName: async () => true })
+    t.teardown(() =>
+      helper.stop().finally(() => Object.assign(host, { names: undefined, mayName: undefined })),
+    )
+  }
+}
+
+function put(host: TestHost, places: Readonly<Record<string, DataPlace>>, word: string): void {
+  for (const place of Object.values(places)) {
+    fs.mkdirSync(host.pathOf(place), { recursive: true })
+    fs.writeFileSync(join(host.pathOf(place), 'word'), word)
+  }
+}
+
+/** The words in these places, and `-` for one that has none. */
+function words(host: TestHost, places: Readonly<Record<string, DataPlace>>): string {
+  const read = (path: string) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '-')
+  return Object.values(places)
+    .map((place) => read(join(host.pathOf(place), 'word')))
+    .join(' ')
+}
+
+const settled = (host: TestHost, project: Project) =>
+  host.marks.alone(project.name, () => settle(host, project, NEVER))
+
+/** The words in all data that a host has set aside, sorted. */
+async function keptWords(host: TestHost, project: Project): Promise<string> {
+  const { kept } = await settled(host, project)
+  const all = kept.flatMap(({ places }) => words(host, places).split(' '))
+  return all
+    .filter((word) => word.length > 1)
+    .sort()
+    .join(' ')
+}
+
+/** Starts a container of plain Docker on a volume or folder. */
+async function use(host: TestHost, source: string): Promise<void> {
+  const id = await host.container('other', 'reader', [`${source}:/x`])
+  await host.engine
+    .ask(`POST /containers/${id}/start`)
+    .finally(() => host.engine.ask(`DELETE /containers/${id}?force=true`))
+}
+
+/** Writes a backup with this word as a restore does, and returns the record after its switch. */
+async function restored(host: TestHost, project: Project, id: string, word: string): Promise<Project> {
+  const { shape } = project.versions[0]
+  const items = selectionOf(shape, localKeysOf(shape, undefined), { dumps: [], excludes: [] }).items
+  const restic = {
+    planSwap: async (path) => (await host.names().run('planNames', [[path], id, '/none'], NEVER))[0],
+  }
+  const own = Object.assign(host, { restic, store: { onChange: () => () => {} } })
+  host.restores = () => new PendingRestores(own)
+  const attempt = { host: own, project, move: { id }, signal: NEVER }
+  const { mark, written } = await layoutOf(attempt, items, shape)
+  await host.restores().write(mark, NEVER, async () => {
+    for (const place of Object.values(written)) await host.storage.create(place, {}, NEVER)
+    put(host, written, word)
+  })
+  const home = { node: host.node, places: mark.places, restoredBy: id, acceptedAt: new Date().toISOString() }
+  return { ...project, homes: [home] }
+}
+
+/** Scenarios of the names that the Compose file gives. */
+export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+  /** A project on n1 with a volume, a volume with a name of its own, and a folder beside its Compose file. */
+  const adopted = async (name: string, more: readonly string[] = []) => {
+    const volumes = { state: { name: `${name}-state` } }
+    const shape = await shapeOf({ web: ['db:/db', 'state:/state', './inbox:/inbox', ...more] }, { volumes })
+    const inbox = { path: n1.folder(`${name}/inbox`) }
+    const project = await n1.deploy(
+      projectOf(name, shape, { homes: [{ node: 'n1', places: { 'folder:inbox': inbox } }] }),
+    )
+    const { places } = project.homes[0]
+    put(n1, places, 'one')
+    return { shape, project, places, inbox }
+  }
+
+  t.test('a move brings the data under their names, and blocks those on the former host', async (t) => {
+    withNames(t, n1, n2)
+    const { shape, project, places, inbox } = await adopted('named')
+    const moves = await Moves.start(t, [n1, n2], project, [n1, n2])
+    await moves.step('m1', n2, 'preparing')
+    t.notOk(await n2.storage.has({ volume: 'named_db' }, NEVER), 'half a copy has no name')
+    const there = (await moves.move('m1', n2)).places
+    t.same(there, { ...places, 'folder:inbox': { path: join(n2.dataDir(), 'named/inbox') } })
+    t.same(await n2.open(moves.project), there)
+    t.equal(words(n2, there), 'one one one')
+    t.same(await n2.volumes('named'), ['named-state', 'named_db'])
+    t.equal(await keptWords(n1, moves.project), 'one one one')
+    await t.rejects(use(n1, 'named_db'), /named-has-its-data-on-n2/)
+    await t.rejects(use(n1, inbox.path), /file exists/)
+    t.throws(() => fs.writeFileSync(join(inbox.path, 'letter'), ''), { code: 'ENOENT' })
+    await t.rejects(n1.open(project), { code: 'PRJ_NO_DATA' }, safety('an old record starts nothing'))
+    await t.rejects(n1.open(projectOf('named', shape)), { code: 'PRJ_NO_DATA' }, safety('nor does a new one'))
+    t.has(await n1.survey('named', shape), { places: {}, outdated: places, unused: [] })
+
+    put(n2, there, 'two')
+    t.same((await moves.move('m2', n1)).places, places, 'the folder is beside the Compose file again')
+    await n1.open(moves.project)
+    t.equal(words(n1, places), 'two two two')
+    t.has(await n1.survey('named', shape), { places, outdated: {}, unused: [] })
+
+    put(n1, places, 'three')
+    await settled(n2, moves.project)
+    const { outdated } = await n2.survey('named', shape)
+    await moves.set({ homes: [{ node: 'n2', places: outdated, acceptedAt: new Date().toISOString() }] })
+    t.same(await n2.open(moves.project), there)
+    t.equal(words(n2, there), 'two two two', 'move --existing takes the stale data back')
+    t.equal(await keptWords(n1, moves.project), 'one one one three three three')
+
+    await moves.set({ homes: [{ node: 'n2', places: {}, acceptedAt: new Date().toISOString() }] })
+    t.same(await n2.open(moves.project), there)
+    t.equal(words(n2, there), '- - -', 'move --empty begins under the names')
+    put(n2, there, 'four')
+    t.equal(words(n2, await n2.open(moves.project)), 'four four four', safety('and only once'))
+    t.equal(await keptWords(n2, moves.project), 'two two two')
+  })
+
+  t.test('a name that has the data of somebody else stays as it is', async (t) => {
+    withNames(t, n1, n2)
+    const { project } = await adopted('taken')
+    const theirs = { theirs: { volume: 'taken-state' } }
+    await n2.storage.create(theirs.theirs, {}, NEVER)
+    put(n2, theirs, 'theirs')
+    const moves = await Moves.start(t, [n1, n2], project)
+    const { text, places } = await moves.move('m1', n2)
+    t.match(text, 'the volume "taken-state" on n2 is in use for something else')
+    t.equal(words(n2, await n2.open(moves.project)), 'one one one')
+    t.same([words(n2, theirs), places['volume:db']], ['theirs', { volume: 'taken_db' }])
+  })
+
+  t.test('a restore replaces what the names have, and can be undone', async (t) => {
+    withNames(t, n1)
+    const disk = n1.folder('disk')
+    execFileSync('mount', ['--make-shared', '-t', 'tmpfs', 'tmpfs', disk])
+    t.teardown(() => void execFileSync('umount', ['--lazy', disk]))
+    const { shape, project, places } = await adopted('back', [`${disk}:/disk`])
+    const after = await restored(n1, project, 'r1', 'saved')
+    t.equal(words(n1, places), 'one one one one', 'nothing changes before the switch')
+    t.same(await n1.open(after), places)
+    t.equal(words(n1, places), 'saved saved saved saved')
+    t.equal(await keptWords(n1, after), 'one one one one')
+
+    const more = await shapeOf(
+      { web: ['db:/db', 'state:/state', './inbox:/inbox', `${disk}:/disk`, 'up:/up'] },
+      { volumes: { state: { name: 'back-state' } } },
+    )
+    const next = { ...after, versions: [versionOf(shape), versionOf(more, 2)] }
+    t.same((await n1.open(next))['volume:up'], { volume: 'back_up' }, 'a later volume has its name too')
+
+    const home = { node: 'n1', places, acceptedAt: new Date().toISOString(), undoneRestore: 'r1' }
+    for (const _ of [1, 2]) await n1.open({ ...project, homes: [home] })
+    t.equal(words(n1, places), 'one one one one')
+    t.equal(await keptWords(n1, project), 'saved saved saved saved')
+  })
+
+  t.test('a renaming survives the death of the agent at each of its changes', async (t) => {
+    withNames(t, n1)
+    const { project, places } = await adopted('dying')
+    const after = await restored(n1, project, 'r1', 'saved')
+    // Each attempt dies one change later than the one before, until one gets through.
+    let [changesLeft, deaths] = [0, 0]
+    const changes = [
+      [n1.marks, 'write'],
+      [n1.storage, 'create'],
+      [n1.storage, 'deleteVolume'],
+      [n1.names(), 'run'],
+    ] as const
+    for (const [object, method] of changes) {
+      const real = object[method].bind(object)
+      object[method] = async (...args) => {
+        const result = await real(...args)
+        if (changesLeft-- === 0) throw new Error('killed')
+        return result
+      }
+      t.teardown(() => void delete object[method])
+    }
+    while (
+      await n1.open(after).then(
+        () => false,
+        (error) => error.message === 'killed' || Promise.reject(error),
+      )
+    )
+      changesLeft = ++deaths
+    changesLeft = -1
+    t.ok(deaths >= 5, `it has died ${deaths} times`)
+    t.equal(words(n1, places), 'saved saved saved', safety('the new data are whole'))
+    t.equal(await keptWords(n1, after), 'one one one', safety('and so are the old'))
+  })
+
+  t.test(
+    'a folder that was not adopted is linked beside the Compose file, until it is handed over',
+    async (t) => {
+      withNames(t, n1)
+      const shape = await shapeOf({ web: ['./inbox:/inbox'] })
+      const folder = n1.folder('linked')
+      // Another file system, so that the hand-over has to copy.
+      execFileSync('mount', ['--make-shared', '-t', 'tmpfs', 'tmpfs', folder])
+      t.teardown(() => void execFileSync('umount', ['--lazy', folder]))
+      const project = await n1.deploy(projectOf('linked', shape, { folders: { n1: folder } }))
+      const { places } = project.homes[0]
+      const beside = { 'folder:inbox': { path: join(folder, 'inbox') } }
+      fs.writeFileSync(join(folder, 'inbox/word'), 'dropped')
+      t.equal(words(n1, places), 'dropped')
+      t.has(await n1.survey('linked', shape, folder), { places, unused: [] })
+      for (const _ of [1, 2]) t.same(await bringUnderNames(n1, project, { id: 'h', folder }, NEVER), beside)
+      t.ok(fs.lstatSync(join(folder, 'inbox')).isDirectory())
+      t.same([words(n1, beside), words(n1, places)], ['dropped', '-'])
+    },
+  )
+}
