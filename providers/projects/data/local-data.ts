@@ -256,9 +256,9 @@ export class LocalData implements RunnerData {
     // A volume of a driver that all hosts share is none of this host's business.
     const own = items.filter(({ key, scope }) => scope !== 'shared' || splitKey(key).kind === 'path')
     const kept = Object.entries(places).filter(([key]) => own.some((item) => item.key === key))
-    const disposable = items.filter(
-      ({ key, scope, volume }) => scope === 'disposable' && volume && key in places,
-    )
+    const history = { ...historyOf(project, places), prefixes: [project.partOf ?? project.name] }
+    // Local volumes are noted too, because the restore of an earlier version can make them disposable.
+    const disposable = items.filter((item) => recordedApart({ ...item, scope: 'disposable' }, history))
     const continued = [...new Set([...(before.used?.continued ?? []), ...disposable.map(({ key }) => key)])]
     const used = {
       ...usedMark(project, before.used, Object.fromEntries(kept), items),

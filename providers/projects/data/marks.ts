@@ -22,7 +22,7 @@ export interface UsedMark {
   readonly names: Readonly<Record<string, string>>
   /** The keys of external and shared items, which are never deleted. */
   readonly foreign: readonly string[]
-  /** The keys of disposable volumes that have gone on with the data that they had as local ones. */
+  /** The keys of volumes that have another name than Compose would give them, and keep their data while they are disposable. */
   readonly continued?: readonly string[]
 }
 

@@ -174,6 +174,8 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     for (const disposable of [['pg'], ['pg'], []])
       t.same(await deploy('pg', disposable), ['edited_db_1a', 'edited_queue'], `disposable: ${disposable}`)
     t.same(await deploy('db', []), ['edited_db_1a', 'edited_queue'])
+    const restored = { ...project, versions: [versionOf(await files('db', ['db']))], current: 1 }
+    t.same((await n1.open(restored))['volume:db'], { volume: 'edited_db_1a' }, 'also after a restore')
   })
 
   t.test('an unnamed volume that stops being disposable is that of the container', async (t) => {

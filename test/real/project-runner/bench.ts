@@ -10,6 +10,7 @@ import type { Fence } from '../../../providers/guard/fence.ts'
 import type { DatabaseDump } from '../../../providers/projects/backups/policy.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
+import type { PoolOpening } from '../../../providers/projects/data/standby/opening.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { DependencyFacts } from '../../../providers/projects/groups/dependencies.ts'
 import type { Assignment, Home, Project } from '../../../providers/projects/project.ts'
@@ -55,7 +56,7 @@ export class Bench {
   /** Stands in for the pull of the images of a version. */
   pull = async (_version: number, _signal: AbortSignal): Promise<void> => {}
   /** Stands in for the check of a pool. `standby-data.test.ts` has real pools. */
-  openPool = async (): Promise<object> => ({})
+  openPool = async (_opening: PoolOpening): Promise<object> => ({})
   readonly #real: RealEngine
   readonly #engine: DockerEngine
   readonly #containers: Containers
@@ -304,7 +305,7 @@ export class Bench {
       data: new LocalData(
         { node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) },
         () => ({
-          open: () => this.openPool(),
+          open: (opening) => this.openPool(opening),
           keeperOf: () => ({ pool: { files: { cgroupParent: () => null } } }),
         }),
       ),

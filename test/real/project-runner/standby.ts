@@ -39,6 +39,22 @@ export async function standby(t: Test, bench: Bench, engine: RealEngine): Promis
     ['start db 1', 'start cache 1', 'start web 1'],
   )
 
+  let duringCopy: readonly string[] = []
+  bench.openPool = async ({ replaceWriters }) => {
+    await replaceWriters?.(['cache'], async () => {
+      duringCopy = await bench.running()
+    })
+    return {}
+  }
+  t.has(await bench.run(current, orders), { state: 'ready' })
+  t.same(
+    duringCopy,
+    ['db 1', 'web 1'],
+    safety('data are copied into the pool while their writers are stopped'),
+  )
+  t.same(await bench.running(), ['cache 1', 'db 1', 'web 1'])
+  bench.openPool = async () => ({})
+
   await bench.run(null, orders)
   t.equal(bench.steps[0], 'stop web 1', 'the holder does not wait for Traefik')
   t.same([await networks(), await ids()], [prepared, []])

@@ -74,7 +74,11 @@ export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<Mov
     if (present !== undefined) {
       const { copies, index } = await keptFrom(attempt, present)
       await copyAll(attempt, copies, { direction: 'in', isFinal: true })
-      const continued = JSON.stringify(await readContinued(pool, present, signal))
+      // The version of the backup may call an item disposable that has become local since.
+      const local =
+        versionOf(project, project.current)?.shape.data.filter(({ scope }) => scope === 'local') ?? []
+      const keys = new Set([...(await readContinued(pool, present, signal)), ...local.map(({ key }) => key)])
+      const continued = JSON.stringify([...keys].filter((key) => key in index))
       await pool.files.writeText(posix.join(STAGING, CONTINUED_FILE), continued, signal)
       await writeIndex(pool, STAGING, index, signal)
     }

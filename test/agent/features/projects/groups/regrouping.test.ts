@@ -152,3 +152,12 @@ t.test('the route of remove --volumes reaches the host of a dropped group', asyn
   t.has(await root('DELETE /api/v1/projects/shop?volumes=true'), { statusCode: 200 })
   t.has(record('shop--store'), { wanted: 'removed-with-data', assignments: [{ node: 'n2' }] })
 })
+
+t.test('a renamed volume does not follow its service into another group', async (t) => {
+  const { deploy } = await splitSite(t)
+  const file = SHOP.replace(/^volumes/m, '  store: { image: nginx, volumes: [files:/files] }\nvolumes')
+  await deploy(file, { services: { web: copies(2) } })
+  const renamed = file.replace('[files:', '[media:').replace('files: }', 'media: { name: shop_files } }')
+  await t.rejects(deploy(renamed, { services: { store: on('n2') } }), /would begin empty in the group/)
+  await t.resolves(deploy(renamed))
+})

@@ -136,3 +136,21 @@ t.test('the plan promises no takeover by a standby that is down', async (t) => {
   )
   t.match((await plan(WITH_DB)).survival?.lines[0], /^not now, since n2 is away/)
 })
+
+t.test(
+  'the plan says what happens to a renamed volume, and to one that stops being disposable',
+  async (t) => {
+    const { run, deploy } = await site(t)
+    const file = (db: string, more: string) =>
+      `services:\n  db: { image: postgres, volumes: [${db}:/data] }\n  front: { image: nginx, labels: [traefik.enable=true] }\n  web: { image: nginx, volumes: [queue:/queue] }\n${more}`
+    const first = file('db', 'volumes: { db: , queue: }\nx-constellation: { disposable: [queue] }')
+    await run(requestOf(first, { standby: { on: 'n2', takeover: 'manual' } }), AT_N1)
+    const next = file('pg', 'volumes: { pg: { name: shop_db }, queue: }')
+    const { out, code } = await deploy('--dry-run', next)
+    t.equal(code, 0)
+    t.match(out, /"queue" is now local; it stops first/)
+    t.match(out, /keeps the data that it has on n1, which are\s+copied into the pool/)
+    t.notMatch(out, /begins empty|web .*keeps running|not used/)
+    t.match((await deploy('--dry-run --keep-old', next)).err, /leave out --keep-old/)
+  },
+)
