@@ -20,6 +20,8 @@ export interface HostPoolsOptions {
   readonly node: string
   /** Returns `projects.data_dir`. */
   readonly dataDir: () => string
+  /** Is awaited before a helper may create that folder. */
+  readonly prepareDataDir?: ((signal: AbortSignal) => Promise<void>) | undefined
   /** A folder that the agent may write, and that the engine sees under the same path. */
   readonly stateDir: string
   /** The root of the repository, for a process that was not started with `agent/main.ts`. */
@@ -110,6 +112,7 @@ export class HelperContainer {
   async #start(signal: AbortSignal): Promise<void> {
     const problem = await hostProgramsProblem(this.#with.engine, signal)
     if (problem !== null) throw new PoolError('POOL_UNSUPPORTED', problem)
+    await this.#options.prepareDataDir?.(signal)
     const { root } = this
     const { node, sources } = this.#options
     const isFirst = !this.mayExist

@@ -13,12 +13,9 @@ import { watchMappedWrites } from './mapped-writes.ts'
 import { splice } from './relay.ts'
 import type { PathSwap, Repository, RepositoryAccess, Restic } from './repository.ts'
 import { ResticRunner } from './runner.ts'
-import { RepositoryStore } from './store.ts'
+import { RepositoryStore, type StoreOptions } from './store.ts'
 
-interface HostResticOptions extends RootContainersOptions {
-  /** Returns `projects.data_dir`. */
-  readonly dataDir: () => string
-}
+type HostResticOptions = RootContainersOptions & StoreOptions
 
 interface HostResticCollaborators extends RootContainersCollaborators {
   /** Opens a socket to `serve` of another host. */
@@ -34,7 +31,7 @@ export class HostRestic implements Restic {
 
   constructor(options: HostResticOptions, collaborators: HostResticCollaborators) {
     this.#containers = new RootContainers(options, collaborators)
-    this.#store = new RepositoryStore(this.#containers, options.dataDir)
+    this.#store = new RepositoryStore(this.#containers, options)
     this.#runner = new ResticRunner(options.node, this.#containers, (node, signal) =>
       node === options.node ? this.#store.connect() : collaborators.connect(node, signal),
     )

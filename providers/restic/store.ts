@@ -17,17 +17,26 @@ interface Server {
 }
 
 /** The calls of one backup share a container. */
+export interface StoreOptions {
+  /** Returns `projects.data_dir`. */
+  readonly dataDir: () => string
+  /** Is awaited before a helper may create that folder. */
+  readonly prepareDataDir?: ((signal: AbortSignal) => Promise<void>) | undefined
+}
+
 const IDLE_MS = 30_000
 
 /** Runs the server for the repositories on this host's disks (`helper/rest-server.ts`) while it has connections. */
 export class RepositoryStore {
   readonly #containers: RootContainers
   readonly #dataDir: () => string
+  readonly #prepareDataDir: StoreOptions['prepareDataDir']
   #server: Server | null = null
 
-  constructor(containers: RootContainers, dataDir: () => string) {
+  constructor(containers: RootContainers, { dataDir, prepareDataDir }: StoreOptions) {
     this.#containers = containers
     this.#dataDir = dataDir
+    this.#prepareDataDir = prepareDataDir
   }
 
   /** @throws ResticError or DockerError */
@@ -64,6 +73,7 @@ export class RepositoryStore {
 
   async #run(dataDir: string, onListening: (folder: string) => void, signal: AbortSignal): Promise<void> {
     await this.#containers.prepare()
+    await this.#prepareDataDir?.(signal)
     const path = await mkdtemp(join(this.#containers.socketsFolder, 'store-'))
     const helper = this.#containers.helper('serveStore', dataDir)
     const mounts = [...(helper.mounts ?? []), mountOf({ path }, HELPER_PATHS.socket)]

@@ -24,10 +24,12 @@ export interface ProjectsOptions {
 
 const setting = settingsOf((options: ProjectsOptions) => options)
 
+export const DEFAULT_DATA_DIR = '/var/lib/constellation-projects'
+
 const TABLE = {
   'projects.data_dir': setting(
     path(),
-    '/var/lib/constellation-projects',
+    DEFAULT_DATA_DIR,
     'Where folders of projects lie, such as ./data of a Compose file. The engine creates them, and removing the agent leaves them.',
     'dataDir',
   ),

@@ -12,6 +12,8 @@ export interface DataHost {
   readonly node: string
   /** `projects.data_dir`. */
   readonly dataDir: () => string
+  /** Creates that folder closed to other users, before a helper container would create it open. */
+  readonly prepareDataDir?: (signal: AbortSignal) => Promise<void>
   readonly storage: Storage
   readonly marks: DataMarks
   readonly log: Logger

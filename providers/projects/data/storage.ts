@@ -52,11 +52,14 @@ const GO_MODE = { types: 0x8f280000, folder: 0x80000000, link: 0x08000000 } as c
 export class Storage {
   readonly #engine: Pick<DockerEngine, 'use'>
   readonly #node: string
+  readonly #beforeCreating: PathHook | undefined
   /** The names of the containers that are in use. */
   readonly #inUse = new Set<string>()
   #mayHaveLeftovers = true
 
-  constructor(engine: Pick<DockerEngine, 'use'>, node: string) {
+  /** @param beforeCreating is awaited before a folder is created */
+  constructor(engine: Pick<DockerEngine, 'use'>, node: string, beforeCreating?: PathHook) {
+    this.#beforeCreating = beforeCreating
     this.#engine = engine
     this.#node = node
   }
@@ -136,6 +139,7 @@ export class Storage {
       await this.call(signal, (docker, abortSignal) => docker.createVolume({ ...volume, abortSignal }))
       return
     }
+    await this.#beforeCreating?.(place.path, signal)
     // Only this older form of a mount makes its source, and only once something mounts it.
     await this.#mounting({ Binds: [`${place.path}:/${TOP}`] }, signal, (id) =>
       this.call(signal, async (docker, abortSignal) => {
@@ -157,7 +161,7 @@ export class Storage {
   }
 
   /** Unpacks what `read` has given for a folder over a place that exists. The place gets the owner and the mode of the top entry. */
-  write(place: DataPlace, tar: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
+  write(place: DataPlace, tar: AsyncIterable<Buffer> | Buffer, signal: AbortSignal): Promise<void> {
     // The engine refuses a symbolic link that leads out of the folder in which it unpacks, and none leads out of the container's root.
     return this.#mounting(mountOf(place, `/${TOP}`, false), signal, (id) =>
       this.#put(id, tar, signal, STALL_MS, '/'),
@@ -346,6 +350,7 @@ export class Storage {
   }
 }
 
+type PathHook = (path: string, signal: AbortSignal) => Promise<void>
 type Watch = (stream: AsyncIterable<Buffer>) => AsyncIterable<Buffer>
 
 /** Whether the engine has refused a mount because nothing lies at its source. */

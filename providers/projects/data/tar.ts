@@ -92,11 +92,20 @@ export async function digestOf(stream: AsyncIterable<Buffer>): Promise<string> {
 
 /** An archive of one file that belongs to root, or of one hard link. */
 export function tarOf(name: string, body: Buffer | { readonly linkTo: string }, owner?: FileOwner): Buffer {
-  const fields = { path: name, ...(owner && { uid: owner.uid, gid: owner.gid }) }
-  const records = Object.entries(fields).map(([key, value]) => recordOf(key, value))
   const entry = Buffer.isBuffer(body)
     ? blocksOf(TYPES.file, body, '', owner?.mode)
     : blocksOf(TYPES.hardLink, Buffer.alloc(0), body.linkTo)
+  return archiveOf(name, entry, owner)
+}
+
+/** An archive of one folder without entries. Unpacked over a folder, it changes only the owner and the mode. */
+export function folderTarOf(name: string, owner: FileOwner): Buffer {
+  return archiveOf(name, blocksOf(TYPES.folder, Buffer.alloc(0), '', owner.mode), owner)
+}
+
+function archiveOf(name: string, entry: Buffer, owner?: FileOwner): Buffer {
+  const fields = { path: name, ...(owner && { uid: owner.uid, gid: owner.gid }) }
+  const records = Object.entries(fields).map(([key, value]) => recordOf(key, value))
   return Buffer.concat([blocksOf('x', Buffer.from(records.join(''))), entry, EMPTY_TAR])
 }
 

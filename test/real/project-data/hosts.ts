@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { pino } from 'pino'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
+import { DataFolder } from '../../../providers/projects/data/data-folder.ts'
 import type { DataHost } from '../../../providers/projects/data/data-host.ts'
 import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
@@ -39,7 +40,9 @@ export class TestHost implements DataHost {
     this.storage = new Storage(
       new DockerEngine({ address: { kind: 'unix', path: this.engine.socket } }),
       node,
+      (path, signal) => folder.prepareFor(path, signal),
     )
+    const folder: DataFolder = new DataFolder({ path: this.dataDir, defaultPath: '/nowhere' }, this)
     this.marks = new DataMarks(this.storage, this.dataDir)
     this.data = new LocalData(this)
   }

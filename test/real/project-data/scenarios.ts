@@ -1,4 +1,5 @@
 import t from 'tap'
+import { dataFolderScenarios } from './data-folder.ts'
 import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
@@ -16,6 +17,7 @@ await n2.start()
 
 openingScenarios(t, n1, n2)
 findingScenarios(t, n1)
+dataFolderScenarios(t, n1)
 passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
 nestedLinkScenarios(t, n1, n2)

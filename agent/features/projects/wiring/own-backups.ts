@@ -67,6 +67,7 @@ export function startOwnBackups(
     {
       node,
       dataDir: data.host.dataDir,
+      prepareDataDir: data.host.prepareDataDir,
       stateDir: join(dataDir, 'restic'),
       runtimeDir: join(memory, 'restic-runs'),
     },

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
+import { DataFolder } from '../../../../providers/projects/data/data-folder.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { type SurveyQuestion, surveyHost } from '../../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../../providers/projects/data/local-data.ts'
@@ -16,11 +17,12 @@ import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
 import { hasPools } from '../../../../providers/projects/pooled.ts'
 import type { RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { Loop } from '../../../../runtime/loop.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { ProjectsOptions } from '../settings.ts'
+import { DEFAULT_DATA_DIR, type ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
 
@@ -37,6 +39,7 @@ const namesModule = onFirstUse<typeof import('../../../../providers/projects/dat
 
 /** Names the protocol of the standby's rounds. An incompatible one gets another name. */
 const ROUNDS_PURPOSE = 'project-pool/1'
+const CLOSE_RETRY_MS = 60_000
 
 export interface OwnProjectData {
   readonly local: RunnerData
@@ -57,7 +60,19 @@ export function setUpOwnData(
 ): OwnProjectData {
   const { node, log } = host
   const dataDir = () => host.options().dataDir
-  const storage = new Storage(engine, node)
+  const storage: Storage = new Storage(engine, node, (path, signal) => dataFolder.prepareFor(path, signal))
+  const dataFolder = new DataFolder({ path: dataDir, defaultPath: DEFAULT_DATA_DIR }, { storage, log })
+  const closing = new Loop(
+    { retryMs: CLOSE_RETRY_MS },
+    {
+      step: (signal) => dataFolder.closeExisting(signal).then(() => Infinity),
+      failed: (err) => log.debug({ err }, 'the folder of projects cannot be closed yet'),
+    },
+  )
+  host.run('closing the folder of projects', {
+    start: async () => closing.start(),
+    stop: () => closing.stop(),
+  })
   const moveHelpers = onDemand(host, store, {
     name: 'the helpers of moves',
     isNeeded: () => false,
@@ -88,6 +103,7 @@ export function setUpOwnData(
     node,
     log,
     dataDir,
+    prepareDataDir: (signal) => dataFolder.prepare(signal),
     storage,
     restores,
     records: store,

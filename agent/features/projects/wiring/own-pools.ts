@@ -36,7 +36,7 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
   const { node, client, clock, log } = host
   const folder = host.config().dataDir
   const pools = new HostPools(
-    { node, dataDir: data.dataDir, stateDir: join(folder, 'pools') },
+    { node, dataDir: data.dataDir, prepareDataDir: data.prepareDataDir, stateDir: join(folder, 'pools') },
     { engine, log },
   )
   const bootId = bootIdOf(process.env)

@@ -1,7 +1,8 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace } from '../../project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
-import { roomAt } from '../file-systems.ts'
+import { mountPointOf, mountPoints, roomAt } from '../file-systems.ts'
 import { placeText } from '../places.ts'
 import type { InfoClient } from '../storage.ts'
 import { refusal } from './parts.ts'
@@ -29,7 +30,7 @@ export async function demandRoom(
 
 /** Returns `demandRoom` for repeated use. It asks the engine only once, because the engine starts several programs for each answer. @throws DockerError */
 export async function roomCheckOf(
-  { storage, node }: DataHost,
+  { storage, node, dataDir }: DataHost,
   signal: AbortSignal,
 ): Promise<(needs: readonly RoomNeed[]) => Promise<void>> {
   const { DockerRootDir } = await storage.call(signal, (docker, abortSignal) =>
@@ -38,7 +39,7 @@ export async function roomCheckOf(
   return async (needs) => {
     const needed = new Map<number, number>()
     for (const { place, bytes } of needs) {
-      const room = await roomAt('path' in place ? place.path : DockerRootDir)
+      const room = await ('path' in place ? roomFor(place.path, dataDir()) : roomAt(DockerRootDir))
       if (room === null) continue
       const sum = (needed.get(room.device) ?? RESERVE_BYTES) + bytes
       needed.set(room.device, sum)
@@ -48,4 +49,12 @@ export async function roomCheckOf(
         )
     }
   }
+}
+
+/** The agent may not enter `projects.data_dir`, but sees its file system, which also has all below it that is no mount of its own. */
+async function roomFor(path: string, dataDir: string): ReturnType<typeof roomAt> {
+  const room = await roomAt(path)
+  if (room !== null || pathBelow(dataDir, path) === null) return room
+  const mounted = [...mountPoints().mounted]
+  return mountPointOf(path, mounted) === mountPointOf(dataDir, mounted) ? roomAt(dataDir) : null
 }
