@@ -13,6 +13,7 @@ import type { PoolMoveKind } from '../../../providers/projects/standby.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { editsInPool } from './carrying.ts'
+import { poolNameScenario } from './names.ts'
 import { PoolSite, sh, signal } from './site.ts'
 
 const shape = await shapeOf({ web: ['./files:/files'], db: ['./files/sub/deep:/deep'] })
@@ -90,11 +91,12 @@ class World {
   }
 }
 
-t.setTimeout(180_000)
+t.setTimeout(480_000)
+const site = new PoolSite()
+t.teardown(() => site.close())
+await site.start()
+
 t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t) => {
-  const site = new PoolSite()
-  t.teardown(() => site.close())
-  await site.start()
   const world = new World()
   const a = await agentOf(site, 'a', world)
   let b = await agentOf(site, 'b', world)
@@ -211,3 +213,7 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
   await t.rejects(a.open(), { code: 'PRJ_NO_DATA' }, 'a lost pool is not created again')
   t.equal(await found(a), undefined)
 })
+
+t.test('the names of the Compose file lead into the pool', { timeout: 300_000 }, (t) =>
+  poolNameScenario(t, site),
+)

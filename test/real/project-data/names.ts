@@ -2,36 +2,23 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { layoutOf } from '../../../providers/projects/backups/restore/layout.ts'
 import { PendingRestores } from '../../../providers/projects/backups/restore/pending.ts'
 import { localKeysOf, selectionOf } from '../../../providers/projects/backups/selection.ts'
 import { bringUnderNames } from '../../../providers/projects/data/names/arrival.ts'
-import { NameHelper } from '../../../providers/projects/data/names/helper.ts'
 import { settle } from '../../../providers/projects/data/settle.ts'
 import type { DataPlace, Project } from '../../../providers/projects/project.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { log, NEVER, type TestHost } from './hosts.ts'
+import { NEVER, type TestHost } from './hosts.ts'
 import { Moves } from './moves.ts'
+import { namingOf } from './name-helper.ts'
 
 /** Lets hosts rename data, as in a cluster of 0.8.0, for one test. */
 function withNames(t: Test, ...hosts: TestHost[]): void {
   for (const host of hosts) {
-    const folder = join(host.engine.folder, 'names')
-    const helper = new NameHelper(
-      {
-        node: host.node,
-        stateDir: folder,
-        runtimeDir: folder,
-        sources: join(import.meta.dirname, '../../..'),
-      },
-      { engine: new DockerEngine({ address: { kind: 'unix', path: host.engine.socket } }), log },
-    )
-    Object.assign(host, { names: () => helper, mayName: async () => true })
-    t.teardown(() =>
-      helper.stop().finally(() => Object.assign(host, { names: undefined, mayName: undefined })),
-    )
+    Object.assign(host, namingOf(t, host.node, host.engine))
+    t.teardown(() => void Object.assign(host, { names: undefined, mayName: undefined }))
   }
 }
 
@@ -188,8 +175,8 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     withNames(t, n1)
     const { project, places } = await adopted('dying')
     const after = await restored(n1, project, 'r1', 'saved')
-    // Each attempt dies one change later than the one before, until one gets through.
-    let [changesLeft, deaths] = [0, 0]
+    // The agent dies after each change that no earlier attempt has made.
+    const deaths = new Set<string>()
     const changes = [
       [n1.marks, 'write'],
       [n1.storage, 'create'],
@@ -200,20 +187,17 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       const real = object[method].bind(object)
       object[method] = async (...args) => {
         const result = await real(...args)
-        if (changesLeft-- === 0) throw new Error('killed')
-        return result
+        const change = `${method} ${JSON.stringify(args.slice(0, method === 'write' ? 2 : 1))}`
+        if (deaths.has(change)) return result
+        deaths.add(change)
+        throw new Error('killed')
       }
       t.teardown(() => void delete object[method])
     }
-    while (
-      await n1.open(after).then(
-        () => false,
-        (error) => error.message === 'killed' || Promise.reject(error),
-      )
-    )
-      changesLeft = ++deaths
-    changesLeft = -1
-    t.ok(deaths >= 5, `it has died ${deaths} times`)
+    const isOpened = () =>
+      n1.open(after).then(Boolean, (error) => error.message !== 'killed' && Promise.reject(error))
+    while (!(await isOpened()));
+    t.match([...deaths].join('\n'), /kept-r1.*_replaced_.*changeNames.*renamed-r1.*deleteVolume.*used/s)
     t.equal(words(n1, places), 'saved saved saved', safety('the new data are whole'))
     t.equal(await keptWords(n1, after), 'one one one', safety('and so are the old'))
   })
