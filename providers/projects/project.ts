@@ -211,6 +211,8 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
   readonly isSourceWrittenOff: boolean
   /** The user has left files out of the backup, so the replaced data may have their only copy. */
   readonly hasExclusions: boolean
+  /** The data that a removed project of this name has left: their hosts, and the places in words. */
+  readonly replaces?: { readonly nodes: readonly string[]; readonly text: string }
   /** The groups of a split project that take each step together, including this one. */
   readonly together?: readonly string[]
   /** The backup has the data of another group, and gives this one only its version. */
@@ -301,6 +303,10 @@ export interface Project {
   /** Of the main group. */
   readonly autoUpdate?: AutoUpdate
   readonly standby?: Standby
+  /** The pools of a removed project of this name, whose data the restore of a backup replaces. */
+  readonly replacedPools?: readonly string[]
+  /** Of `removed-with-data`: the places that the user has confirmed, by their ids in the account. Absent means all of its own. */
+  readonly deletes?: readonly { readonly id: string; readonly node: string }[]
   /** The pools that the project has given up, with their last epochs. A host deletes such a pool unless it has a later epoch. */
   readonly retiredPools?: readonly { readonly pool: string; readonly epoch: number }[]
 }
@@ -322,7 +328,7 @@ export const MEMORY_MIB = 'mem'
 
 /** The remedy for an engine that has no addresses left. */
 export const MORE_ADDRESSES =
-  'remove unused networks on that host with `docker network prune`, or add a range to "default-address-pools" in its /etc/docker/daemon.json and restart Docker'
+  'remove unused networks on that host (`docker network ls --filter dangling=true` lists them), or add a range to "default-address-pools" in its /etc/docker/daemon.json and restart Docker'
 
 /** The labels of a project's containers, besides those of Compose. */
 export const LABELS = {

@@ -126,6 +126,7 @@ export async function surveyHost(
       places[item.key] = place
   }
   const taken = Object.values(places)
+  const replacedPools = marks.notes.flatMap(({ pools = [] }) => pools)
   const plain = containers.filter(({ Labels }) => !(LABELS.project in Labels))
   return {
     // The engine lists mounts and volumes in another order each time, and a plan is confirmed by its bytes.
@@ -136,6 +137,7 @@ export async function surveyHost(
       .map(([, place]) => place)
       .filter((place) => !taken.some((each) => holds(each, place))),
     containers: plain.length,
+    ...(replacedPools.length > 0 && { replacedPools }),
     running: plain.filter(({ State }) => State === 'running').length,
   }
 }

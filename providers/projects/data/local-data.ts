@@ -6,6 +6,7 @@ import { hasPools, isPooled } from '../pooled.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import type { RunnerData, WriterReplacement } from '../runner/collaborators.ts'
 import type { DataItem, FileOwner, Version } from '../version.ts'
+import { noteReplacedPools } from './account/notes.ts'
 import { dataChanges } from './changes.ts'
 import { type Choice, choicesOf, formerlyDeclared, type HostHistory, withPlaces } from './choices.ts'
 import type { DataHost } from './data-host.ts'
@@ -66,6 +67,7 @@ export class LocalData implements RunnerData {
     )
     if (home !== undefined) await this.#demandNoLoss(project, version, all, home, signal)
     else if (items.some(({ scope }) => scope === 'local')) this.#demandNoHomeElsewhere(project)
+    await noteReplacedPools(this.#host, project, signal)
     const local = items.filter(({ scope }) => scope === 'local')
     const pooled = isPooled(project)
       ? await this.#standbys().open({
@@ -115,7 +117,8 @@ export class LocalData implements RunnerData {
 
   async remove(project: Project, signal: AbortSignal): Promise<void> {
     if (project.wanted !== 'removed-with-data') return
-    if (hasPools(project)) await this.#standbys().remove(project, signal)
+    if (hasPools(project) || project.deletes?.some(({ node }) => node === this.#host.node))
+      await this.#standbys().remove(project, signal)
     await this.#host.marks.alone(project.name, () => removeData(this.#host, project, signal))
   }
 

@@ -92,6 +92,17 @@ export interface ShownMark {
   readonly targets: Readonly<Record<string, string>>
 }
 
+/** What a restore on this host means for the data that it has replaced, wherever those are. */
+export interface NoteMark {
+  /** Of the restore, or `pools`. */
+  readonly id: string
+  readonly places: DataLocations
+  /** These pools are outdated. The mark outlasts `remove --volumes`, since a host that was away may still have one. */
+  readonly pools?: readonly string[]
+  /** The backup has excluded files, which only the data with this id still have, and the old data on these hosts. */
+  readonly excludedOn?: readonly string[]
+}
+
 /** What this host has made as the target of a move. */
 export interface CopyMark {
   readonly id: string
@@ -136,11 +147,21 @@ export interface ProjectMarks {
   readonly renamed: readonly RenamedMark[]
   readonly shown: ShownMark | null
   readonly copies: readonly CopyMark[]
+  readonly notes: readonly NoteMark[]
   /** In the order of their states. */
   readonly restores: readonly RestoreMark[]
 }
 
-type Mark = UsedMark | DisksMark | LeftMark | KeptMark | RenamedMark | ShownMark | CopyMark | RestoreMark
+type Mark =
+  | UsedMark
+  | DisksMark
+  | LeftMark
+  | KeptMark
+  | RenamedMark
+  | ShownMark
+  | CopyMark
+  | RestoreMark
+  | NoteMark
 type MarkName =
   | 'used'
   | 'disks'
@@ -149,6 +170,7 @@ type MarkName =
   | `kept-${string}`
   | `renamed-${string}`
   | `copy-${string}`
+  | `note-${string}`
   | `restore-${string}`
 
 /** No project has a dot in its name. */
@@ -201,6 +223,7 @@ export class DataMarks {
       renamed: named<RenamedMark>('renamed-').sort((a, b) => compareText(a.at, b.at)),
       shown: named<ShownMark>('shown.')[0] ?? null,
       copies: named<CopyMark>('copy-'),
+      notes: named<NoteMark>('note-'),
       restores: RESTORE_STATES.flatMap((state) =>
         named<RestoreMark>('restore-').filter((mark) => mark.state === state),
       ),

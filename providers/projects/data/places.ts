@@ -1,10 +1,8 @@
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { shellQuote } from '../../../runtime/shell-quote.ts'
-import { abridged } from '../../../runtime/text.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
-import type { DataPlace } from '../project.ts'
+import type { DataPlace, Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem } from '../version.ts'
 
@@ -105,20 +103,14 @@ export function placeText(place: DataPlace): string {
   return 'volume' in place ? `the volume ${JSON.stringify(place.volume)}` : JSON.stringify(place.path)
 }
 
-/** Says where the data lie that a move has left on a host, and how to delete them. */
-export function leftBehindText(node: string, places: DataLocations): string {
-  const all = Object.values(places)
-  const volumes = all.flatMap((place) => ('volume' in place ? [shellQuote(place.volume)] : []))
-  const paths = all.flatMap((place) => ('path' in place ? [shellQuote(place.path)] : []))
-  const commands = [
-    ...(volumes.length > 0 ? [`docker volume rm ${volumes.join(' ')}`] : []),
-    ...(paths.length > 0 ? [`sudo rm -r ${paths.join(' ')}`] : []),
-  ]
-  if (commands.length === 0) return `${node} had no data`
-  // A command that is cut short could delete a folder further up.
-  if (commands.join().length > 2_000)
-    return `the old data stay on ${node}: ${abridged(all.map(placeText), 5)}`
-  return `the old data stay on ${node}; once nothing needs them, delete them there with: ${commands.join('; ')}`
+/** Says that a move has left data on a host, and which command lists and deletes them. */
+export function leftBehindText(
+  { name, partOf }: Pick<Project, 'name' | 'partOf'>,
+  node: string,
+  places: DataLocations,
+): string {
+  if (Object.keys(places).length === 0) return `${node} had no data`
+  return `the old data stay on ${node}, and \`constellation projects data ${partOf ?? name}\` lists them`
 }
 
 /** Six hexadecimal digits. */

@@ -1,63 +1,111 @@
-import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
-import { isPooled } from '../pooled.ts'
+import { posix } from 'node:path'
 import type { DataPlace, Project } from '../project.ts'
+import { type AccountPlace, accountPlaceText, placeId } from './account/account.ts'
+import { inventoryOf } from './account/inventory.ts'
+import { accountOf } from './account/verdicts.ts'
 import type { DataHost } from './data-host.ts'
-import { newestVersionAt } from './marks.ts'
-import { holds, splitKey, usualPlace } from './places.ts'
-import { deletePlace, homeOf } from './settle.ts'
+import { newestVersionAt, type ProjectMarks } from './marks.ts'
+import { unblock } from './names/arrival.ts'
+import { forgetPool } from './names/hiding.ts'
+import { helperOf } from './names/renaming.ts'
+import { holds, splitKey } from './places.ts'
+import { deletePlace } from './settle.ts'
+
+/** Tells whether the user has agreed to the deletion of a place. Without a list, all that is the project's own may go. */
+export function isListed({ deletes }: Project, node: string, place: AccountPlace): boolean {
+  return deletes?.some(({ id }) => id === placeId(node, place)) ?? true
+}
 
 /**
- * Deletes the volumes and folders of a project on this host, also those that moves have left. These stay: external volumes,
- * absolute paths, shared data, volumes that another project has made or a container uses, and adopted folders outside of
- * `projects.data_dir`. Call it within `DataMarks.alone`. @throws DockerError
+ * Deletes the volumes and folders of a project on this host that the user has confirmed, unless the account spares them now. Call it
+ * within `DataMarks.alone`. @throws DockerError
  */
 export async function removeData(host: DataHost, project: Project, signal: AbortSignal): Promise<void> {
-  const { storage, marks } = host
+  const { marks, node, log } = host
   const { name } = project
-  const { used, left, copies } = await marks.read(name, signal)
-  if (used !== null && used.versionAt > newestVersionAt(project)) {
+  const before = await marks.read(name, signal)
+  if (before.used !== null && before.used.versionAt > newestVersionAt(project)) {
     // A restore has brought back a removal that was asked for before these data were last used.
-    host.log.warn({ project: name }, `the data of "${name}" stay, since a later deploy has used them`)
+    log.warn({ project: name }, `the data of "${name}" stay, since a later deploy has used them`)
     return
   }
-  const items = project.versions.flatMap(({ shape }) => shape.data)
-  const usual = (item: (typeof items)[number]) => usualPlace(name, item, host.dataDir())
-  const foreign = items.filter(
-    ({ key, scope, volume }) => scope === 'shared' || volume?.isExternal || key.startsWith('path:'),
-  )
-  const isForeign = (key: string) =>
-    splitKey(key).kind === 'path' || used?.foreign.includes(key) || foreign.some((item) => item.key === key)
-  const known = [
-    isPooled(project) ? undefined : homeOf(project, host.node),
-    used,
-    ...left,
-    ...copies,
-  ].flatMap((each) => Object.entries(each?.places ?? {}))
-  // Compose has made these as the files say, so no mark has them.
-  const ofCompose = items.filter(
-    ({ scope, volume }) => volume && (scope === 'disposable' || volume.hasDriver),
-  )
-  // An isolated project has its absolute binds in folders of its own.
-  const isPrivate = (key: string, place: DataPlace) =>
-    key.startsWith('path:') && !holds(place, { path: splitKey(key).rest })
-  const spared = [
-    ...foreign.map(usual),
-    ...known.flatMap(([key, place]) => (isForeign(key) && !isPrivate(key, place) ? [place] : [])),
-  ]
-  const all = [...known.map(([, place]) => place), ...ofCompose.map(usual)]
-  for (const place of new Map(all.map((each) => [JSON.stringify(each), each])).values()) {
-    if (spared.some((each) => holds(place, each) || holds(each, place))) continue
-    const volume = 'volume' in place ? await storage.volume(place.volume, signal) : null
-    const maker = volume?.Labels?.[COMPOSE_LABELS.project]
-    const isOurs = maker === name || (maker === undefined && known.some(([, each]) => holds(each, place)))
-    if ('path' in place || isOurs) await deletePlace(host, name, place, signal)
+  const inventory = await inventoryOf(host, { name, record: project }, [], signal)
+  const entries = accountOf({ name, record: project, inventories: [inventory], silent: [], lacking: [] })
+  for (const { place, sparedBecause } of entries) {
+    if ('pool' in place || !isListed(project, node, place)) continue
+    if (sparedBecause === null) await deletePlace(host, name, place, signal)
+    else if (project.deletes !== undefined)
+      log.warn({ project: name }, `${accountPlaceText(place)} of "${name}" stays, since ${sparedBecause}`)
   }
+  await freeNames(host, project, before, signal)
+  const { places } = await inventoryOf(host, { name, record: project }, [], signal)
+  const own = places.flatMap(({ place, foreignBecause, isOutside }) =>
+    'pool' in place || foreignBecause || isOutside ? [] : place,
+  )
+  await forget(host, name, before, own, signal)
+}
+
+/** Removes the blockers and links whose data are gone. They would keep plain Compose from starting anew under those names. */
+async function freeNames(
+  host: DataHost,
+  project: Project,
+  { kept, renamed, shown, used }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  const { storage, node } = host
+  const { name, folders } = project
+  if (!(await host.names?.().isAvailable(signal))) return
+  const free: DataPlace[] = []
+  for (const { places, names } of kept)
+    for (const [key, place] of Object.entries(places))
+      if (names[key] !== undefined && !(await storage.has(place, signal))) free.push(names[key])
+  await unblock(host, name, free, renamed, signal)
+  if (
+    shown !== null &&
+    !(await storage.has({ path: posix.join(host.dataDir(), '.pools', shown.pool) }, signal))
+  )
+    await forgetPool(host, name, shown, signal)
+  const links = []
+  for (const [key, place] of Object.entries({ ...shown?.places, ...used?.places })) {
+    const [{ kind, rest }, folder] = [splitKey(key), folders?.[node]]
+    if (kind === 'folder' && folder !== undefined && 'path' in place && !(await storage.has(place, signal)))
+      links.push({ name: posix.resolve(folder, rest), target: place.path })
+  }
+  if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
+}
+
+/** Erases the marks of what is gone. @param remaining the project's own places that stay, which the account must go on listing */
+async function forget(
+  { marks, storage }: DataHost,
+  name: string,
+  { used, left, kept, copies, notes }: ProjectMarks,
+  remaining: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<void> {
   // What stays and is outdated must go on being known as that.
-  const gone = []
-  for (const place of left.flatMap((mark) => Object.values(mark.places)))
+  const gone: DataPlace[] = []
+  for (const place of [...left, ...kept].flatMap((mark) => Object.values(mark.places)))
     if (!(await storage.has(place, signal))) gone.push(place)
   await marks.reuse(name, left, gone, signal)
-  for (const { id } of copies) await marks.erase(name, `copy-${id}`, signal)
-  await marks.erase(name, 'disks', signal)
-  await marks.erase(name, 'used', signal)
+  const stays = (place: DataPlace): boolean => remaining.some((each) => holds(each, place))
+  const places = Object.fromEntries(Object.entries(used?.places ?? {}).filter(([, place]) => stays(place)))
+  const isEmpty = used === null || Object.keys(places).length === 0
+  if (!isEmpty) await marks.write(name, 'used', { ...used, places }, signal)
+  await marks.eraseAll(
+    name,
+    [
+      ...kept.flatMap(({ id, places }) =>
+        Object.values(places).every((each) => gone.includes(each)) ? (`kept-${id}` as const) : [],
+      ),
+      ...copies.flatMap(({ id, places }) =>
+        Object.values(places).some(stays) ? [] : (`copy-${id}` as const),
+      ),
+      ...notes.flatMap(({ id, excludedOn }) =>
+        excludedOn && remaining.length === 0 ? (`note-${id}` as const) : [],
+      ),
+      'disks',
+      ...(isEmpty ? (['used'] as const) : []),
+    ],
+    signal,
+  )
 }

@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Home, Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
+import { usersOf, userText } from './account/users.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
 import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark, usedMark } from './marks.ts'
@@ -55,7 +56,7 @@ export async function updateMarks(
         await marks.write(name, `left-${mark.id}`, { ...mark, isFinal: true }, signal)
         host.log.info(
           { project: name },
-          `"${name}" has moved to ${mark.to}; "${leftBehindText(node, mark.places)}"`,
+          `"${name}" has moved to ${mark.to}; "${leftBehindText(project, node, mark.places)}"`,
         )
       })
     else if (isOver) steps.push(() => marks.erase(name, `left-${mark.id}`, signal))
@@ -125,7 +126,7 @@ export async function deleteCopy(
     if (!key.startsWith('path:') && !isStaged(place)) await deletePlace(host, project, place, signal)
 }
 
-/** Deletes a volume that no container uses, or a folder that we have made for the project. Others stay. @throws DockerError */
+/** Deletes a volume, or a folder that we have made for the project, unless somebody else uses it. @throws DockerError */
 export async function deletePlace(
   host: DataHost,
   project: string,
@@ -136,6 +137,8 @@ export async function deletePlace(
   const stays = (why: string) =>
     log.warn({ project }, `${placeText(place)} of "${project}" stays, since ${why}`)
   await host.moveHelpers?.peek()?.end(project)
+  const [user] = await usersOf(host, project, [place], signal)
+  if (user !== undefined) return stays(`${userText(user)} uses it`)
   if ('volume' in place) {
     if (!(await storage.deleteVolume(place.volume, signal))) stays('a container uses it')
     return

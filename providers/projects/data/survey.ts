@@ -31,6 +31,8 @@ export interface HostSurvey {
   /** Those of `lacking` that no mark and no container of the project names. A host of 0.2.0 does not tell. */
   readonly neverUsed?: readonly string[]
   readonly pools?: readonly FoundPool[]
+  /** The pools, on any host, whose data a restore has replaced. */
+  readonly replacedPools?: readonly string[]
 }
 
 /** What the hosts have of a project that has no record. All lists are in the order of the hosts' names. */
@@ -64,7 +66,10 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
       ({ places, outdated, lacking, neverUsed = [] }) =>
         !(key in places || key in outdated) && (!lacking.includes(key) || neverUsed.includes(key)),
     )
-  const pool = newestPool(hosts.flatMap(({ pools = [] }) => pools))
+  const replaced = hosts.flatMap(({ replacedPools = [] }) => replacedPools)
+  const pool = newestPool(
+    hosts.flatMap(({ pools = [] }) => pools).filter(({ pool }) => !replaced.includes(pool)),
+  )
   return {
     ...(pool && { pool }),
     homes: (certain.length > 0 || pool ? certain : withData).map(({ node, places }) => ({ node, places })),

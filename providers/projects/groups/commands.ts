@@ -5,6 +5,7 @@ import type { Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
 import { checked, requireNoMove } from '../schedule/checks.ts'
 import type { Cluster } from '../schedule/cluster.ts'
+import type { DataDeletion } from '../schedule/commands.ts'
 import { removed, started } from '../schedule/commands.ts'
 import { begun, superseded } from '../schedule/deploy.ts'
 import { refused } from '../schedule/placement-change.ts'
@@ -66,7 +67,11 @@ export function startedTogether(record: Project, cluster: Cluster): readonly Pro
  */
 export function removedTogether(
   record: Project,
-  order: { readonly withData: boolean; readonly former: readonly GroupData[] },
+  order: {
+    readonly withData: boolean
+    readonly former: readonly GroupData[]
+    readonly deletions?: ReadonlyMap<string, DataDeletion> | undefined
+  },
   cluster: Cluster,
 ): readonly Project[] {
   const partOf = projectOf(record)
@@ -84,7 +89,9 @@ export function removedTogether(
       versions,
       homes: nodes.map((node) => ({ node, places: {} })),
     }))
-  return [...groupsOf(partOf, cluster.projects), ...former].map((each) => removed(each, order, cluster))
+  return [...groupsOf(partOf, cluster.projects), ...former].map((each) =>
+    removed(each, { ...order, deletion: order.deletions?.get(each.name) }, cluster),
+  )
 }
 
 /**

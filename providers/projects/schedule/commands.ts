@@ -93,16 +93,23 @@ export function started(project: Project, cluster: Cluster): Project {
   return failed.reduce((next, copy) => reissued(next, copy, cluster), project)
 }
 
+/** What `remove --volumes` does to one record. */
+export interface DataDeletion {
+  readonly deletes: NonNullable<Project['deletes']>
+  /** The hosts that have data or marks of it, whether or not the record names them. */
+  readonly nodes: readonly string[]
+}
+
 /** Marks a project for removal, and its data too if `withData` is set. The scheduler deletes the record once all hosts have confirmed. */
 export function removed(
   project: Project,
-  { withData }: { readonly withData: boolean },
+  { withData, deletion }: { readonly withData: boolean; readonly deletion?: DataDeletion | undefined },
   cluster: Cluster,
 ): Project {
   const wanted = withData ? 'removed-with-data' : 'removed'
   if (project.wanted === wanted) return project
   const { move } = project
-  const idle = interrupted(without(project, 'follows', 'autoUpdate'), 'removed', cluster)
+  const idle = interrupted(without(project, 'follows', 'autoUpdate', 'deletes'), 'removed', cluster)
   const base =
     move === null
       ? idle
@@ -115,12 +122,13 @@ export function removed(
   const homes = [...base.homes, ...(withData ? (base.formerHomes ?? []) : [])]
   const pools = withData && project.standby ? cluster.poolsOf(project.name).values() : []
   const nodes = new Set([...base.assignments, ...unfinished, ...homes, ...pools].map(({ node }) => node))
+  for (const node of deletion?.nodes ?? []) nodes.add(node)
   const assignments = [...nodes].map((name): Assignment => {
     const had = base.assignments.find(({ node }) => node === name)
     // Generation 0 makes `assign` issue a new generation. Otherwise the old report of a stopped copy would count as confirmation.
     return { ...without(had ?? newAssignment(name, cluster.nowMs), 'role'), generation: 0 }
   })
-  return assign({ ...base, wanted, assignments }, cluster)
+  return assign({ ...base, wanted, assignments, ...(deletion && { deletes: deletion.deletes }) }, cluster)
 }
 
 function interrupted(project: Project, what: string, cluster: Cluster): Project {

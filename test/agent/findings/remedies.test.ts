@@ -7,6 +7,7 @@ import { silent } from './situations.ts'
 const TRAPS: readonly (readonly [RegExp, RegExp | null, string])[] = [
   [/scripts\/|docs\//, null, 'the package has no such file'],
   [/system prune|container prune|volume prune/, null, 'it removes the waiting copies of run-once services'],
+  [/\bprune\b|\brm -r|volume rm/, null, 'it may delete data, images or networks of a stopped project'],
   [/raft recover/, null, 'on a host that is only cut off it makes a second cluster'],
   [/constellation maint(?! enable --service)/, null, 'it takes the whole host out'],
   [/access enable/, /token/, 'a Traefik without a token gets no more routes'],

@@ -92,6 +92,8 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/snapshot/backups/policy',
     'POST /api/v1/snapshot/backups/runs',
     'POST /api/v1/snapshot/backups/restore',
+    'GET /api/v1/projects/*/data',
+    'DELETE /api/v1/projects/*/data/*',
     'GET /api/v1/projects/*/snapshots',
     'DELETE /api/v1/projects/*/snapshots/*',
     'PUT /api/v1/projects/*/source',

@@ -138,7 +138,7 @@ function filesWith(host: Host, word: string): Promise<string> {
 
 /** Types the command with which a restore has ended. */
 async function deleteReplaced(host: Host, said: string): Promise<void> {
-  const [, deleting] = /delete them there with: (.*)$/m.exec(said) ?? []
-  if (deleting === undefined) throw new Error(`nothing about the replaced data: ${said}`)
-  await host.must(deleting)
+  const [listing] = /constellation projects data [\w-]+/.exec(said) ?? []
+  if (listing === undefined) throw new Error(`nothing about the replaced data: ${said}`)
+  await host.must(`${listing} --delete replaced --yes`)
 }

@@ -149,9 +149,9 @@ async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null
   if (result !== 'done') throw new Error(text)
   if (victim !== null && killedIn.length < STEPS.length) throw new Error(`it was killed only in ${killedIn}`)
   await demandWhole(site, to)
-  const [, deleting] = /delete them there with: (.*)$/.exec(text) ?? []
-  if (deleting === undefined) throw new Error(`nothing about the old data: ${text}`)
-  await from.must(deleting)
+  const [listing] = /constellation projects data [\w-]+/.exec(text) ?? []
+  if (listing === undefined) throw new Error(`nothing about the old data: ${text}`)
+  await from.must(`${listing} --delete replaced --yes`)
 }
 
 async function backUpAndRestore(site: ProjectSite, host: Host): Promise<void> {

@@ -65,10 +65,7 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const report = await moves.move('m1', n2)
     t.same(n2.contents(report.places), contents, safety('the copy is equal'))
     t.same(n1.contents(places), contents, safety('the old data stay'))
-    t.match(
-      report.text,
-      /stay on n1.*docker volume rm whole_db-db-data-\w+ whole_db; sudo rm -r \S+\/whole\/up$/,
-    )
+    t.match(report.text, /stay on n1, and `constellation projects data whole` lists them$/)
     await isSettled('whole', 'm1')
     t.match(await n1.survey('whole', shape), { places: {}, unused: [], outdated: places })
     t.same((await n2.survey('whole', shape)).places, report.places)

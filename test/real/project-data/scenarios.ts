@@ -1,4 +1,5 @@
 import t from 'tap'
+import { accountScenarios } from './account.ts'
 import { dataFolderScenarios } from './data-folder.ts'
 import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
@@ -18,6 +19,7 @@ await n2.start()
 openingScenarios(t, n1, n2)
 findingScenarios(t, n1)
 dataFolderScenarios(t, n1)
+accountScenarios(t, n1)
 passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
 nestedLinkScenarios(t, n1, n2)

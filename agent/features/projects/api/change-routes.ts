@@ -7,6 +7,7 @@ import { groupsOf, projectOf } from '../../../../providers/projects/groups/recor
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions, mountedBy } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { DataDeletion } from '../../../../providers/projects/schedule/commands.ts'
 import type { MoveOrder } from '../../../../providers/projects/schedule/move-command.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
@@ -82,7 +83,10 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
       responses: RESPONSES,
       answer: answering(async (request, reply) => {
         const given = await bodyOf(request, body)
-        return change(context, reply, await commandFor(given, reply), fieldsOf(given).dryRun === true)
+        const command = await commandFor(given, reply)
+        if (verb === 'move' || verb === 'restore' || fieldsOf(given).withData === true)
+          await requireUnused(context, reply, command)
+        return change(context, reply, command, fieldsOf(given).dryRun === true)
       }),
     })
   add(
@@ -148,15 +152,19 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     url: '/api/v1/projects/:name',
     permission: 'project:write',
     summary: 'Remove a project from all hosts. Its data stay.',
-    query: query({ volumes: 'With the value true: also delete its volumes and folders, for good' }),
+    query: query({
+      volumes: 'With the value true: also delete its volumes and folders, for good',
+      places: 'With volumes: delete only the places with these ids, separated by commas',
+    }),
     responses: RESPONSES,
     answer: answering(async (request, reply) => {
       const withData = deletesVolumes(request)
       const { removedTogether } = await groupCommands()
+      const deletions = withData ? await deletionsFor(context, reply) : undefined
       const remove: GroupsCommand = (project, cluster) =>
         removedTogether(
           project,
-          { withData, former: [...context.store.formerGroups.values.values()] },
+          { withData, deletions, former: [...context.store.formerGroups.values.values()] },
           cluster,
         )
       return change(context, reply, ofWholeProject(remove))
@@ -206,6 +214,31 @@ function ofWholeProject(command: GroupsCommand): GroupsCommand {
       `"${name}" is a group, and this command is for the whole project; name "${partOf}"`,
     )
   }
+}
+
+/** Returns what the removal of the request's project deletes, by the name of each group. */
+async function deletionsFor(
+  context: ProjectsContext,
+  reply: FastifyReply,
+): Promise<ReadonlyMap<string, DataDeletion>> {
+  await refresh(context, leaderCall(reply))
+  const { name } = projectAt(context, nameIn(reply.request))
+  const confirmed = firstParam(reply.request.query, 'places')?.split(',') ?? null
+  return (await import('../account/operations.ts')).deletionsOf(context, name, confirmed, clientSignal(reply))
+}
+
+/** Refuses a command that would move or replace data which somebody else uses. */
+async function requireUnused(
+  context: ProjectsContext,
+  reply: FastifyReply,
+  command: GroupsCommand,
+): Promise<void> {
+  await refresh(context, leaderCall(reply))
+  const old = projectAt(context, nameIn(reply.request))
+  const { requireUnusedFor } = await import('../account/refusals.ts')
+  for (const next of [command(old, context.clusterOf())].flat())
+    if (next.move?.id !== context.store.projects.values.get(next.name)?.move?.id)
+      await requireUnusedFor(context, next, clientSignal(reply))
 }
 
 /** Elsewhere a parameter counts by its presence. Here `?volumes=false` must not delete them. */

@@ -7,6 +7,7 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { AccountHosts } from '../account/hosts.ts'
 import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
 import type { DomainSurvey } from '../domains/survey.ts'
@@ -32,6 +33,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   /** Looks at the routes, certificates and Traefiks that the domains of a project depend on. */
   surveyDomains(project: string, domains: readonly DomainRoute[], signal: AbortSignal): Promise<DomainSurvey>
   readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
+  readonly accounts: Pick<AccountHosts, 'inventories' | 'refusal' | 'delete'>
   readonly backups: BackupOperations
   /** The setting `projects.image_check`. */
   imageCheck(): ProjectsOptions['imageCheck']

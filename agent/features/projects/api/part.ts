@@ -4,6 +4,7 @@ import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import { hasTunnels } from '../../reach/settings.ts'
+import { AccountHosts } from '../account/hosts.ts'
 import { guard } from '../deploy/records.ts'
 import { isLocked, namesOfHistory, sweepLoop } from '../deploy/sealed.ts'
 import { sourcesOver } from '../deploy/sources.ts'
@@ -38,6 +39,7 @@ export function setUpApi(
   const context: ProjectsContext = {
     ...{ client, secrets, keys, levels, store },
     ...parts,
+    accounts: new AccountHosts(host),
     sources: sourcesOver(host.views),
     surveyNetworks: async (signal) => (await import('../networks/survey.ts')).surveyNetworks(host, signal),
     surveyDomains: async (...args) => (await import('../domains/survey.ts')).surveyDomains(host, ...args),

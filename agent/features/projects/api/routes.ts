@@ -1,4 +1,5 @@
 import type { Routes } from '../../../http/route-table.ts'
+import { addAccountRoutes } from '../account/routes.ts'
 import { addJobRoutes } from '../jobs/routes.ts'
 import { addUpdateRoutes } from '../updates/part.ts'
 import { addClusterBackupRoutes } from './backups/cluster-routes.ts'
@@ -15,6 +16,7 @@ export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addProjectRoutes(routes, context)
   addChangeRoutes(routes, context)
   addStandbyRoutes(routes, context)
+  addAccountRoutes(routes, context)
   addBackupRoutes(routes, context)
   addClusterBackupRoutes(routes, context)
   addJobRoutes(routes, context)

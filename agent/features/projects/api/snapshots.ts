@@ -96,8 +96,10 @@ export async function deleteSnapshot(
 ): Promise<void> {
   if (project.move?.snapshot === id)
     throw new ProjectError('PRJ_BUSY', 'that snapshot is being restored; try again afterwards')
-  for (const node of hostsWith(project.name, await listSnapshots(context, project, signal), id))
-    await context.pools.deleteSnapshot(project.name, node, id, signal)
+  const nodes = hostsWith(project.name, await listSnapshots(context, project, signal), id)
+  // If one host refuses, the snapshot must stay on all.
+  for (const isDryRun of [true, false])
+    for (const node of nodes) await context.pools.deleteSnapshot(project.name, node, id, signal, isDryRun)
 }
 
 function hostsWith(name: string, listing: Listing, id: string): readonly string[] {

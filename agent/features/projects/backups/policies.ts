@@ -26,12 +26,14 @@ import type { RepositoryProbe } from '../../../../providers/restic/repository.ts
 import { NEW_JOB } from '../../../../providers/schedules/job.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
+import { requireTargetApart } from '../account/refusals.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
 import { requestUnlessDue, requirePolicy, targetIn } from './requests.ts'
 import {
   askRepository,
+  dataHostsOf,
   type ResolvedTarget,
   requirePeerUp,
   resolveTarget,
@@ -59,6 +61,10 @@ export async function configure(
   // What is wrong with the request is said before the wait for a target.
   const draft = changedPolicy(context, name, change, named?.target)
   outlineOf(context, draft, change)
+  if (named) {
+    const target = { address: named.target.address, dataHosts: dataHostsOf(context.store, name) }
+    await requireTargetApart(context, name, target, call.signal ?? new AbortController().signal)
+  }
   const probe = named && (await probeTarget(context, draft, named, call.signal))
   if (!change.dryRun) {
     if (named?.target.password === '') throw refused('the first target of a cluster needs a password')

@@ -72,6 +72,8 @@ function notesOfRecord(
     old !== null &&
       modeOf(old).hasLocalData &&
       `The ${modeOf(old).hasDataPerCopy ? `copy on ${from}` : 'project'} restarts, and loses all later writes. The present data stay on their disk.`,
+    backup.replaces !== undefined &&
+      `The removed project has left data that are probably newer than the backup: ${backup.replaces.text}. They stay on their disks as replaced data. To continue with them instead, deploy the project again.`,
     ...problems.map((problem) => `A newer backup may be out of reach: ${withAddress(problem)}.`),
     backup.isSourceWrittenOff &&
       `${from} is away. Make sure that it does not run ${name}, since its writes would be left behind.`,

@@ -21,6 +21,7 @@ import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
 import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
+import { formerDataOf, requireUnusedFor } from '../account/refusals.ts'
 import { refuseIf } from '../api/requests.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
@@ -63,6 +64,7 @@ export async function restoreBackup(
   const poolHosts = await Promise.all(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
+  const formerData = await formerDataOf(context, newName, signal)
   if (!order.dryRun) await context.levels.require(chosen.manifest.split ? LEVEL.groups : LEVEL.backups, call)
   const { shape: saved } = chosen.manifest.version
   const hasDomains = saved.routing !== undefined && order.as === undefined
@@ -83,6 +85,7 @@ export async function restoreBackup(
       const { shape, images } = source.manifest.version
       const current = kept?.get(source.name)
       if (kept !== null && current === undefined) return []
+      const replaces = formerData.get(order.as === undefined ? source.name : '')?.replaces
       return {
         id: randomBytes(4).toString('hex'),
         name: source.name,
@@ -93,7 +96,7 @@ export async function restoreBackup(
         saved: source.manifest,
         on: source.isOfOtherGroup && !isolation ? undefined : order.on,
         poolHosts: poolHosts[at] ?? [],
-        backup: backupOf(source, name),
+        backup: { ...backupOf(source, name), ...(replaces && { replaces }) },
         avoids: isolation ? dataHostsOf(store, name) : [parseTarget(source.found.address).node ?? ''],
       }
     })
@@ -104,9 +107,13 @@ export async function restoreBackup(
       hasGroups && !isOneCopy
         ? restoredTogether({ project: newName, commands, spared, former, keepsVersion }, cluster)
         : commands.map((command) => restoredFromBackup(old, command, cluster))
-    const records = begun.map((each) =>
-      heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)),
-    )
+    const withPools = (record: Project): Project => {
+      const { pools = [] } = formerData.get(record.name) ?? {}
+      return pools.length === 0 ? record : { ...record, replacedPools: pools }
+    }
+    const records = begun
+      .map(withPools)
+      .map((each) => heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)))
     const [project, ...groups] = records as [Project, ...Project[]]
     const policy = isolation ? null : policyAfter(context, name, found, sources)
     const targets = (policy ?? store.backups.values.get(name))?.targets ?? []
@@ -137,6 +144,16 @@ export async function restoreBackup(
         ...(policy ? [storingPolicy(context, policy)] : []),
       ],
     }
+  }
+  const { project, groups } = decide().answer
+  for (const record of [project, ...groups]) {
+    const items =
+      sources.find((each) => each.name === record.name && !each.isOfOtherGroup)?.manifest.items ?? []
+    const keys = items.flatMap(({ key, isExcluded }) => (isExcluded ? [] : key))
+    const others = (formerData.get(record.name)?.places ?? []).flatMap(({ node, place }) =>
+      node === record.move?.to ? place : [],
+    )
+    if (keys.length > 0) await requireUnusedFor(context, record, signal, { keys, others })
   }
   return commit(context, newName, decide, call)
 }

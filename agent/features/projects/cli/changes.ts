@@ -4,6 +4,8 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
+import { placeSection, silentLines } from '../account/lines.ts'
+import { fetchAccount } from '../account/run.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
@@ -103,15 +105,49 @@ export async function runUnfollow(io: CliIo, name: string, options: ClientOption
 export async function runRemove(io: CliIo, name: string, options: ProjectRemoveOptions): Promise<void> {
   const { volumes = false } = options
   const api = await connect(options, io)
-  // Afterwards no record says where they are.
-  const data = dataLines(await call<ProjectDetail>(api, pathOf(name)), volumes ? 'Deletes' : 'Keeps')
-  const warning = `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. Its backups stay.`
-  const lines = volumes && data.length > 0 ? [warning, ...data] : data
+  const detail = await call<ProjectDetail>(api, pathOf(name))
+  // An agent of 0.7.0 has no account, and decides by itself what it deletes.
+  const account = volumes ? await fetchAccount(api, name) : null
+  const doomed = account?.places.filter(({ sparedBecause }) => sparedBecause === null)
+  const data =
+    account && doomed
+      ? [
+          ...placeSection('Deletes', doomed),
+          ...placeSection(
+            'Spares',
+            account.places.filter((each) => !doomed.includes(each)),
+            (each) => each.sparedBecause,
+          ),
+          ...silentLines(account.silent),
+        ]
+      : dataLines(detail, volumes ? 'Deletes' : 'Keeps')
+  const warning = account
+    ? `This deletes these data of ${name} for good, and the snapshots in its pools. Its backups stay.`
+    : `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. Its backups stay.`
+  const lines =
+    data.length === 0 ? [] : volumes ? [warning, ...data] : [...data, ...afterRemoval(name, detail)]
   if (volumes && options.yes !== true) await confirm(io, name, [warning, ...data])
-  const query = { volumes: volumes && 'true' }
+  // An empty list must not be taken for none, which would allow everything.
+  const query = {
+    volumes: volumes && 'true',
+    places: doomed && (doomed.map(({ id }) => id).join() || 'none'),
+  }
   const project = await call<ProjectDetail>(api, pathOf(name), { method: 'DELETE', query })
   if (options.json !== true && (!volumes || options.yes === true)) io.print(lines)
   await watchChange(io, api, project, goalAfter(project), options)
+}
+
+function afterRemoval(name: string, project: ProjectDetail): readonly string[] {
+  const isPooled = (project.groups ?? [project]).some(({ standby }) => standby?.epoch)
+  return [
+    ...(isPooled
+      ? [
+          'warning: the data stay in a pool, which plain Compose cannot rely on: it may find them missing or stale.',
+        ]
+      : []),
+    `\`constellation projects data ${name}\` lists the data on all hosts, and a new deploy continues with them.`,
+    `To continue with plain Compose, deploy it again and run \`constellation projects release ${name}\` instead of \`remove\`.`,
+  ]
 }
 
 function dataLines(project: ProjectDetail, label: string): readonly string[] {

@@ -4,6 +4,7 @@ import { nonEmpty } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { dataCommand } from '../account/command.ts'
 import { about, changing, forGroup, YES_OPTION } from './about.ts'
 import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
@@ -40,6 +41,7 @@ export function projectsCommand(io: CliIo): Command {
     ...verbs,
     jobsCommand,
     takeoverCommand,
+    dataCommand,
     snapshotsCommand,
     backupCommand,
     backupsCommand,
@@ -213,7 +215,7 @@ function removeCommand(io: CliIo): Command {
     'shop',
     'shop --volumes',
   )
-    .option('--volumes', 'also delete its volumes and folders, for good')
+    .option('--volumes', 'also delete its own volumes, folders and pools on all hosts, for good')
     .option(...YES_OPTION)
     .action(async (name: string, options: ProjectRemoveOptions) =>
       (await changes()).runRemove(io, name, options),

@@ -1,4 +1,3 @@
-import { leftBehindText } from '../../../../providers/projects/data/places.ts'
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
@@ -95,7 +94,7 @@ export function surveyRemarks(
   if (outdated.length > 0 && beginsEmpty)
     refuse(
       `the data of "${name}" on ${listed(outdated)} were left behind by a move, and no host that answers has the newer ones`,
-      `bring back the host that they were moved to, or deploy under another name with --name; ${survey.outdated.map(({ node, places }) => leftBehindText(node, places)).join('; ')}`,
+      `bring back the host that they were moved to, or deploy under another name with --name; \`constellation projects data ${project.partOf ?? name}\` lists the old data`,
     )
   for (const { node, keys } of survey.lacking.filter(({ node }) => hosts.includes(node))) {
     const missing = keys.filter(

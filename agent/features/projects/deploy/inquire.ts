@@ -12,6 +12,7 @@ import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import { isolated, isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
+import { refusalsOfHosts } from '../account/refusals.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
 import { type BuildQuestion, pinWithBuilds } from '../builds/pin.ts'
@@ -69,7 +70,8 @@ export async function inquire(
       : null,
   }
   if (maySplit) return inquireGroups(context, inquiry, signal)
-  return { ...inquiry, standby: await inquireStandby(context, name, request, survey, signal) }
+  const whole = { ...inquiry, standby: await inquireStandby(context, name, request, survey, signal) }
+  return { ...whole, hostRefusals: await refusalsOfHosts(context, whole, signal) }
 }
 
 /** The files of a restored copy are those of its original, so as written they would take its routes and write to its data. */

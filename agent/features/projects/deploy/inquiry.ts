@@ -5,6 +5,7 @@ import type { FormedGroup } from '../../../../providers/projects/groups/forming.
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
+import type { HostRefusal } from '../account/hosts.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
 import type { RoutedAnalysis } from '../domains/inquiry.ts'
@@ -32,6 +33,8 @@ export interface DeployInquiry {
   /** Null if the record says where the data are, or nothing is to be found. */
   readonly survey: DataSurvey | null
   readonly standby: StandbyInquiry
+  /** What hosts have against its mounts, or against the conversion of its data. */
+  readonly hostRefusals?: readonly HostRefusal[]
   /** If the project is or was split: the same for each of its records, the main one first. The plan then goes by those. */
   readonly groups?: readonly DeployInquiry[]
   /** Of one such record: its group in the new version. */

@@ -66,6 +66,9 @@ export function planOfRecord(
     ...('next' in made ? [] : made.refusals),
     ...unshippedFolders(inquiry, change?.next ?? old),
     ...(remarks?.refusals ?? []),
+    ...(inquiry.hostRefusals ?? []).flatMap(({ node, message }) =>
+      change?.hosts.includes(node) ? { where: null, message, remedy: '' } : [],
+    ),
     ...[roomRefusal(bytes) ?? []].flat(),
   ]
   const facts = { ...factsOf(inquiry, old, change, cluster), ...sourceEffects(context, inquiry) }

@@ -37,7 +37,7 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
       )
         .map((place) => `"${placeName(place)}"`)
         .join(', ')}`,
-      'save and delete the data that you do not want, or deploy under another name with --name',
+      `save and delete the data that you do not want (\`constellation projects data ${name}\` lists them), or deploy under another name with --name`,
     )
   if (found.base !== null)
     note(

@@ -21,7 +21,7 @@ export const PROJECT_CODES = {
     meaning:
       'The networks on a host that runs projects have taken all of the address pools of Docker, which by default hold 31 networks. What runs goes on, but a project that needs a new network fails there.',
     remedy:
-      'Remove unused networks on that host with `docker network prune`: one is enough for 16 to 256 networks of projects. Or add a range to "default-address-pools" in its /etc/docker/daemon.json, and restart Docker.',
+      'Remove unused networks on that host, which `docker network ls --filter dangling=true` lists: one is enough for 16 to 256 networks of projects. Or add a range to "default-address-pools" in its /etc/docker/daemon.json, and restart Docker.',
   },
   'network-subnet-clash': {
     check: 'projects',

@@ -22,6 +22,8 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
+import { ACCOUNT_REPORT, type AccountQuestion } from '../account/hosts.ts'
+import type { ProjectsOptions } from '../settings.ts'
 import { DEFAULT_DATA_DIR, type ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
@@ -131,6 +133,13 @@ export function setUpOwnData(
   )
   host.reports.offer(POOLS_REPORT, (question, _from, signal) =>
     pools().answer(question as PoolQuestion, signal),
+  )
+  host.reports.offer(ACCOUNT_REPORT, async (question, _from, signal) =>
+    (await import('../account/own-account.ts')).answerAccount(
+      { data: own, store, pools },
+      question as AccountQuestion,
+      signal,
+    ),
   )
 
   const nameOf = (peer: string): string | null => host.membership.get(peer)?.name ?? null

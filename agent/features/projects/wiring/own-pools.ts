@@ -16,6 +16,7 @@ import { ClusterPools, type PoolQuestion } from './pools.ts'
 /** The pools of this host, at work. */
 export interface OwnPools {
   readonly standbys: Standbys
+  readonly host: PoolHost
   answer(question: PoolQuestion, signal: AbortSignal): unknown
   withPools(survey: HostSurvey, project: string, signal: AbortSignal): Promise<HostSurvey>
   stop(): Promise<void>
@@ -66,6 +67,7 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
   reporting.start()
   return {
     standbys,
+    host: own,
     answer(question, signal) {
       switch (question.kind) {
         case 'support':
@@ -77,7 +79,13 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
         case 'epoch':
           return standbys.keepers.get(question.project)?.report?.newestEpoch
         case 'delete':
-          return standbys.deleteSnapshot(question.project, question.snapshot, signal)
+        case 'may-delete':
+          return standbys.deleteSnapshot(
+            question.project,
+            question.snapshot,
+            signal,
+            question.kind === 'may-delete',
+          )
       }
     },
     withPools: (survey, project, signal) => withPools(survey, own, project, signal),

@@ -11,7 +11,7 @@ export type PoolQuestion =
   | { readonly kind: 'support' }
   | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
   | { readonly kind: 'status' | 'epoch'; readonly project: string }
-  | { readonly kind: 'delete'; readonly project: string; readonly snapshot: string }
+  | { readonly kind: 'delete' | 'may-delete'; readonly project: string; readonly snapshot: string }
 
 /** Whether the hosts could have a pool for some data. */
 export interface PoolInquiry {
@@ -78,8 +78,14 @@ export class ClusterPools {
   }
 
   /** Deletes a snapshot on one host. @throws ProjectError if the host is away, or needs that snapshot for the next copy */
-  async deleteSnapshot(project: string, node: string, snapshot: string, signal: AbortSignal): Promise<void> {
-    await this.#ask(node, { kind: 'delete', project, snapshot }, SLOW_MS, signal)
+  async deleteSnapshot(
+    project: string,
+    node: string,
+    snapshot: string,
+    signal: AbortSignal,
+    isDryRun = false,
+  ): Promise<void> {
+    await this.#ask(node, { kind: isDryRun ? 'may-delete' : 'delete', project, snapshot }, SLOW_MS, signal)
   }
 
   async #ask<T>(node: string, question: PoolQuestion, timeoutMs: number, signal: AbortSignal): Promise<T> {

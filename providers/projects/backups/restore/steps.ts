@@ -1,10 +1,14 @@
 import { Readable } from 'node:stream'
+import { isDeepStrictEqual } from 'node:util'
 import { Garbage } from '../../../../runtime/garbage.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
-import type { PathSwap, ResticPart, TransferListener } from '../../../restic/repository.ts'
-import { demandRest, refusal } from '../../data/move/parts.ts'
+import type { ResticPart, TransferListener } from '../../../restic/repository.ts'
+import { noteExclusions } from '../../data/account/notes.ts'
+import { requirePoolUnused, requireUnused } from '../../data/account/users.ts'
+import type { RestoreMark } from '../../data/marks.ts'
+import { refusal } from '../../data/move/parts.ts'
 import { roomCheckOf } from '../../data/move/room.ts'
 import type { MoveProgress, MoveSteps } from '../../data/move/steps.ts'
 import { namesRemark } from '../../data/names/arrival.ts'
@@ -12,7 +16,8 @@ import { type DataLocations, leftBehindText, placeText, volumeLabels } from '../
 import { homeOf } from '../../data/settle.ts'
 import { type PoolMoveAttempt, progressOf } from '../../data/standby/switch-target.ts'
 import { ProjectError } from '../../errors.ts'
-import type { PooledProject } from '../../pooled.ts'
+import { projectOf } from '../../groups/records.ts'
+import { isPooled, type PooledProject } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
 import { versionOf } from '../../record.ts'
 import type { Version } from '../../version.ts'
@@ -58,7 +63,7 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   const manifest = backup.isOfOtherGroup ? { ...stored, items: [], dumps: [] } : stored
   const version = versionOf(project, backup.version) as Version
   const { mark, parts, written } = await layoutOf(attempt, manifest.items, version.shape)
-  await requireNoOtherWriter(attempt, mark.swaps)
+  await requireNoOtherUser(attempt, mark)
   await requireRoom(attempt, parts)
   for (const [tag, path] of imageFilesOf(withAllImages(manifest))) {
     if (!imageFilesOf(version).has(tag)) continue
@@ -102,9 +107,13 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   const { host, pending, project, move, backup, signal } = attempt
   const mark = await pending.find(move.id, signal)
   if (mark?.state !== 'ready') throw refusal(`the restored data have gone from ${host.node}`)
-  const text = `it has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup ${backup.id}`
+  const former = backup.replaces
+    ? `; it replaces ${backup.replaces.text}, which \`constellation projects data ${projectOf(project)}\` lists`
+    : ''
+  const text = `it has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup ${backup.id}${former}`
+  if (backup.hasExclusions) await noteExclusions(host, project, move, signal)
   if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text)
-  await requireNoOtherWriter(attempt, mark.swaps)
+  await requireNoOtherUser(attempt, mark)
   const kept: Record<string, DataPlace> = { ...mark.replaced }
   for (const swap of mark.renames ?? [])
     if (!swap.key.startsWith('path:') && (await host.storage.has(swap.name, signal)))
@@ -117,7 +126,9 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   ])
   const remarks = [...left].flatMap(([node, places]) =>
     Object.keys(places).length > 0
-      ? (backup.hasExclusions ? excludedText : leftBehindText)(node, places)
+      ? backup.hasExclusions
+        ? excludedText(projectOf(project), node, places)
+        : leftBehindText(project, node, places)
       : [],
   )
   const taken = mark.renames
@@ -127,8 +138,8 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
 }
 
 /** Offers no command for the deletion, because the user must first look at what only these places have. */
-function excludedText(node: string, places: DataLocations): string {
-  return `the old data stay on ${node}, and may hold the only copy of excluded files: ${abridged(Object.values(places).map(placeText), 5)}`
+function excludedText(project: string, node: string, places: DataLocations): string {
+  return `the old data stay on ${node}, and may hold the only copy of excluded files: ${abridged(Object.values(places).map(placeText), 5)}; \`constellation projects data ${project}\` lists them`
 }
 
 function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): PoolMoveAttempt {
@@ -141,18 +152,20 @@ function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): P
   }
 }
 
-/** A container of another project would go on writing to the replaced folder. */
-function requireNoOtherWriter(
-  { host, project, signal }: RestoreAttempt,
-  swaps: readonly PathSwap[],
+/** Another user would lose its writes with the replaced data, or go on with those. */
+async function requireNoOtherUser(
+  { host, project, move, signal }: RestoreAttempt,
+  { places, replaced, swaps, renames = [] }: Omit<RestoreMark, 'state'>,
 ): Promise<void> {
-  return demandRest(
-    host,
-    project.name,
-    swaps.map(({ path }) => ({ place: { path } })),
-    true,
-    signal,
+  if (isPooled(project))
+    return move.from === host.node ? requirePoolUnused(host, project, 'replace', signal) : undefined
+  const present = Object.entries(homeOf(project, host.node)?.places ?? {})
+  const changed = present.flatMap(([key, place]) =>
+    key in replaced || !isDeepStrictEqual(places[key], place) ? place : [],
   )
+  const swapped = [...swaps.map(({ path }) => ({ path })), ...renames.map(({ name }) => name)]
+  const all = [...changed, ...Object.values(replaced), ...swapped]
+  await requireUnused(host, project.name, all, 'replace', signal)
 }
 
 /** Only the size of the whole backup is known, so it has to fit on one of the disks that it goes to. */

@@ -1,18 +1,21 @@
+import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { CLUSTER_POLICY } from '../../backups/policy.ts'
 import { ProjectError } from '../../errors.ts'
 import { projectOf } from '../../groups/records.ts'
+import { epochOf, isPooled } from '../../pooled.ts'
 import type { DataPlace, Project } from '../../project.ts'
 import { isRemoved } from '../../record.ts'
 import type { DataHost } from '../data-host.ts'
-import { holds, placeText } from '../places.ts'
-import { type HostNames, hostNamesOf, overlapsIn } from './spellings.ts'
+import { holds, placeText, splitKey } from '../places.ts'
+import { hostNamesOf, type Overlap, overlapsIn } from './spellings.ts'
 import { type PlaceUse, usesOfContainers, usesOfPolicy, usesOfRecord } from './uses.ts'
 
 /** Somebody else who uses a place of a project, a folder above it or one below it. */
 export interface PlaceUser extends PlaceUse {
   /** The place that was asked about. */
   readonly place: DataPlace
+  readonly overlap: Overlap
 }
 
 /**
@@ -32,42 +35,77 @@ export async function usersOf(
   places: readonly DataPlace[],
   signal: AbortSignal,
 ): Promise<readonly PlaceUser[]> {
+  const own = ownNames(project, [...(host.records?.projects.values.values() ?? [])])
+  const users = await allUsersOf(host, project, places, signal)
+  return users.filter((user) => user.project === null || !own.includes(user.project))
+}
+
+/** As `usersOf`, but with the containers and the record of the project itself. @throws DockerError */
+export async function allUsersOf(
+  host: DataHost,
+  project: string,
+  places: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<readonly PlaceUser[]> {
+  const aliases = aliasesOf(host, project, places)
+  const overlaps = await overlapsWith(host, [...places, ...aliases.keys()], signal)
+  const users = overlaps.flatMap((user) => {
+    const place = aliases.get(user.place)
+    // A link in a mounted folder leads nowhere within the container.
+    if (user.overlap === 'above' && (!user.isWriter || place !== undefined)) return []
+    return { ...user, place: place ?? user.place }
+  })
+  const folderOf = ({ kind, mount }: PlaceUse) =>
+    kind === 'repository' && 'path' in mount ? [mount.path] : []
+  const folders = users.flatMap(folderOf)
+  const repositories = folders.length === 0 ? new Set() : await host.storage.existing(folders, signal)
+  return users.filter((user) => folderOf(user).every((path) => repositories.has(path)))
+}
+
+/** As `usersOf`, for the data that the record has on this host. If those are in a pool, all of that pool counts. @throws DockerError */
+export function usersOfData(
+  host: DataHost,
+  project: string,
+  places: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<readonly PlaceUser[]> {
+  const record = host.records?.projects.values.get(project)
+  if (record === undefined || !isPooled(record)) return usersOf(host, project, places, signal)
+  // Those who only read a snapshot are not disturbed when the live data change.
+  const pool = posix.join(host.dataDir(), '.pools', record.standby.pool, 'btrfs')
+  const live = ['live', `live-${epochOf(record)}`].map((name) => ({ path: posix.join(pool, name) }))
+  return usersOf(host, project, [...places, ...live], signal)
+}
+
+/** Returns every use on this host that overlaps one of the places, whoever has it and whether or not it counts. @throws DockerError */
+export async function overlapsWith(
+  host: DataHost,
+  places: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<readonly PlaceUser[]> {
   if (places.length === 0) return []
-  const { storage, node } = host
+  const { storage, node, records } = host
   const [containers, { Volumes }] = await Promise.all([
     storage.call(signal, (docker, abortSignal) => docker.listContainers({ all: true, abortSignal })),
     storage.call(signal, (docker, abortSignal) => docker.listVolumes({ abortSignal })),
   ])
   const here = { node, dataDir: host.dataDir() }
-  const records = [...(host.records?.projects.values.values() ?? [])]
   const seen = usesOfContainers(containers)
-  const all = [
-    ...records.flatMap((record) => (isRemoved(record) ? [] : usesOfRecord(record, here, seen))),
+  const uses = [
+    ...[...(records?.projects.values.values() ?? [])].flatMap((each) =>
+      isRemoved(each) ? [] : usesOfRecord(each, here, seen),
+    ),
     ...seen,
-    ...[...(host.records?.backups.values.values() ?? [])].flatMap((policy) => usesOfPolicy(policy, here)),
+    ...[...(records?.backups.values.values() ?? [])].flatMap((policy) => usesOfPolicy(policy, here)),
   ]
-  const own = ownNames(project, records)
-  const uses = all.filter((use) => use.project === null || !own.includes(use.project))
   if (uses.length === 0) return []
-  const names = await hostNamesOf(Volumes ?? [], [...places, ...uses.map(({ mount }) => mount)])
-  const users = usersAmong(uses, places, names)
-  const folderOf = ({ kind, mount }: PlaceUse) =>
-    kind === 'repository' && 'path' in mount ? [mount.path] : []
-  const repositories = await storage.existing(users.flatMap(folderOf), signal)
-  return users.filter((user) => folderOf(user).every((path) => repositories.has(path)))
-}
-
-/** Returns those of the uses that count for each of the places. */
-export function usersAmong(
-  uses: readonly PlaceUse[],
-  places: readonly DataPlace[],
-  names: HostNames,
-): readonly PlaceUser[] {
-  const overlapOf = overlapsIn(names)
+  const overlapOf = overlapsIn(
+    await hostNamesOf(Volumes ?? [], [...places, ...uses.map(({ mount }) => mount)]),
+  )
   return places.flatMap((place) =>
     uses.flatMap((use) => {
       const overlap = overlapOf(use.mount, place)
-      return overlap === 'within' || (overlap === 'above' && use.isWriter) ? [{ ...use, place }] : []
+      return overlap === null ? [] : { ...use, place, overlap }
     }),
   )
 }
@@ -81,6 +119,18 @@ export async function requireUnused(
   signal: AbortSignal,
 ): Promise<void> {
   const refusal = refusalFor(await usersOf(host, project, places, signal), intent, host.node)
+  if (refusal !== null) throw new ProjectError('PRJ_REFUSED', refusal)
+}
+
+/** As `requireUnused`, for all data that a record has in its pool on this host. */
+export async function requirePoolUnused(
+  host: DataHost,
+  project: Project,
+  intent: Intent,
+  signal: AbortSignal,
+): Promise<void> {
+  const places = Object.values(project.homes.find(({ node }) => node === host.node)?.places ?? {})
+  const refusal = refusalFor(await usersOfData(host, project.name, places, signal), intent, host.node)
   if (refusal !== null) throw new ProjectError('PRJ_REFUSED', refusal)
 }
 
@@ -119,4 +169,28 @@ function ownNames(project: string, records: readonly Project[]): readonly string
     project,
     ...records.flatMap((each) => (projectOf(each) === whole && isRemoved(each) ? each.name : [])),
   ]
+}
+
+/** Maps the paths of the Compose file to those of the places that they lead to. The agent cannot see such a link or mount in /home. */
+function aliasesOf(
+  { node, records }: DataHost,
+  project: string,
+  places: readonly DataPlace[],
+): ReadonlyMap<DataPlace, DataPlace> {
+  const record = records?.projects.values.get(project)
+  const folder = record?.folders?.[node]
+  const known = Object.entries(record?.homes.find((home) => home.node === node)?.places ?? {})
+  return new Map(
+    known.flatMap(([key, own]) => {
+      const { kind, rest } = splitKey(key)
+      const place = places.find((each) => holds(each, own))
+      const isIncluded = kind === 'path' && record !== undefined && isPooled(record)
+      const path = isIncluded
+        ? rest
+        : kind === 'folder' && folder !== undefined
+          ? posix.resolve(folder, rest)
+          : null
+      return place === undefined || path === null ? [] : [[{ path }, place] as const]
+    }),
+  )
 }

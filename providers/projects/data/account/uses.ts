@@ -21,6 +21,8 @@ export interface PlaceUse {
   readonly mount: DataPlace
   readonly isWriter: boolean
   readonly isRunning: boolean
+  /** Of a project: all hosts see the same there, so it never moves, restores or deletes that. */
+  readonly isShared?: boolean
 }
 
 type Container = Pick<Docker.ContainerInfo, 'Names' | 'Labels' | 'Mounts' | 'State'>
@@ -72,7 +74,7 @@ export function usesOfRecord(
       const mounts = seen.filter((use) => use.project === name && holds(mount, use.mount))
       const isReader =
         isOnlyRead(shape, item.key) || (mounts.length > 0 && !mounts.some((use) => use.isWriter))
-      return [{ mount, isWriter: !isReader }]
+      return [{ mount, isWriter: !isReader, isShared: 'scope' in item && item.scope === 'shared' }]
     })
   })
   return uses.map((use) => ({
@@ -100,7 +102,8 @@ export function usesOfPolicy(
   })
 }
 
-function isOnlyRead({ services }: ProjectShape, key: string): boolean {
+/** Tells whether all services that mount a data item do so read-only. */
+export function isOnlyRead({ services }: ProjectShape, key: string): boolean {
   const mounting = services.filter(({ mounts = [] }) => mounts.some((mount) => mount.key === key))
   return mounting.length > 0 && mounting.every(({ onlyReads = [] }) => onlyReads.includes(key))
 }

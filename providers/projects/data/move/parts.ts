@@ -1,13 +1,14 @@
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { ProjectError } from '../../errors.ts'
-import { type DataPlace, LABELS, type Move, type Project } from '../../project.ts'
+import { LABELS, type Move, type Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
+import { requireUnused } from '../account/users.ts'
 import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { itemsOf } from '../items.ts'
 import { requireMovableLinks } from '../nested-links.ts'
-import { holds, placeText, splitKey } from '../places.ts'
+import { holds, splitKey } from '../places.ts'
 import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
 import { homeOf, settle } from '../settle.ts'
 import type { MovedItem } from './wire.ts'
@@ -62,27 +63,32 @@ export async function partsOf(
   })
 }
 
-/** Nothing may write to the data. Before the project has stopped, only the containers of others count. */
+/** Nobody else may use the data, and once the project has stopped, none of its own containers may run. */
 export async function demandRest(
-  { storage, node }: DataHost,
+  host: DataHost,
   name: string,
   parts: readonly Pick<MovedItem, 'place'>[],
   mayRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const running = await storage.call(signal, (docker, abortSignal) => docker.listContainers({ abortSignal }))
-  for (const { Names, Labels, Mounts } of running) {
-    const container = `the container ${JSON.stringify(Names[0]?.slice(1))} on ${node}`
-    if (Labels[LABELS.project] === name || Labels[COMPOSE_LABELS.project] === name) {
-      if (mayRun) continue
-      throw new ProjectError('PRJ_FAILED', `${container} still runs`)
-    }
-    const written = Mounts.filter(({ RW }) => RW).map(
-      ({ Type, Name = '', Source }): DataPlace => (Type === 'volume' ? { volume: Name } : { path: Source }),
+  const running = mayRun
+    ? []
+    : await host.storage.call(signal, (docker, abortSignal) => docker.listContainers({ abortSignal }))
+  const own = running.find(
+    ({ Labels }) => Labels[LABELS.project] === name || Labels[COMPOSE_LABELS.project] === name,
+  )
+  if (own !== undefined)
+    throw new ProjectError(
+      'PRJ_FAILED',
+      `the container ${JSON.stringify(own.Names[0]?.slice(1))} on ${host.node} still runs`,
     )
-    const part = parts.find(({ place }) => written.some((each) => holds(place, each)))
-    if (part !== undefined) throw refusal(`${container} can write to ${placeText(part.place)}. Stop it first`)
-  }
+  await requireUnused(
+    host,
+    name,
+    parts.map(({ place }) => place),
+    'take-away',
+    signal,
+  )
 }
 
 /** The outermost other part of the same kind that holds this one. A volume that has had several keys travels under the first. */

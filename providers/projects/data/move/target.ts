@@ -120,7 +120,12 @@ export class MoveTarget implements MoveSteps {
     const old = Object.fromEntries(outermost.map(({ part }) => [part.key, part.place]))
     const named = placesAfter(places, this.#swaps ?? [])
     const remark = this.#swaps ? namesRemark(host, this.#project, named) : ''
-    return { state: 'equal', text: leftBehindText(from, old) + remark, bytes: this.#bytes, places: named }
+    return {
+      state: 'equal',
+      text: leftBehindText(this.#project, from, old) + remark,
+      bytes: this.#bytes,
+      places: named,
+    }
   }
 
   /** Returns why the helpers cannot copy; null if they have copied, or have nothing to copy. */

@@ -3,6 +3,7 @@ import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { compareText, sizeText } from '../../../../runtime/text.ts'
 import type { CopyOrder } from '../../../pools/pool.ts'
 import type { DataPlace } from '../../project.ts'
+import { requirePoolUnused } from '../account/users.ts'
 import { itemText } from '../changes.ts'
 import { syncDisks } from '../file-systems.ts'
 import type { CopyMark } from '../marks.ts'
@@ -68,7 +69,7 @@ export function adoption(attempt: PoolMoveAttempt): MoveSteps {
         host.marks.write(project.name, `left-${move.id}`, mark, signal),
       )
       await syncDisks(signal)
-      return offering(attempt, leftBehindText(host.node, places), snapshot)
+      return offering(attempt, leftBehindText(project, host.node, places), snapshot)
     },
   }
 }
@@ -102,6 +103,7 @@ export function release(attempt: PoolMoveAttempt): MoveSteps {
   const pass = async (isFinal: boolean): Promise<DataLocations> => {
     await pool.alone(signal, () => pool.activate(project, signal))
     if (isFinal) await pool.requireNoWriter(signal)
+    else await requirePoolUnused(pool.host, project, 'take-away', signal)
     await requireMovablePool(pool, project, signal)
     const index = Object.entries(await readIndex(pool, 'live', signal))
     // A volume that has had several keys stays one volume.

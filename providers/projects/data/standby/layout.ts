@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataItem } from '../../version.ts'
+import { requireUnused } from '../account/users.ts'
 import { itemText } from '../changes.ts'
 import { requireMovableLinks } from '../nested-links.ts'
 import { historyOf, originsOf } from '../origins.ts'
@@ -140,6 +141,7 @@ async function addItem(
   demandMounted(host, project, rest, marks)
   if (!(await host.storage.has(place, signal))) return files.createFolder(`live/${path}`, signal)
   demandCurrent(host, project, place, marks)
+  await requireUnused(host, project, [place], 'take-away', signal)
   await files.copy({ direction: 'in', place, path: `live/${path}`, isFinal: true }, signal)
 }
 

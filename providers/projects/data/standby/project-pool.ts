@@ -7,6 +7,7 @@ import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
 import { LABELS, type Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type DataSnapshot, type DataSnapshotKind, snapshotName, snapshotsIn } from '../../snapshots.ts'
+import { requireUnused } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { hidePool } from '../names/hiding.ts'
 import { noData } from '../presence.ts'
@@ -173,6 +174,7 @@ export class ProjectPool {
     const { storage, pools, log } = this.host
     if (!this.exists) return
     await this.requireNoWriter(signal)
+    await requireUnused(this.host, this.#project, [{ path: this.files.path }], 'take-away', signal)
     await this.hideNames(signal)
     // Otherwise one of these names could get the data of a move between the list and the deletion.
     await this.host.marks.alone(this.#project, async () => {

@@ -2,6 +2,7 @@ import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../pooled.ts'
+import { requirePoolUnused } from '../account/users.ts'
 import type { Wire } from '../move/wire.ts'
 import { requireMovablePool } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
@@ -81,8 +82,10 @@ async function offerOf(
   const { node } = pool.host
   await pool.activate(project, signal)
   if (isFinal) await pool.requireNoWriter(signal)
-  if (project.move?.kind === 'switchover' && project.move.step === 'preparing')
+  if (project.move?.kind === 'switchover' && project.move.step === 'preparing') {
     await requireMovablePool(pool, project, signal)
+    await requirePoolUnused(pool.host, project, 'take-away', signal)
+  }
   // A switchover is a way to get off a full disk.
   if (pool.space?.pressure === 'full' && project.move === null)
     throw new ProjectError('PRJ_FAILED', `${node} has no room for a snapshot`)

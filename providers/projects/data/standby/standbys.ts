@@ -6,10 +6,12 @@ import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../poole
 import type { Project } from '../../project.ts'
 import type { PoolMoveKind, PoolReport } from '../../standby.ts'
 import type { ProjectStore } from '../../store.ts'
+import { requireUnused, usersOf, userText } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
 import type { MoveSteps } from '../move/steps.ts'
 import { Wire } from '../move/wire.ts'
 import type { DataLocations } from '../places.ts'
+import { isListed } from '../removal.ts'
 import { adoption, release } from './conversion.ts'
 import { poolsOf } from './found-pools.ts'
 import { openPool, type PoolOpening, requireStillHolder, type TakeoverWitnesses } from './opening.ts'
@@ -95,22 +97,34 @@ export class Standbys {
     return STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })
   }
 
-  /** Deletes the pools of a project that is removed with its data. @throws ProjectError, PoolError, DockerError */
-  async remove({ name }: Project, signal: AbortSignal): Promise<void> {
+  /** Deletes the confirmed pools of a project that is removed with its data, unless another uses them. @throws ProjectError, PoolError, DockerError */
+  async remove(project: Project, signal: AbortSignal): Promise<void> {
+    const [{ name }, { node, log }] = [project, this.#host]
     await this.keepers.get(name)?.stop()
-    for (const pool of await poolsOf(this.#host, name, signal))
-      await pool.alone(signal, () => pool.delete(signal))
+    for (const pool of await poolsOf(this.#host, name, signal)) {
+      if (!isListed(project, node, { pool: pool.name })) continue
+      const [user] = await usersOf(this.#host, name, [{ path: pool.files.path }], signal)
+      if (user === undefined) await pool.alone(signal, () => pool.delete(signal))
+      else log.warn({ project: name }, `the pool "${pool.name}" stays, since ${userText(user)} uses it`)
+    }
   }
 
   /** Deletes a snapshot for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
-  async deleteSnapshot(name: string, snapshot: string, signal: AbortSignal): Promise<void> {
+  async deleteSnapshot(name: string, snapshot: string, signal: AbortSignal, isDryRun = false): Promise<void> {
     const keeper = this.keepers.get(name)
     await keeper?.pool.alone(signal, async () => {
       const { pool, project } = keeper
       if (!pool.find(snapshot)) return
       if (!isPooled(project) || project.move !== null || neededIn(pool, project).has(snapshot))
         throw refusal('that snapshot is needed for the next copy or for a move; try again later')
-      await pool.deleteSnapshots([snapshot], signal)
+      await requireUnused(
+        this.#host,
+        name,
+        [{ path: `${pool.files.path}/snapshots/${snapshot}` }],
+        'take-away',
+        signal,
+      )
+      if (!isDryRun) await pool.deleteSnapshots([snapshot], signal)
     })
     this.#with.onChange()
   }

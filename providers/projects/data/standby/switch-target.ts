@@ -2,6 +2,7 @@ import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { epochOf, type PooledProject } from '../../pooled.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../standby.ts'
+import { requirePoolUnused } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
 import type { MoveAttempt, MoveProgress, MoveSteps } from '../move/steps.ts'
 import { placesIn, readIndex } from './layout.ts'
@@ -121,7 +122,10 @@ export function restore(attempt: PoolMoveAttempt): MoveSteps {
     )
   }
   return {
-    check: () => pool.alone(signal, () => progressOf('checked', wanted())),
+    async check() {
+      await requirePoolUnused(pool.host, project, 'replace', signal)
+      return pool.alone(signal, () => progressOf('checked', wanted()))
+    },
     copy: () => pool.alone(signal, offer),
   }
 }

@@ -30,6 +30,8 @@ export class ModelDisk {
 
   get host(): BackupHost {
     const storage = {
+      // The engine has no containers.
+      call: async () => [],
       has: async (place: DataPlace) => this.data.has(nameOf(place)),
       deleteVolume: async (name: string) => this.#delete(name),
       deletePath: async (root: string, path: string) => this.#delete(`${root}/${path}`),

@@ -88,8 +88,13 @@ t.test('a restore writes to no place that is in use', async (t) => {
 })
 
 t.test('the last line offers no deletion of data that have excluded files', async (t) => {
-  const host = { node: 'n1', storage: { call: async () => [] } }
-  const pending = { find: async () => ({ state: 'ready', swaps: [], replaced: PLACES }) }
+  const host = {
+    node: 'n1',
+    dataDir: () => '/projects',
+    storage: { call: async () => [] },
+    marks: { write: async () => {} },
+  }
+  const pending = { find: async () => ({ state: 'ready', swaps: [], places: {}, replaced: PLACES }) }
   const lastLine = async (hasExclusions) =>
     (
       await restoreSteps({
@@ -101,7 +106,7 @@ t.test('the last line offers no deletion of data that have excluded files', asyn
         signal,
       }).copy()
     ).text
-  t.match(await lastLine(false), /docker volume rm/)
+  t.match(await lastLine(false), /`constellation projects data shop` lists them$/)
   t.match(await lastLine(true), /only copy of excluded files: (?!.* rm ).*shop_cache/)
 })
 

@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import t from 'tap'
 import { mountPointOf, mountPoints } from '../../../../providers/projects/data/file-systems.ts'
 import { Wire } from '../../../../providers/projects/data/move/wire.ts'
-import { leftBehindText, usualPlace } from '../../../../providers/projects/data/places.ts'
+import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 
@@ -21,10 +21,9 @@ t.test('disks are told from the root file system and from the sandbox of the age
   t.equal(mountPointOf('/no/a/b', ['/no', '/no/a', '/no/a/bc']), '/no/a')
 })
 
-t.test('the folders of a project stay below its own, and commands quote them', async (t) => {
+t.test('the folders of a project stay below its own', async (t) => {
   const place = usualPlace('shop', { key: 'folder:../my data' }, '/d', '../m1')
   t.same(place, { path: '/d/shop.m1/_parent/my data' })
-  t.match(leftBehindText('n1', { place }), /sudo rm -r '\/d\/shop.m1\/_parent\/my data'$/)
   const names = ['anonymous:db:/a/b', 'anonymous:db:/a-b'].map((key) => usualPlace('shop', { key }, '/d'))
   t.notSame(names[0], names[1])
 })

@@ -16,6 +16,7 @@ import { refused } from '../../../../../providers/projects/schedule/placement-ch
 import type { Analysis } from '../../../../../providers/projects/spec/analyse.ts'
 import type { ProjectShape } from '../../../../../providers/projects/version.ts'
 import { abridged } from '../../../../../runtime/text.ts'
+import { refusalsOfHosts } from '../../account/refusals.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
@@ -51,11 +52,12 @@ export async function inquireGroups(
   try {
     const groups = partsOf(context, whole).map(async (part): Promise<DeployInquiry> => {
       const survey = await surveyFor(context, part.name, part.analysis.shape, part.request, signal)
-      return {
+      const group = {
         ...part,
         survey,
         standby: await inquireStandby(context, part.name, part.request, survey, signal),
       }
+      return { ...group, hostRefusals: await refusalsOfHosts(context, group, signal) }
     })
     return { ...base, groups: await Promise.all(groups) }
   } catch (error) {

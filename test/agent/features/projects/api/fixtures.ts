@@ -1,3 +1,4 @@
+import type { Inventories, RefusalQuestion } from '../../../../../agent/features/projects/account/hosts.ts'
 import type { ProjectsContext } from '../../../../../agent/features/projects/api/context.ts'
 import type { NetworkSurvey } from '../../../../../agent/features/projects/networks/survey.ts'
 import { backupOperations } from '../../../../../agent/features/projects/wiring/backups.ts'
@@ -65,6 +66,12 @@ export function projectsOver(client: ConsensusClient) {
     levels: [] as number[],
     survivesVoterLoss: true,
     dataBytes: 0,
+    /** What hosts have of projects, and which hosts do not tell. */
+    account: { inventories: [], silent: [] } as Inventories,
+    /** What each host answers to a question about the users of data. */
+    refusal: ((_node, _question) => null) as (node: string, question: RefusalQuestion) => string | null,
+    /** The ids of the places that hosts were told to delete. */
+    deleted: [] as string[],
     /** Why hosts cannot have a pool. */
     obstacles: {} as Record<string, string>,
     poolReports: [] as PoolReport[],
@@ -146,6 +153,11 @@ export function projectsOver(client: ConsensusClient) {
     },
     surveyNetworks: async () => world.networks,
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
+    accounts: {
+      inventories: async () => world.account,
+      refusal: async (node, question) => world.refusal(node, question),
+      delete: async (_entry, { id }) => void world.deleted.push(id),
+    },
     pools: {
       inquire: async () => ({
         dataBytes: world.dataBytes,
@@ -153,7 +165,8 @@ export function projectsOver(client: ConsensusClient) {
         obstacles: new Map(Object.entries(world.obstacles)),
       }),
       statusOf: async (_project, node) => world.pools[node] ?? null,
-      async deleteSnapshot(_project, node, snapshot) {
+      async deleteSnapshot(_project, node, snapshot, _signal, isDryRun) {
+        if (isDryRun) return
         const pool = world.pools[node]
         world.pools[node] = { ...pool, snapshots: pool.snapshots.filter(({ name }) => name !== snapshot) }
       },

@@ -283,6 +283,56 @@ t.test('data are given up only with --yes, or by who types the name', async (t) 
   t.match(out, 'Keeps:    n1  shop_db')
 })
 
+t.test('what is deleted is what the account has listed', async (t) => {
+  const entry = (id: string, more: object) => ({
+    ...{ id, node: 'n1', group: 'shop', key: 'volume:db', place: { volume: `shop_${id}` } },
+    ...{
+      state: 'replaced',
+      bytes: 3000,
+      at: null,
+      usedBy: [],
+      keptBecause: null,
+      sparedBecause: null,
+      ...more,
+    },
+  })
+  const inUse = 'the project "use" uses it'
+  const places = [
+    entry('a', { state: 'live', keptBecause: 'it has the current data' }),
+    entry('b', { node: 'n2' }),
+    entry('c', { keptBecause: inUse, sparedBecause: inUse }),
+    entry('d', { state: 'unsent' }),
+  ]
+  const script = {
+    'GET projects/shop': [shop()],
+    'GET projects/shop/data': [{ project: 'shop', places, silent: ['n3'], mayBeStale: false }],
+    'DELETE projects/shop': [shop()],
+    'DELETE projects/shop/data/b': [places[1]],
+  }
+  const removal = await typing('projects remove shop --volumes -d', script, 'shop\n')
+  t.match(
+    removal.shown,
+    /n2 +shop_b +replaced.*Spares: +n1 +shop_c +the project "use" uses it\nn3 did not answer/s,
+  )
+  t.same(
+    removal.writes.map(({ line }) => decodeURIComponent(line)),
+    ['DELETE projects/shop?volumes=true&places=a,b,d'],
+  )
+  t.match(
+    (await run('projects data shop', script)).out,
+    /^b +n2 +replaced +3 kB.*^c is kept, since the project "use"/ms,
+  )
+  const { writes } = await run('projects data shop --delete replaced --yes', script)
+  t.same(
+    writes.map(({ line }) => line),
+    ['DELETE projects/shop/data/b'],
+    safety('only what nothing needs'),
+  )
+  for (const [words, code] of Object.entries({ b: 64, 'a --yes': 1, 'c --yes': 1, '.. --yes': 1 }))
+    t.match(await run(`projects data shop --delete ${words}`, script), { code, writes: [] }, words)
+  t.equal((await run('projects data', { 'GET projects/data': [shop()] })).seen[0]?.line, 'GET projects/data')
+})
+
 t.test('logs are aligned, and missing lines or a stream that ends fail the command', async (t) => {
   const script = {
     'GET projects/shop': [shop()],

@@ -115,7 +115,7 @@ t.test('the plan names a host whose engine has no addresses for another network'
   world.nodes = [host('n1', { lacksAddresses: true })]
   t.match(await plan(WEB), {
     refusals: [],
-    notes: [{ message: /^Docker on n1 has no addresses left.*docker network prune.*default-address-pools/ }],
+    notes: [{ message: /^Docker on n1 has no addresses left.*docker network ls.*default-address-pools/ }],
   })
 })
 

@@ -1,0 +1,100 @@
+import type { AccountEntry, Inventory } from '../../../../providers/projects/data/account/account.ts'
+import type { DeletionOrder } from '../../../../providers/projects/data/account/deletion.ts'
+import type { Intent } from '../../../../providers/projects/data/account/users.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import type { Host } from '../../../contract/host.ts'
+
+/** Asks a host whether something stands in the way of a change. It answers with the refusal, or with null. */
+export type RefusalQuestion = { readonly project: string } & (
+  | { readonly kind: 'users'; readonly places: readonly DataPlace[]; readonly intent: Intent }
+  | { readonly kind: 'target'; readonly address: string }
+  | {
+      readonly kind: 'mounts'
+      readonly mounts: readonly { readonly place: DataPlace; readonly isWriter: boolean }[]
+    }
+)
+
+/** What a host has against a deploy. It counts only if that host gets a copy. */
+export interface HostRefusal {
+  readonly node: string
+  readonly message: string
+}
+
+/** What one agent asks another about the data of projects. */
+export type AccountQuestion =
+  | RefusalQuestion
+  | { readonly kind: 'inventory'; readonly records: readonly string[]; readonly isMeasured: boolean }
+  | ({ readonly kind: 'delete' } & DeletionOrder)
+
+/** What the hosts have of some records. */
+export interface Inventories {
+  readonly inventories: readonly Inventory[]
+  /** The hosts that are away, cannot tell, or run a release before 0.8.0. */
+  readonly silent: readonly string[]
+}
+
+export const ACCOUNT_REPORT = 'project-account'
+const ASK_MS = 60_000
+const REFUSAL_MS = 15_000
+const DELETE_MS = 30 * 60_000
+
+/** Asks the hosts about the data of projects. It needs no leader. */
+export class AccountHosts {
+  readonly #host: Pick<Host, 'membership' | 'reports' | 'projectHosts'>
+
+  constructor(host: Pick<Host, 'membership' | 'reports' | 'projectHosts'>) {
+    this.#host = host
+  }
+
+  /** Asks all hosts that run projects, or did so when they last ran. Never rejects. */
+  async inventories(
+    records: readonly string[],
+    isMeasured: boolean,
+    signal: AbortSignal,
+  ): Promise<Inventories> {
+    const members = this.#host.membership.members().filter(({ meta }) => RUNS_PROJECTS in meta)
+    const nodes = [...new Set([...members.map(({ name }) => name), ...this.#host.projectHosts()])].sort()
+    const answers = await Promise.all(
+      nodes.map((node) =>
+        this.#ask(node, { kind: 'inventory', records, isMeasured }, ASK_MS, signal).catch(() => null),
+      ),
+    )
+    return {
+      inventories: answers.flatMap((answer) => (Array.isArray(answer) ? (answer as Inventory[]) : [])),
+      silent: nodes.filter((_, at) => !Array.isArray(answers[at])),
+    }
+  }
+
+  /** Returns null also if the host does not answer: it checks again before it changes anything. Never rejects. */
+  async refusal(node: string, question: RefusalQuestion, signal: AbortSignal): Promise<string | null> {
+    const answer = await this.#ask(node, question, REFUSAL_MS, signal).catch(() => null)
+    return typeof answer === 'string' ? answer : null
+  }
+
+  /** @throws ProjectError `PRJ_REFUSED` if the host is away, or finds that the place is needed */
+  async delete(
+    { node }: Pick<AccountEntry, 'node'>,
+    order: DeletionOrder,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#ask(node, { kind: 'delete', ...order }, DELETE_MS, signal)
+  }
+
+  async #ask(
+    node: string,
+    question: AccountQuestion,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const { membership, reports } = this.#host
+    const member = membership
+      .members()
+      .find(({ name, status }) => name === node && (status === 'alive' || status === 'suspect'))
+    if (member === undefined) throw new ProjectError('PRJ_REFUSED', `${node} is away`)
+    return reports.ask(member.id, ACCOUNT_REPORT, question, { timeoutMs, signal }).catch((cause) => {
+      throw new ProjectError('PRJ_REFUSED', `${node}: ${messageOf(cause)}`, { cause })
+    })
+  }
+}

@@ -1,0 +1,51 @@
+import { deleteReplaced } from '../../../../providers/projects/data/account/deletion.ts'
+import { inventoryOf } from '../../../../providers/projects/data/account/inventory.ts'
+import { mountRefusal, targetRefusal } from '../../../../providers/projects/data/account/repositories.ts'
+import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
+import { refusalFor, usersOfData } from '../../../../providers/projects/data/account/users.ts'
+import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
+import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { OwnPools } from '../wiring/own-pools.ts'
+import type { AccountQuestion } from './hosts.ts'
+
+interface OwnAccountCollaborators {
+  readonly data: DataHost
+  readonly store: ProjectStore
+  readonly pools: () => OwnPools
+}
+
+const CONFIRM_MS = 10_000
+
+/** Answers a question about the data on this host. @throws ProjectError, PoolError, DockerError, ConsensusError */
+export async function answerAccount(
+  { data, store, pools }: OwnAccountCollaborators,
+  question: AccountQuestion,
+  signal: AbortSignal,
+): Promise<unknown> {
+  switch (question.kind) {
+    case 'users':
+      return refusalFor(
+        await usersOfData(data, question.project, question.places, signal),
+        question.intent,
+        data.node,
+      )
+    case 'target':
+      return targetRefusal(data, question.project, question.address, signal)
+    case 'mounts':
+      return mountRefusal(data, question.project, question.mounts, signal)
+    case 'delete':
+      // An old record could call data replaced that the project has gone back to.
+      await store.refresh({ signal, timeoutMs: CONFIRM_MS })
+      return deleteReplaced(pools().host, pools().standbys, question, signal).then(() => null)
+    case 'inventory': {
+      const { host } = pools()
+      const take = async (name: string) => {
+        const subject = { name, record: store.projects.values.get(name) }
+        const inventory = await inventoryOf(host, subject, await poolsOf(host, name, signal), signal)
+        return question.isMeasured ? withSizes(host, inventory, signal) : inventory
+      }
+      return Promise.all(question.records.map(take))
+    }
+  }
+}

@@ -1,0 +1,178 @@
+/* Asks the hosts before a change who else uses the data, so that the refusal comes with the plan. The hosts check again when they act. */
+
+import { accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
+import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
+import { areOverlapping, splitKey } from '../../../../providers/projects/data/places.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { DataPlace, Project, RestoredBackup } from '../../../../providers/projects/project.ts'
+import { liveVersions, versionOf } from '../../../../providers/projects/record.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployInquiry } from '../deploy/inquiry.ts'
+import type { HostRefusal, RefusalQuestion } from './hosts.ts'
+import { takeAccount } from './operations.ts'
+
+type Context = Pick<ProjectsContext, 'store' | 'accounts' | 'clusterOf'>
+
+/**
+ * Refuses the move or restore that a record begins if somebody else uses its data.
+ * @param keys those that a restore of a backup writes; by default all
+ * @param others data on the target that the record does not name, as after a removal
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export async function requireUnusedFor(
+  { accounts }: Context,
+  next: Project,
+  signal: AbortSignal,
+  { keys, others = [] }: { readonly keys?: readonly string[]; readonly others?: readonly DataPlace[] } = {},
+): Promise<void> {
+  const { name: project, move } = next
+  if (move === null || move.kind === 'takeover' || move.kind === 'forced-takeover') return
+  const { from, to, kind, backup } = move
+  const isInPlace = from === to && (backup !== undefined || kind === 'restore')
+  const own = placesOn(next, from, isInPlace && !isPooled(next) ? keys : undefined)
+  const isIsolated = versionOf(next, backup?.version ?? null)?.shape.isolation !== undefined
+  const written = [...(isIsolated ? [] : pathsOf(keys ?? [])), ...others]
+  const refusals = await Promise.all([
+    own.length > 0 &&
+      accounts.refusal(
+        from,
+        { kind: 'users', project, places: own, intent: isInPlace ? 'replace' : 'take-away' },
+        signal,
+      ),
+    written.length > 0 &&
+      accounts.refusal(to, { kind: 'users', project, places: written, intent: 'replace' }, signal),
+  ])
+  const refusal = refusals.find((each) => typeof each === 'string')
+  if (refusal !== undefined) throw new ProjectError('PRJ_REFUSED', refusal)
+}
+
+/** Refuses a backup target that shares a folder with the data of a project. @throws ProjectError `PRJ_REFUSED` */
+export async function requireTargetApart(
+  context: Context,
+  policy: string,
+  { address, dataHosts }: { readonly address: string; readonly dataHosts: readonly string[] },
+  signal: AbortSignal,
+): Promise<void> {
+  const { kind, node } = parseTarget(address)
+  const writers = dataHosts.length > 0 ? dataHosts : upHosts(context)
+  const nodes = node !== null ? [node] : kind === 'path' ? writers : []
+  const [refusal] = await askAll(context, nodes, { kind: 'target', project: policy, address }, signal)
+  if (refusal !== undefined) throw new ProjectError('PRJ_REFUSED', refusal.message)
+}
+
+/** Returns what the hosts have against the new mounts of a deploy, and against taking data into a pool or out of it. */
+export async function refusalsOfHosts(
+  context: Context,
+  {
+    name,
+    analysis: { shape },
+    survey,
+    standby,
+  }: Pick<DeployInquiry, 'name' | 'analysis' | 'survey' | 'standby'>,
+  signal: AbortSignal,
+): Promise<readonly HostRefusal[]> {
+  const { store } = context
+  const old = store.projects.values.get(name)
+  const known = old ? (versionOf(old, old.current)?.shape.data ?? []) : []
+  const added = shape.data.filter(
+    ({ key, scope }) => scope === 'local' && !shape.isolation && !known.some((each) => each.key === key),
+  )
+  const mounts = added.flatMap(({ key }) =>
+    [
+      ...pathsOf([key]),
+      ...(survey?.homes ?? []).flatMap(({ places }) =>
+        key.startsWith('folder:') ? (places[key] ?? []) : [],
+      ),
+    ].map((place) => ({ place, isWriter: !isOnlyRead(shape, key) })),
+  )
+  const project = shape.split?.project ?? name
+  const mayHaveRepository = mounts.length > 0 && store.backups.values.size > 0
+  const hasPool = old !== undefined && isPooled(old)
+  const converts = hasPool ? standby.isWanted === false : standby.dataBytes !== undefined
+  const homes = old?.homes.length ? old.homes : (survey?.homes ?? [])
+  const leaving = homes.flatMap(({ node, places }) => {
+    const present = old?.homes.length ? placesOn(old, node) : Object.values(places)
+    // An absolute path that is new to a pool is copied into it.
+    const all = [
+      ...(converts ? present : []),
+      ...(hasPool !== converts ? pathsOf(added.map(({ key }) => key)) : []),
+    ]
+    return all.length === 0
+      ? []
+      : askAll(context, [node], { kind: 'users', project: name, places: all, intent: 'take-away' }, signal)
+  })
+  const answers = [
+    askAll(context, mayHaveRepository ? upHosts(context) : [], { kind: 'mounts', project, mounts }, signal),
+    ...leaving,
+  ]
+  return (await Promise.all(answers)).flat()
+}
+
+/** The data that a removed project has left, which its restore replaces. */
+export interface FormerData {
+  readonly replaces: NonNullable<RestoredBackup['replaces']>
+  readonly pools: readonly string[]
+  readonly places: readonly { readonly node: string; readonly place: DataPlace }[]
+}
+
+/** Returns what the hosts have of each group of a project whose record names no data. */
+export async function formerDataOf(
+  context: Context,
+  project: string,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, FormerData>> {
+  if (context.store.projects.values.get(project)?.current != null) return new Map()
+  const { places } = await takeAccount(context, project, { signal })
+  const current = places.filter(({ state }) => state === 'live' || state === 'standby')
+  return new Map(
+    [...Map.groupBy(current, ({ group }) => group)].map(([group, entries]): [string, FormerData] => {
+      const texts = [...Map.groupBy(entries, ({ place }) => accountPlaceText(place))].map(
+        ([text, copies]) => `${text} on ${copies.map(({ node }) => node).join(' and ')}`,
+      )
+      return [
+        group,
+        {
+          replaces: { nodes: [...new Set(entries.map(({ node }) => node))], text: abridged(texts, 5) },
+          pools: [...new Set(entries.flatMap(({ place }) => ('pool' in place ? place.pool : [])))],
+          places: entries.flatMap(({ node, place }) => ('pool' in place ? [] : { node, place })),
+        },
+      ]
+    }),
+  )
+}
+
+/** Returns the places of a home that a move takes along, or those that these keys replace. */
+function placesOn(project: Project, node: string, keys?: readonly string[]): readonly DataPlace[] {
+  const items = liveVersions(project).flatMap(({ shape }) => shape.data)
+  const isMoved = (key: string): boolean => {
+    const scope = items.find((item) => item.key === key)?.scope
+    return scope === undefined ? !key.startsWith('path:') : scope === 'local'
+  }
+  return Object.entries(project.homes.find((home) => home.node === node)?.places ?? {}).flatMap(
+    ([key, place]) =>
+      isMoved(key) && (keys?.some((each) => areOverlapping(each, key)) ?? true) ? place : [],
+  )
+}
+
+function pathsOf(keys: readonly string[]): readonly DataPlace[] {
+  return keys.flatMap((key) => (key.startsWith('path:') ? { path: splitKey(key).rest } : []))
+}
+
+function upHosts({ clusterOf }: Context): readonly string[] {
+  return clusterOf().nodes.flatMap(({ name, status }) => (status === 'up' ? name : []))
+}
+
+async function askAll(
+  { accounts }: Context,
+  nodes: readonly string[],
+  question: RefusalQuestion,
+  signal: AbortSignal,
+): Promise<readonly HostRefusal[]> {
+  const answers = await Promise.all(
+    nodes.map(async (node) => ({ node, message: await accounts.refusal(node, question, signal) })),
+  )
+  return answers.flatMap(({ node, message }) => (message === null ? [] : { node, message }))
+}

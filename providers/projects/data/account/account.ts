@@ -1,0 +1,83 @@
+/*
+ * The account of a project's data: which places exist on which host, which of them are live, and which may be deleted.
+ *
+ * - `inventory.ts` lists what one host has, and `users.ts` who else uses that. Neither decides anything.
+ * - `verdicts.ts` is the one pure function that judges the answers of all hosts against the records.
+ * - `deletion.ts` deletes a replaced place, and `../removal.ts` the data of a removed project. Both look again on the host first.
+ */
+
+import { createHash } from 'node:crypto'
+import type { DataPlace } from '../../project.ts'
+import { placeText } from '../places.ts'
+
+/** A volume, a path, a pool, or one snapshot in a pool. */
+export type AccountPlace = DataPlace | { readonly pool: string; readonly snapshot?: string }
+
+/** A place that a host has of a record. */
+export interface FoundPlace {
+  readonly place: AccountPlace
+  /** The keys of the data items that it holds. */
+  readonly keys: readonly string[]
+  /** What the host's own marks say. `scratch`: Compose has made it as the files say, and no move or restore touches it. */
+  readonly role: 'current' | 'stale' | 'incoming' | 'scratch'
+  /** When it was replaced, or else first used; for a pool, its newest snapshot. ISO 8601. */
+  readonly at: string | null
+  /** The id of the move or restore that has replaced it. */
+  readonly replacedBy?: string
+  readonly bytes: number | null
+  /** Who else uses it, in words. */
+  readonly usedBy: readonly string[]
+  /** Why it is not the project's to delete at all. */
+  readonly foreignBecause?: string
+  /** It lies outside of `projects.data_dir`, so a removal leaves it to the user. */
+  readonly isOutside?: true
+  /** It is an absolute path on a file system that other hosts may mount too. */
+  readonly mayBeShared?: true
+  /** Of a pool: the latest epoch of which it has data, and the epochs that it has a writable subvolume of. */
+  readonly epochs?: { readonly newest: number; readonly live: readonly number[] }
+}
+
+/** What one host has of one record. */
+export interface Inventory {
+  readonly node: string
+  readonly record: string
+  readonly places: readonly FoundPlace[]
+  /** The host has marks of the record, and so perhaps blockers. */
+  readonly hasMarks: boolean
+  /** The pools, on any host, whose data a restore has replaced. */
+  readonly replacedPools: readonly string[]
+  /** The restores that lacked excluded files, each with the hosts whose replaced data may not bear its id. */
+  readonly exclusions: readonly { readonly id: string; readonly nodes: readonly string[] }[]
+}
+
+export const PLACE_STATES = ['live', 'standby', 'replaced', 'unsent', 'incoming'] as const
+
+/** A place with its verdict. */
+export interface AccountEntry extends Pick<FoundPlace, 'place' | 'bytes' | 'at' | 'usedBy'> {
+  /** The same as long as the place exists. */
+  readonly id: string
+  readonly node: string
+  /** The name of the record: that of the project, or of one of its groups. */
+  readonly group: string
+  /** Of its data item; `pool` for a pool and its snapshots. */
+  readonly key: string
+  readonly state: (typeof PLACE_STATES)[number]
+  /** Why it may not be deleted by itself; null if it may. */
+  readonly keptBecause: string | null
+  /** Why `remove --volumes` leaves it; null if that deletes it. */
+  readonly sparedBecause: string | null
+}
+
+export function placeId(node: string, place: AccountPlace): string {
+  return createHash('sha256')
+    .update(`${node}\n${accountPlaceText(place)}`)
+    .digest('hex')
+    .slice(0, 10)
+}
+
+/** Such as `the pool "shop.main.1f"`. */
+export function accountPlaceText(place: AccountPlace): string {
+  if (!('pool' in place)) return placeText(place)
+  const pool = `the pool ${JSON.stringify(place.pool)}`
+  return place.snapshot === undefined ? pool : `the snapshot ${place.snapshot} in ${pool}`
+}

@@ -1,0 +1,60 @@
+import { posix } from 'node:path'
+import { ProjectError } from '../../errors.ts'
+import { deletePlace } from '../settle.ts'
+import { poolsOf } from '../standby/found-pools.ts'
+import type { PoolHost } from '../standby/project-pool.ts'
+import type { Standbys } from '../standby/standbys.ts'
+import { accountPlaceText, placeId } from './account.ts'
+import { inventoryOf } from './inventory.ts'
+import { accountOf, type Evidence } from './verdicts.ts'
+
+/** Asks a host to delete one of its places. It carries what the other hosts have answered. */
+export interface DeletionOrder extends Omit<Evidence, 'record'> {
+  readonly id: string
+}
+
+/**
+ * Deletes a place that is not needed. It first takes this host's inventory again, and judges that against the present record.
+ * @throws ProjectError `PRJ_REFUSED`; PoolError, DockerError
+ */
+export async function deleteReplaced(
+  host: PoolHost,
+  standbys: Pick<Standbys, 'keepers' | 'deleteSnapshot'>,
+  { id, ...evidence }: DeletionOrder,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name } = evidence
+  const { node, storage } = host
+  const pools = await poolsOf(host, name, signal)
+  const place = await host.marks.alone(name, async () => {
+    const record = host.records?.projects.values.get(name)
+    const own = await inventoryOf(host, { name, record }, pools, signal)
+    const inventories = [own, ...evidence.inventories.filter((each) => each.node !== node)]
+    const entry = accountOf({ ...evidence, record, inventories }).find(
+      (each) => each.id === id && each.node === node,
+    )
+    if (entry === undefined) return null
+    const { place, keptBecause } = entry
+    const stays = (why: string) =>
+      new ProjectError('PRJ_REFUSED', `${accountPlaceText(place)} stays, since ${why}`)
+    if (keptBecause !== null) throw stays(keptBecause)
+    if ('pool' in place) return place
+    if ('path' in place && own.places.some((each) => each.isOutside && placeId(node, each.place) === id))
+      await storage.deletePath(posix.dirname(place.path), posix.basename(place.path), signal)
+    else await deletePlace(host, name, place, signal)
+    if (await storage.has(place, signal)) throw stays('something has begun to use it')
+    return place
+  })
+  if (place === null) return
+  if ('pool' in place) {
+    const { snapshot } = place
+    const pool = pools.find((each) => each.name === place.pool)
+    if (snapshot !== undefined && standbys.keepers.get(name)?.pool.name === place.pool)
+      await standbys.deleteSnapshot(name, snapshot, signal)
+    else
+      await pool?.alone(signal, () =>
+        snapshot === undefined ? pool.delete(signal) : pool.deleteSnapshots([snapshot], signal),
+      )
+  }
+  host.log.info({ project: name, place }, 'replaced data were deleted on request')
+}

@@ -1,0 +1,199 @@
+import { posix } from 'node:path'
+import { mountRows } from '../../../../runtime/mount-table.ts'
+import { readOrEmpty } from '../../../../runtime/read.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { isPooled } from '../../pooled.ts'
+import type { DataPlace } from '../../project.ts'
+import { isSystemPath, pathBelow } from '../../spec/mounts.ts'
+import type { DataHost } from '../data-host.ts'
+import { mountPointOf, mountPoints } from '../file-systems.ts'
+import { type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
+import { isBound } from '../names/volumes.ts'
+import { holds, splitKey, usualPlace } from '../places.ts'
+import { homeOf } from '../settle.ts'
+import { readIndex } from '../standby/layout.ts'
+import type { ProjectPool } from '../standby/project-pool.ts'
+import type { FoundPlace, Inventory } from './account.ts'
+import { type Subject, type Trace, tracesOf } from './traces.ts'
+import { allUsersOf, type PlaceUser, userText } from './users.ts'
+
+const LOCAL_FILE_SYSTEMS = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|overlay)$/
+/** A project may bind one of these as its data, but they are more than that. */
+const NEVER_DELETED = /^\/([^/]*|(home|var)\/[^/]+|(etc|usr)\/.*)$/
+
+/**
+ * Lists every volume, folder and pool that this host has of a record, without their sizes. It changes nothing.
+ * @param pools those of the record on this host
+ * @throws DockerError, PoolError
+ */
+export async function inventoryOf(
+  host: DataHost,
+  subject: Subject,
+  pools: readonly ProjectPool[],
+  signal: AbortSignal,
+): Promise<Inventory> {
+  const { name, record } = subject
+  const marks = await host.marks.read(name, signal)
+  const { restores } = await host.marks.read(RESTORE_MARKS, signal)
+  const traces = tracesOf(host, subject, {
+    ...marks,
+    restores: restores.filter((each) => each.project === name),
+  })
+  const plain = await plainPlaces(host, subject, traces, marks, signal)
+  const pooled = (await Promise.all(pools.map((pool) => poolPlaces(pool, signal)))).flat()
+  const home = record && isPooled(record) ? Object.values(homeOf(record, host.node)?.places ?? {}) : []
+  const mountsOf = ({ place }: FoundPlace): readonly DataPlace[] => {
+    if (!('pool' in place)) return [place]
+    const path = pools.find((pool) => pool.name === place.pool)?.files.path ?? ''
+    if (place.snapshot !== undefined) return [{ path: posix.join(path, 'snapshots', place.snapshot) }]
+    return [{ path }, ...(place.pool === record?.standby?.pool ? home : [])]
+  }
+  const found = [...plain, ...pooled]
+  const users = await allUsersOf(host, name, found.flatMap(mountsOf), signal)
+  const isOfProject = ({ project }: PlaceUser): boolean =>
+    project !== null &&
+    [name, record?.partOf].some((own) => own && (project === own || partOf(host, project) === own))
+  const places = found.map((each) => {
+    // Somebody may have started stale data with plain Compose, under the project's own name.
+    const counts = (user: PlaceUser): boolean =>
+      !isOfProject(user) || (each.role === 'stale' && user.overlap === 'within')
+    const own = users.filter(
+      (user) => mountsOf(each).some((mount) => isSame(mount, user.place)) && counts(user),
+    )
+    return { ...each, usedBy: [...new Set(own.map(userText))] }
+  })
+  return {
+    node: host.node,
+    record: name,
+    places,
+    hasMarks: marks.used !== null || marks.left.length + marks.kept.length > 0,
+    replacedPools: marks.notes.flatMap(({ pools = [] }) => pools),
+    exclusions: marks.notes.flatMap(({ id, excludedOn }) =>
+      excludedOn === undefined ? [] : { id, nodes: excludedOn },
+    ),
+  }
+}
+
+async function plainPlaces(
+  host: DataHost,
+  { name, record }: Subject,
+  traces: readonly Trace[],
+  { used }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<readonly FoundPlace[]> {
+  const { storage } = host
+  const dataDir = host.dataDir()
+  const { Volumes } = await storage.call(signal, (docker, abortSignal) => docker.listVolumes({ abortSignal }))
+  const volumeOf = (place: DataPlace) =>
+    Volumes?.find(({ Name }) => 'volume' in place && Name === place.volume)
+  const paths = await storage.existing(
+    traces.flatMap(({ place }) => ('path' in place ? place.path : [])),
+    signal,
+  )
+  const existing = traces.filter(({ place }) => {
+    if ('path' in place)
+      return paths.has(place.path) && pathBelow(posix.join(dataDir, '.pools'), place.path) === null
+    const volume = volumeOf(place)
+    return volume !== undefined && !isBound(volume)
+  })
+  const items = (record?.versions ?? []).flatMap(({ shape }) => shape.data)
+  const isForeign = (key: string): boolean =>
+    used?.foreign.includes(key) ||
+    items.some((item) => item.key === key && (item.scope === 'shared' || item.volume?.isExternal))
+  const named = items.map((item) => [item.key, usualPlace(name, item, dataDir)] as const)
+  const { mounted } = mountPoints()
+  const foreignBecause = (
+    place: DataPlace,
+    keys: readonly string[],
+    role: Trace['role'],
+  ): string | undefined => {
+    // The copy that a move or a restore has made of an external volume is the project's own.
+    const isOriginal = (key: string): boolean =>
+      'path' in place
+        ? splitKey(key).rest === place.path
+        : used?.names[key] === place.volume ||
+          named.some(([each, usual]) => each === key && isSame(usual, place))
+    if (keys.some((key) => isForeign(key) && isOriginal(key))) return 'it is external or shared'
+    if ('volume' in place) {
+      const maker = volumeOf(place)?.Labels?.[COMPOSE_LABELS.project]
+      if (maker === undefined) return role === 'scratch' ? 'the project has not created it' : undefined
+      return maker === name ? undefined : `the project ${JSON.stringify(maker)} has created it`
+    }
+    const isMore =
+      NEVER_DELETED.test(place.path) || isSystemPath(place.path) || pathBelow(place.path, dataDir) !== null
+    if (isMore) return 'it is a folder of the host itself'
+    return [...mounted].some((point) => pathBelow(place.path, point) !== null)
+      ? 'a file system is mounted there'
+      : undefined
+  }
+  return existing.flatMap((trace): FoundPlace[] => {
+    const { key, place, ...rest } = trace
+    const isPartOf = (other: Trace): boolean =>
+      holds(other.place, place) &&
+      (isSame(other.place, place)
+        ? existing.indexOf(other) < existing.indexOf(trace)
+        : other.role === trace.role)
+    if (existing.some(isPartOf)) return []
+    const keys = [
+      ...new Set([
+        key,
+        ...existing.flatMap((each) => (holds(place, each.place) && each.role === trace.role ? each.key : [])),
+      ]),
+    ]
+    const holdsCurrent =
+      trace.role === 'stale' &&
+      existing.some((each) => each.role !== 'stale' && holds(place, each.place) && !isSame(place, each.place))
+    const why = holdsCurrent ? 'it contains current data' : foreignBecause(place, keys, trace.role)
+    const isOutside = 'path' in place && pathBelow(dataDir, place.path)?.split(/[./]/)[0] !== name
+    const mayBeShared = 'path' in place && key === `path:${place.path}` && !isOnLocalDisk(place.path)
+    return [
+      {
+        place,
+        keys,
+        ...rest,
+        bytes: null,
+        usedBy: [],
+        ...(why && { foreignBecause: why }),
+        ...(isOutside && { isOutside }),
+        ...(mayBeShared && { mayBeShared }),
+      },
+    ]
+  })
+}
+
+async function poolPlaces(pool: ProjectPool, signal: AbortSignal): Promise<readonly FoundPlace[]> {
+  const { live, newestEpoch: newest, snapshots } = await pool.alone(signal, () => pool)
+  if (!pool.exists) return []
+  const copy = pool.bestCopy({})
+  const subvolume = live.includes(newest) ? `live-${newest}` : copy && `snapshots/${copy.name}`
+  const keys = subvolume === undefined ? [] : Object.keys(await readIndex(pool, subvolume, signal))
+  const found = (place: FoundPlace['place'], atMs: number | undefined): FoundPlace => ({
+    ...{ place, keys, role: 'current', bytes: null, usedBy: [] },
+    at: atMs === undefined ? null : new Date(atMs).toISOString(),
+  })
+  return [
+    { ...found({ pool: pool.name }, snapshots.at(-1)?.atMs), epochs: { newest, live } },
+    ...snapshots.flatMap(({ kind, name, atMs }) =>
+      kind === 'unsent' ? found({ pool: pool.name, snapshot: name }, atMs) : [],
+    ),
+  ]
+}
+
+/** A folder that the agent's sandbox hides counts as unknown. */
+function isOnLocalDisk(path: string): boolean {
+  const rows = mountRows(readOrEmpty('/proc/self/mountinfo'))
+  const point = mountPointOf(
+    path,
+    rows.map((row) => row[4] ?? ''),
+  )
+  const row = rows.findLast((each) => each[4] === point) ?? []
+  return LOCAL_FILE_SYSTEMS.test(row[row.indexOf('-') + 1] ?? '')
+}
+
+function partOf({ records }: DataHost, name: string): string | undefined {
+  return records?.projects.values.get(name)?.partOf
+}
+
+function isSame(a: DataPlace, b: DataPlace): boolean {
+  return holds(a, b) && holds(b, a)
+}

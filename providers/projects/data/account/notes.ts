@@ -1,0 +1,35 @@
+/* What a restore must remember about the data that it replaces. Both functions throw DockerError. */
+
+import type { Move, Project } from '../../project.ts'
+import type { DataHost } from '../data-host.ts'
+
+/** Notes that the replaced data may have the only copy of the files that the backup has excluded. */
+export function noteExclusions(
+  { marks, node }: DataHost,
+  project: Project,
+  move: Move,
+  signal: AbortSignal,
+): Promise<void> {
+  const others = [move.from === node ? [] : move.from, move.backup?.replaces?.nodes ?? []].flat()
+  return marks.write(project.name, `note-${move.id}`, { id: move.id, places: {}, excludedOn: others }, signal)
+}
+
+/** Notes, before the project first starts on restored data, which pools those replace. No later deploy continues with such a pool. */
+export async function noteReplacedPools(
+  host: DataHost,
+  project: Project,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, replacedPools = [], standby, homes } = project
+  // If the restore has failed, a deploy may have continued with one of them.
+  const isRestored =
+    homes.some(({ acceptedAt }) => acceptedAt !== undefined) || standby?.epochs[0]?.base != null
+  const replaced = replacedPools.filter((pool) => pool !== standby?.pool)
+  if (!isRestored || replaced.length === 0) return
+  await host.marks.alone(name, async () => {
+    const known = (await host.marks.read(name, signal)).notes.flatMap(({ pools = [] }) => pools)
+    if (replaced.every((pool) => known.includes(pool))) return
+    const pools = [...new Set([...known, ...replaced])]
+    await host.marks.write(name, 'note-pools', { id: 'pools', places: {}, pools }, signal)
+  })
+}

@@ -1,0 +1,95 @@
+import { isPooled } from '../../pooled.ts'
+import type { DataPlace, Project } from '../../project.ts'
+import type { DataHost } from '../data-host.ts'
+import { type KeptMark, type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
+import { type DataLocations, holds, usualPlace } from '../places.ts'
+import { homeOf } from '../settle.ts'
+import type { FoundPlace } from './account.ts'
+
+/** The record that an inventory is about. `record` is undefined after its removal. */
+export interface Subject {
+  readonly name: string
+  readonly record: Project | undefined
+}
+
+/** A place that a mark or the record names. It may not exist. */
+export interface Trace extends Pick<FoundPlace, 'role' | 'at' | 'replacedBy'> {
+  readonly key: string
+  readonly place: DataPlace
+}
+
+/** Returns all places that the marks of a host and the record name. Of two traces of one place, the first counts. */
+export function tracesOf(host: DataHost, { name, record }: Subject, marks: ProjectMarks): readonly Trace[] {
+  const traces = (places: DataLocations | undefined, rest: Omit<Trace, 'key' | 'place'>): Trace[] =>
+    Object.entries(places ?? {}).map(([key, place]) => ({ key, place, ...rest }))
+  const home = record && !isPooled(record) ? homeOf(record, host.node) : undefined
+  const isDone = (id: string): boolean =>
+    record?.outcomes.some((each) => each.of === id && each.result === 'done') === true
+  const left = marks.left.filter(({ id, isFinal }) => isFinal || isDone(id))
+  // Once the data are set aside, their names are blocked or lead to the current data.
+  const withoutBlockers = (mark: LeftMark): LeftMark => {
+    const names = [
+      ...[...marks.kept.map(({ id, names }) => ({ id, places: names })), ...marks.renamed].flatMap(
+        ({ id, places }) => (id === mark.id ? Object.values(places) : []),
+      ),
+      ...Object.values(marks.shown?.places ?? {}),
+    ]
+    const places = Object.entries(mark.places).filter(
+      ([, place]) => !names.some((each) => holds(each, place)),
+    )
+    return { ...mark, places: Object.fromEntries(places) }
+  }
+  // The record learns of a place a moment after this host has made it.
+  const current = traces({ ...marks.used?.places }, { role: 'current', at: marks.used?.at ?? null })
+    .concat(traces(home?.places, { role: 'current', at: marks.used?.at ?? null }))
+    .flatMap((trace): Trace[] => {
+      const mark = leftMarkOf(left, trace.place)
+      if (mark === undefined) return [trace]
+      return leftMarkOf([withoutBlockers(mark)], trace.place)
+        ? [{ ...trace, role: 'stale', at: mark.at, replacedBy: mark.id }]
+        : []
+    })
+  // A renaming that a crash has interrupted may still need what it has set aside.
+  const isFinished = ({ id, swaps }: KeptMark): boolean =>
+    swaps === undefined || marks.renamed.some((each) => each.id === id)
+  // A restore of 0.7.0 has left no mark of the absolute paths that it put aside.
+  const restoreIds = [
+    home?.restoredBy ?? [],
+    marks.left.flatMap(({ id, to }) => (to === host.node ? id : [])),
+  ].flat()
+  const putAside = current.flatMap(({ key, place }) =>
+    key.startsWith('path:') && 'path' in place
+      ? restoreIds.flatMap((id) =>
+          traces(
+            { [key]: { path: `${place.path}.replaced-${id}` } },
+            { role: 'stale', at: null, replacedBy: id },
+          ),
+        )
+      : [],
+  )
+  const ofCompose = (record?.versions ?? [])
+    .flatMap(({ shape }) => shape.data)
+    .filter(({ scope, volume }) => volume && (scope === 'disposable' || volume.hasDriver))
+  return [
+    ...current,
+    ...marks.copies.flatMap(({ id, places, isEqual }) =>
+      traces(places, {
+        role: isEqual && (record === undefined || isDone(id)) ? 'current' : 'incoming',
+        at: null,
+      }),
+    ),
+    ...marks.restores.flatMap(({ places, renames = [] }) => {
+      const staged = renames.flatMap(({ key, name, source, staged }) => [
+        [key, source ?? staged ?? name] as const,
+      ])
+      return traces({ ...places, ...Object.fromEntries(staged) }, { role: 'incoming', at: null })
+    }),
+    ...[...left.map(withoutBlockers), ...marks.kept.filter(isFinished)].flatMap(({ id, at, places }) =>
+      traces(places, { role: 'stale', at, replacedBy: id }),
+    ),
+    ...putAside,
+    ...ofCompose.flatMap((item) =>
+      traces({ [item.key]: usualPlace(name, item, host.dataDir()) }, { role: 'scratch', at: null }),
+    ),
+  ]
+}

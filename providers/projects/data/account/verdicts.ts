@@ -1,0 +1,166 @@
+import { compareText } from '../../../../runtime/text.ts'
+import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { isRemoved } from '../../record.ts'
+import { areOverlapping, holds } from '../places.ts'
+import { type AccountEntry, type FoundPlace, type Inventory, PLACE_STATES, placeId } from './account.ts'
+
+/** All that is known about the data of one record. */
+export interface Evidence {
+  readonly name: string
+  /** Undefined after its removal. */
+  readonly record: Project | undefined
+  /** Those of the record. */
+  readonly inventories: readonly Inventory[]
+  /** The hosts that have given no inventory. */
+  readonly silent: readonly string[]
+  /** The hosts that report that the data of their copy are missing or not the right ones. */
+  readonly lacking: readonly string[]
+}
+
+type Placed = FoundPlace & { readonly node: string }
+type State = AccountEntry['state']
+
+/** Decides the state of each place of a record, and whether it may be deleted. In doubt a place is kept. */
+export function accountOf(evidence: Evidence): readonly AccountEntry[] {
+  const { name, inventories } = evidence
+  const found = inventories.flatMap(({ node, places }) => places.map((each) => ({ ...each, node })))
+  const all = [...found, ...recordedOnSilent(evidence)]
+  const states = new Map(all.map((each) => [each, stateOf(each, all, evidence)]))
+  const current = found.filter((each) => states.get(each) === 'live' && isConfirmed(each, evidence))
+  const entries = all.map((each): AccountEntry => {
+    const { node, place, keys, bytes, at, usedBy, foreignBecause, isOutside } = each
+    const state = states.get(each) as State
+    const inUse =
+      usedBy.length > 0 ? `${usedBy.join(' and ')} ${usedBy.length > 1 ? 'use' : 'uses'} it` : undefined
+    const whole =
+      all.find((other) => other.node === node && other.epochs && poolOf(other) === poolOf(each)) ?? each
+    const outside = isOutside && 'it lies outside of the folders that Constellation manages'
+    return {
+      ...{ id: placeId(node, place), node, group: name, key: 'pool' in place ? 'pool' : (keys[0] ?? '') },
+      ...{ place, state, bytes, at, usedBy },
+      keptBecause: inUse ?? foreignBecause ?? whyNeeded(each, state, { all, current }, evidence),
+      sparedBecause:
+        inUse ?? foreignBecause ?? (outside || (whole.usedBy.length > 0 ? 'its pool is in use' : null)),
+    }
+  })
+  const rank = ({ state }: AccountEntry): number => PLACE_STATES.indexOf(state)
+  return entries.sort((a, b) => rank(a) - rank(b) || compareText(a.node, b.node) || compareText(a.key, b.key))
+}
+
+/** A removal waits for a host that is away, so the user must see what the record has there. */
+function recordedOnSilent({ record, silent }: Evidence): readonly Placed[] {
+  if (record === undefined) return []
+  const unseen = { role: 'current', at: null, bytes: null, usedBy: [] } as const
+  if (isPooled(record))
+    return [dataHolderOf(record), ...replicasOf(record)]
+      .filter((node) => silent.includes(node))
+      .map((node) => ({ ...unseen, node, place: { pool: record.standby.pool }, keys: [] }))
+  const items = record.versions.flatMap(({ shape }) => shape.data)
+  return [...record.homes, ...(record.formerHomes ?? [])]
+    .filter(({ node }) => silent.includes(node))
+    .flatMap(({ node, places }) =>
+      Object.entries(places).map(([key, place]) => ({
+        ...{ ...unseen, node, place, keys: [key] },
+        ...(key.startsWith('path:') && { isOutside: true as const }),
+        ...(items.some((item) => item.key === key && item.volume?.isExternal) && {
+          foreignBecause: 'it is external or shared',
+        }),
+      })),
+    )
+}
+
+function stateOf(found: Placed, all: readonly Placed[], evidence: Evidence): State {
+  const { node, place, role, at } = found
+  if ('pool' in place) return place.snapshot === undefined ? stateOfPool(found, all, evidence) : 'unsent'
+  const { homes = [], formerHomes = [] } = evidence.record ?? {}
+  const isNamed = [...homes, ...formerHomes].some(
+    (home) => home.node === node && Object.values(home.places).some((each) => holds(place, each)),
+  )
+  if (isNamed || role === 'scratch') return 'live'
+  if (role !== 'current') return role === 'stale' ? 'replaced' : 'incoming'
+  // A user has chosen other data since, as with a restore, and this host has not marked its own yet.
+  const items = evidence.record?.versions.at(-1)?.shape.data ?? []
+  const isLocal = !items.some(({ key, scope }) => scope !== 'local' && found.keys.includes(key))
+  return isLocal && at !== null && homes.some(({ acceptedAt = '' }) => acceptedAt > at) ? 'replaced' : 'live'
+}
+
+function stateOfPool(found: Placed, all: readonly Placed[], { record, inventories }: Evidence): State {
+  const { node, epochs = { newest: 0, live: [] } } = found
+  const pool = poolOf(found)
+  if (record !== undefined && pool === record.standby?.pool) {
+    if (!isPooled(record)) return 'incoming'
+    return dataHolderOf(record) === node || epochs.newest > epochOf(record) ? 'live' : 'standby'
+  }
+  const retired = record?.retiredPools?.find((each) => each.pool === pool)
+  if (retired !== undefined)
+    return epochs.newest > retired.epoch || epochs.live.some((each) => each !== retired.epoch)
+      ? 'unsent'
+      : 'replaced'
+  const replaced = inventories.flatMap(({ replacedPools }) => replacedPools)
+  const hasData = record?.homes.some(({ places }) => Object.keys(places).length > 0)
+  if (hasData || epochs.newest === 0 || replaced.includes(pool ?? '')) return 'replaced'
+  // Without a record, the live pool is the one that a deploy would continue with.
+  const pools = all.filter((each) => each.epochs?.newest && !replaced.includes(poolOf(each) ?? ''))
+  const [latest] = pools.toSorted((a, b) => compareText(b.at ?? '', a.at ?? ''))
+  if (latest === undefined || poolOf(latest) !== pool) return 'replaced'
+  const rank = ({ epochs: each }: Placed): number =>
+    2 * (each?.newest ?? 0) + Number(each?.live.includes(each.newest))
+  return pools.some((each) => poolOf(each) === pool && rank(each) > rank(found)) ? 'standby' : 'live'
+}
+
+/** Tells whether the host of a live place has it, and has no doubt about it. */
+function isConfirmed({ node, role, epochs }: Placed, { record, lacking }: Evidence): boolean {
+  if (role !== 'current' || lacking.includes(node)) return false
+  // After a restore of the cluster, the record may name data that the project has left since.
+  const isNamed =
+    record === undefined || record.homes.length === 0 || record.homes.some((home) => home.node === node)
+  return isNamed && (epochs === undefined || epochs.live.includes(epochs.newest))
+}
+
+function whyNeeded(
+  found: Placed,
+  state: State,
+  { all, current }: { readonly all: readonly Placed[]; readonly current: readonly Placed[] },
+  { record, inventories, silent }: Evidence,
+): string | null {
+  const { node, place, keys, replacedBy, mayBeShared, epochs } = found
+  if (state === 'live') return 'it has the current data'
+  if (state === 'standby') return 'it is the copy for a takeover'
+  if (state === 'incoming') return 'a move or a restore is writing it'
+  if (record && (record.move !== null || record.rollout !== null || isRemoved(record)))
+    return 'a change of the project is under way, which may go back to it'
+  const newer = current.filter((each) => each !== found)
+  const isCovered = (key: string): boolean =>
+    newer.some((each) => each.keys.some((other) => areOverlapping(other, key)))
+  const lacked = keys.find((key) => !isCovered(key))
+  if (newer.length === 0 || lacked !== undefined) {
+    const asked = record?.homes.length
+      ? silent.filter((each) => record.homes.some((home) => home.node === each))
+      : silent
+    if (asked.length > 0) return `${asked.join(', ')} did not confirm that the newer data exist`
+    return newer.length === 0
+      ? 'no host has newer data'
+      : `no host has newer data of ${JSON.stringify(lacked)}`
+  }
+  const isExcluding = inventories.some(({ exclusions }) =>
+    exclusions.some(({ id, nodes }) => id === replacedBy || nodes.includes(node)),
+  )
+  // A restore of 0.7.0 has said so only in its result.
+  const wasExcluding = record?.outcomes.some(
+    ({ of, text }) => of === replacedBy && text.includes('excluded files'),
+  )
+  if (isExcluding || wasExcluding)
+    return 'it may have the only copy of files that the restored backup has excluded'
+  const twin =
+    mayBeShared &&
+    newer.find((each) => 'path' in each.place && 'path' in place && each.place.path === place.path)
+  if (twin) return `it may be the same storage as the live data on ${twin.node}`
+  const hasUnsent =
+    epochs && all.some((each) => each !== found && each.node === node && poolOf(each) === poolOf(found))
+  return hasUnsent ? 'it has unsent writes; delete their snapshots first' : null
+}
+
+function poolOf({ place }: FoundPlace): string | undefined {
+  return 'pool' in place ? place.pool : undefined
+}

@@ -1,0 +1,91 @@
+import t, { type Test } from 'tap'
+import { Check } from 'typebox/value'
+import { DataAccount } from '../../../../../agent/features/projects/account/answers.ts'
+import type { FoundPlace } from '../../../../../providers/projects/data/account/account.ts'
+import { safety } from '../../../../safety.ts'
+import { clusterWithTargets } from '../backups/cluster-with-targets.ts'
+import { requestOf, WITH_DB } from './server.ts'
+
+const DB = { volume: 'shop_db' }
+const from = { address: 'n3', password: 'right' }
+const items = [{ key: 'volume:db', path: 'volumes/db', isFile: false, isExcluded: false }]
+
+/** A project that has moved from n2 to n1. */
+async function setUp(t: Test) {
+  const server = await clusterWithTargets(t)
+  await server.run(requestOf(WITH_DB), { homes: [{ node: 'n1', places: { 'volume:db': DB } }] })
+  const on = (node: string, role: FoundPlace['role']) => ({
+    ...{ node, record: 'shop', hasMarks: true, replacedPools: [], exclusions: [] },
+    places: [{ place: DB, keys: ['volume:db'], role, at: null, bytes: 1, usedBy: [] }],
+  })
+  server.world.account = { inventories: [on('n1', 'current'), on('n2', 'stale')], silent: [] }
+  const account: DataAccount = (await server.root('GET /api/v1/projects/shop/data')).json()
+  const [live = '', stale = ''] = account.places.map(({ id }) => id)
+  return { ...server, account, live, stale }
+}
+
+t.test('only a replaced place is deleted', async (t) => {
+  const { root, world, account, live, stale } = await setUp(t)
+  t.ok(Check(DataAccount, account))
+  const codes = []
+  for (const id of [live, 'other', stale])
+    codes.push((await root(`DELETE /api/v1/projects/shop/data/${id}`)).statusCode)
+  t.same([codes, world.deleted], [[422, 404, 200], [stale]], safety('the live data stay'))
+})
+
+t.test('a removal reaches former hosts, and deletes no more than was confirmed', async (t) => {
+  for (const isListed of [true, false]) {
+    const { root, record, live, stale } = await setUp(t)
+    await root(`DELETE /api/v1/projects/shop?volumes=true${isListed ? `&places=${stale},other` : ''}`)
+    t.same(
+      record().deletes?.map(({ id }) => id),
+      isListed ? [stale] : [live, stale],
+    )
+    t.same(
+      record().assignments.map(({ node }) => node),
+      ['n1', 'n2'],
+    )
+  }
+})
+
+t.test('another user of the data refuses a change before it begins', async (t) => {
+  const { root, world, record, plan, backUp, configure, restore } = await setUp(t)
+  await backUp(record(), { items })
+  const before = record()
+  world.refusal = (node, question) =>
+    `${node} refuses ${'intent' in question ? question.intent : question.kind}`
+  t.match(
+    (await root('POST /api/v1/projects/shop/move', { to: 'n2' })).json().error.message,
+    'n1 refuses take-away',
+  )
+  t.match((await plan(WITH_DB, { standby: { isWanted: true } })).refusals, [
+    { message: 'n1 refuses take-away' },
+  ])
+  await t.rejects(restore('shop', { by: 'ann', from, dryRun: true }, {}), /n1 refuses replace/)
+  await t.rejects(configure('shop', { to: { ...from, address: '/disk/backups' } }, {}), /n1 refuses target/)
+  t.same(record(), before)
+  world.refusal = (node, { kind }) => (kind === 'mounts' ? `${node} has a repository` : null)
+  await configure('shop', { to: from }, {})
+  t.same((await plan(WITH_DB)).refusals, [])
+  t.match((await plan(WITH_DB.replace('db:/data', 'db:/data, /disk:/more'))).refusals, [
+    { message: 'n1 has a repository' },
+  ])
+})
+
+t.test('the restore of a removed project names the pool that it replaces', async (t) => {
+  const { world, record, backUp, restore, consensus, store } = await setUp(t)
+  await backUp(record(), { items })
+  await consensus.propose({
+    type: 'kv.txn',
+    operations: [{ verb: 'delete', key: `${store.prefixes.projects}shop` }],
+  })
+  const pool = { place: { pool: 'shop.main.a' }, role: 'current', epochs: { newest: 1, live: [1] } } as const
+  const inventories = world.account.inventories.map((each) => ({
+    ...each,
+    places: each.places.map((place) => ({ ...place, ...pool })),
+  }))
+  world.account = { inventories, silent: [] }
+  const { notes, project } = await restore('shop', { by: 'ann', from }, {})
+  t.match(notes.join(), 'newer than the backup: the pool "shop.main.a" on n1 and n2')
+  t.same(project.replacedPools, ['shop.main.a'])
+})

@@ -1,0 +1,121 @@
+import t from 'tap'
+import type { FoundPlace, Inventory } from '../../../../../providers/projects/data/account/account.ts'
+import { accountOf, type Evidence } from '../../../../../providers/projects/data/account/verdicts.ts'
+import { surveyOf } from '../../../../../providers/projects/data/survey.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { NEW_STANDBY } from '../../../../../providers/projects/schedule/standby/wish.ts'
+import { safety } from '../../../../safety.ts'
+import { projectOf, shapeOf } from '../records.ts'
+
+const [EARLY, LATE] = ['2026-01-01T00:00:00.000Z', '2026-02-01T00:00:00.000Z']
+const DB = { volume: 'shop_db' }
+const SHOP = projectOf('shop', await shapeOf({ db: ['db:/a'] }), {
+  current: 1,
+  homes: [{ node: 'n2', places: { 'volume:db': DB } }],
+})
+
+function found(more: Partial<FoundPlace> = {}): FoundPlace {
+  return { place: DB, keys: ['volume:db'], role: 'current', at: EARLY, bytes: 1, usedBy: [], ...more }
+}
+
+function on(node: string, places: readonly FoundPlace[], more: Partial<Inventory> = {}): Inventory {
+  return { node, record: 'shop', places, hasMarks: true, replacedPools: [], exclusions: [], ...more }
+}
+
+function account(inventories: readonly Inventory[], more: Partial<Evidence> = {}) {
+  return accountOf({ name: 'shop', record: SHOP, inventories, silent: [], lacking: [], ...more })
+}
+
+const pool = (name: string, live: readonly number[], at = EARLY) =>
+  found({ place: { pool: name }, epochs: { newest: 1, live }, at })
+const states = (entries: ReturnType<typeof account>) =>
+  entries.map(({ node, state, keptBecause }) => `${node} ${state}${keptBecause === null ? ' free' : ''}`)
+
+t.test(
+  'old data may be deleted only while a host confirms newer ones, and nothing else needs them',
+  async (t) => {
+    const stale = (more: Partial<FoundPlace> = {}) =>
+      on('n1', [found({ role: 'stale', replacedBy: 'm1', ...more })])
+    const live = on('n2', [found()])
+    for (const record of [SHOP, undefined])
+      t.same(states(account([stale(), live], { record })), ['n2 live', 'n1 replaced free'])
+    const path = { place: { path: '/nas/a' }, keys: ['path:/nas/a'] }
+    for (const [why, entries] of [
+      [/n2 did not confirm/, account([stale()], { silent: ['n2'] })],
+      [/n2 did not confirm/, account([stale()], { silent: ['n2'], record: undefined })],
+      [/no host has newer data/, account([stale(), on('n2', [])])],
+      [/no host has newer data/, account([stale(), live], { lacking: ['n2'] })],
+      [/no host has newer data/, account([stale(), on('n2', [found({ role: 'stale' })])])],
+      [/newer data of "volume:uploads"/, account([stale({ keys: ['volume:uploads'] }), live])],
+      [/"use" uses it/, account([stale({ usedBy: ['the project "use"'] }), live])],
+      [/under way/, account([stale(), live], { record: { ...SHOP, move: { id: 'm2' } } as Project })],
+      [/excluded/, account([stale(), { ...live, exclusions: [{ id: 'm1', nodes: [] }] }])],
+      [/excluded/, account([stale(), { ...live, exclusions: [{ id: 'r', nodes: ['n1'] }] }])],
+      [/same storage/, account([stale({ ...path, mayBeShared: true }), on('n2', [found(path)])])],
+    ] as const)
+      t.match(
+        entries.find(({ node }) => node === 'n1'),
+        { state: 'replaced', keptBecause: why },
+        safety(String(why)),
+      )
+  },
+)
+
+t.test('data that no mark calls stale are replaced only if a user has chosen others since', async (t) => {
+  const hosts = [on('n1', [found()]), on('n2', [found()])]
+  t.same(states(account(hosts)), ['n1 live', 'n2 live'])
+  const record = { ...SHOP, homes: SHOP.homes.map((home) => ({ ...home, acceptedAt: LATE })) }
+  t.same(states(account(hosts, { record })), ['n2 live', 'n1 replaced free'])
+})
+
+t.test('a removal lists what the record has on a silent host, and spares what is not its own', async (t) => {
+  t.match(account([], { silent: ['n2'] }), [{ node: 'n2', place: DB, bytes: null, sparedBecause: null }])
+  for (const more of [
+    { usedBy: ['the project "use"'] },
+    { isOutside: true },
+    { foreignBecause: 'it is external' },
+  ] as const)
+    t.match(account([on('n2', [found(more)])]), [{ sparedBecause: String }])
+})
+
+t.test('the pools of a removed project are replaced by its restore, and stay that', async (t) => {
+  const old = [on('n1', [pool('shop.main.a', [1], LATE)]), on('n3', [pool('shop.main.a', [], LATE)])]
+  t.same(states(account(old, { record: undefined })), ['n1 live', 'n3 standby'])
+  const epochs = [{ number: 1, base: null, last: null, isCreated: true }]
+  const record = { ...SHOP, standby: { ...NEW_STANDBY, pool: 'shop.main.b', epochs } }
+  const restored = on('n2', [pool('shop.main.b', [1])], { replacedPools: ['shop.main.a'] })
+  for (const each of [record, undefined])
+    t.same(states(account([...old, restored], { record: each })), [
+      'n2 live',
+      'n1 replaced free',
+      'n3 replaced free',
+    ])
+  const empty = {
+    places: {},
+    outdated: {},
+    unused: [],
+    lacking: [],
+    isCertain: false,
+    containers: 0,
+    running: 0,
+  }
+  const pools = [{ pool: 'shop.main.a', node: 'n3', epoch: 1, base: 's', newestAtMs: 1, places: {} }]
+  const survey = (replacedPools: string[]) =>
+    surveyOf(
+      new Map([
+        ['n2', { ...empty, replacedPools }],
+        ['n3', { ...empty, pools }],
+      ]),
+      [],
+    )
+  t.same([survey([]).pool?.node, survey(['shop.main.a']).pool], ['n3', undefined])
+})
+
+t.test('a pool with unsent writes is kept until those are deleted by their id', async (t) => {
+  const unsent = found({ place: { pool: 'shop.main.a', snapshot: 's' } })
+  t.same(states(account([on('n1', [pool('shop.main.a', []), unsent]), on('n2', [found()])])), [
+    'n2 live',
+    'n1 replaced',
+    'n1 unsent free',
+  ])
+})
