@@ -6,6 +6,7 @@ import { refusalFor, usersOfData } from '../../../../providers/projects/data/acc
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { OwnPools } from '../wiring/own-pools.ts'
 import type { AccountQuestion } from './hosts.ts'
 
@@ -13,13 +14,15 @@ interface OwnAccountCollaborators {
   readonly data: DataHost
   readonly store: ProjectStore
   readonly pools: () => OwnPools
+  /** Whoever may read a project can ask for inventories, and each costs containers. */
+  readonly inventories: SerialQueue
 }
 
 const CONFIRM_MS = 10_000
 
 /** Answers a question about the data on this host. @throws ProjectError, PoolError, DockerError, ConsensusError */
 export async function answerAccount(
-  { data, store, pools }: OwnAccountCollaborators,
+  { data, store, pools, inventories }: OwnAccountCollaborators,
   question: AccountQuestion,
   signal: AbortSignal,
 ): Promise<unknown> {
@@ -41,11 +44,12 @@ export async function answerAccount(
     case 'inventory': {
       const { host } = pools()
       const take = async (name: string) => {
+        signal.throwIfAborted()
         const subject = { name, record: store.projects.values.get(name) }
         const inventory = await inventoryOf(host, subject, await poolsOf(host, name, signal), signal)
         return question.isMeasured ? withSizes(host, inventory, signal) : inventory
       }
-      return Promise.all(question.records.map(take))
+      return inventories.run(() => Promise.all(question.records.map(take)))
     }
   }
 }

@@ -20,6 +20,7 @@ import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import { ACCOUNT_REPORT, type AccountQuestion } from '../account/hosts.ts'
@@ -133,9 +134,10 @@ export function setUpOwnData(
   host.reports.offer(POOLS_REPORT, (question, _from, signal) =>
     pools().answer(question as PoolQuestion, signal),
   )
+  const inventories = new SerialQueue()
   host.reports.offer(ACCOUNT_REPORT, async (question, _from, signal) =>
     (await import('../account/own-account.ts')).answerAccount(
-      { data: own, store, pools },
+      { data: own, store, pools, inventories },
       question as AccountQuestion,
       signal,
     ),
