@@ -200,6 +200,10 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.match([...deaths].join('\n'), /kept-r1.*_replaced_.*changeNames.*renamed-r1.*deleteVolume.*used/s)
     t.equal(words(n1, places), 'saved saved saved', safety('the new data are whole'))
     t.equal(await keptWords(n1, after), 'one one one', safety('and so are the old'))
+    t.equal(
+      (await n1.volumes('dying')).join(),
+      'dying-state,dying-state_replaced_r1,dying_db,dying_db_replaced_r1',
+    )
   })
 
   t.test(

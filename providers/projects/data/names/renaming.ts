@@ -10,6 +10,7 @@ import { type DataLocations, placeText, volumeLabels } from '../places.ts'
 import { noData } from '../presence.ts'
 import { BLOCKER_LABEL } from '../storage.ts'
 import type { NameHelper } from './helper.ts'
+import { isEmpty } from './planning.ts'
 import { createBound, dropVolume, isBound, nowhereOf } from './volumes.ts'
 
 /** Swaps that happen together, and once. */
@@ -29,7 +30,7 @@ export async function rename(
   signal: AbortSignal,
 ): Promise<void> {
   const { id, swaps } = renaming
-  if (marks.renamed.some((mark) => mark.id === id)) return
+  if (marks.renamed.some((mark) => mark.id === id)) return dropStaged(host, swaps, signal)
   let mark = marks.kept.find((each) => each.id === id)
   if (mark === undefined) {
     // Once it has begun, staged data that are missing count as renamed.
@@ -93,6 +94,18 @@ async function finish(host: DataHost, project: string, mark: KeptMark, signal: A
   // Only now, because a staged volume that is missing earlier has been deleted with its data.
   for (const { staged } of swaps)
     if (staged && 'volume' in staged) await storage.deleteVolume(staged.volume, signal)
+}
+
+/** Deletes the emptied volumes that a crash has left of a finished renaming. */
+async function dropStaged(host: DataHost, swaps: readonly NameSwap[], signal: AbortSignal): Promise<void> {
+  for (const { staged } of swaps)
+    if (
+      staged &&
+      'volume' in staged &&
+      (await host.storage.has(staged, signal)) &&
+      (await isEmpty(host, staged, signal))
+    )
+      await host.storage.deleteVolume(staged.volume, signal)
 }
 
 function pathChange(
