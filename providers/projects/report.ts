@@ -38,6 +38,8 @@ export interface CopyReport {
   readonly places: Readonly<Record<string, DataPlace>>
   /** For how long the last update left a service without a container, in milliseconds; null if it did not. */
   readonly downMs: number | null
+  /** The container that protects its volumes from Docker's prune commands cannot run on this host. */
+  readonly lacksAnchor?: true
 }
 
 /** What the target of a move says about the copy of the data. */

@@ -46,7 +46,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const images = setUpImages(host, store)
   const data = setUpData(host, store, () => (ownBackups as () => OwnBackups)())
   const logs = setUpLogs(host, store)
-  const runner = data.own && runningModule().setUpRunning(host, store, images, data.own.local, logs)
+  const runner = data.own && runningModule().setUpRunning(host, store, images, data.own, logs)
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     pin: images.pin,

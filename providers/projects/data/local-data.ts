@@ -35,6 +35,7 @@ import { homeOf, settle } from './settle.ts'
 import type { CarriedItem } from './standby/carrying.ts'
 import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
+import { witnessVolumes } from './witnesses.ts'
 
 /** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
 export class LocalData implements RunnerData {
@@ -160,6 +161,7 @@ export class LocalData implements RunnerData {
       if (!isThere && ifMissing === 'create') fresh.push(choice)
       if (isThere || ifMissing === 'create') places[item.key] = place
     }
+    await witnessVolumes(host, project, places, marks, signal)
     // Only now, so that a refusal leaves nothing behind.
     await unblock(
       host,

@@ -26,6 +26,14 @@ export interface UsedMark {
   readonly continued?: readonly string[]
 }
 
+/** The volumes that `witnesses.ts` can recognise. */
+export interface KnownMark {
+  /** Names the move, restore or decision of a user for whose data this holds. */
+  readonly tenure: string
+  /** By the name of the volume. */
+  readonly places: DataLocations
+}
+
 /** The mount points that folders lay on, by their paths. */
 export interface DisksMark {
   readonly disks: Readonly<Record<string, string>>
@@ -138,6 +146,7 @@ export interface RestoreMark {
 /** All marks of one project on this host. */
 export interface ProjectMarks {
   readonly used: UsedMark | null
+  readonly known: KnownMark | null
   readonly disks: DisksMark['disks']
   /** Oldest first. */
   readonly left: readonly LeftMark[]
@@ -154,6 +163,7 @@ export interface ProjectMarks {
 
 type Mark =
   | UsedMark
+  | KnownMark
   | DisksMark
   | LeftMark
   | KeptMark
@@ -164,6 +174,7 @@ type Mark =
   | NoteMark
 type MarkName =
   | 'used'
+  | 'known'
   | 'disks'
   | `left-${string}`
   | 'shown'
@@ -217,6 +228,7 @@ export class DataMarks {
       [...files].flatMap(([name, mark]) => (name.startsWith(start) ? [mark as unknown as T] : []))
     return {
       used: named<UsedMark>('used.')[0] ?? null,
+      known: named<KnownMark>('known.')[0] ?? null,
       disks: named<DisksMark>('disks.')[0]?.disks ?? {},
       left: named<LeftMark>('left-').sort((a, b) => compareText(a.at, b.at)),
       kept: named<KeptMark>('kept-').sort((a, b) => compareText(a.at, b.at)),

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import type Docker from 'dockerode'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import type { DataPlace, Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
@@ -45,11 +46,15 @@ export function usualPlace(
   return { volume: [project, name, ...(word === null ? [] : [word])].join('_') }
 }
 
+/** The label of the volumes that the agent has created. Its value is the name of the project. */
+export const CREATED_LABEL = 'io.constellation.created-for'
+
 /** The labels of a volume that we make. With them plain Compose takes it for its own, too. */
 export function volumeLabels(project: string, key: string): Record<string, string> {
   const { kind, rest } = splitKey(key)
   return {
     [COMPOSE_LABELS.project]: project,
+    [CREATED_LABEL]: project,
     ...(kind === 'volume' ? { [COMPOSE_LABELS.volume]: rest } : {}),
   }
 }
@@ -78,6 +83,11 @@ export function nestedPlace(key: string, known: DataLocations): DataPlace | 'sca
 export function withoutEnd(path: string, subpath: string): string | null {
   if (subpath === '') return path
   return path.endsWith(`/${subpath}`) ? path.slice(0, -subpath.length - 1) || '/' : null
+}
+
+/** Tells whether a volume has its data in Docker's own folder. Docker prunes no other volume, and deletes no data with it. */
+export function isPlainVolume({ Driver, Options }: Docker.VolumeInspectInfo): boolean {
+  return Driver === 'local' && Object.keys(Options ?? {}).length === 0
 }
 
 /** Whether `outer` is the same place as `inner`, or a folder above it. */

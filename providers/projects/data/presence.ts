@@ -61,8 +61,13 @@ export async function demandPresent(
   const { node, storage } = host
   const isRecorded = project.homes.some((home) => home.node === node && key in home.places)
   const anew = `To go on with the rest of the data: sudo constellation projects move ${project.name} ${node} --existing; with none: --empty`
+  // A volume that the user creates is not taken for the data (`witnesses.ts`).
+  const back =
+    'volume' in place
+      ? 'If you put it back, confirm that with --existing'
+      : 'Put it back, and the project starts'
   const remedy = isRecorded
-    ? `Put it back, and the project starts. To restore the newest backup: sudo constellation projects restore ${project.name}. ${anew}`
+    ? `${back}. To restore the newest backup: sudo constellation projects restore ${project.name}. ${anew}`
     : 'Create it there, or choose another host'
   const missing = noData(`${placeText(place)} is missing on ${node}. ${remedy}`)
   if ('volume' in place) {

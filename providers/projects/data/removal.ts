@@ -104,6 +104,7 @@ async function forget(
         excludedOn && remaining.length === 0 ? (`note-${id}` as const) : [],
       ),
       'disks',
+      'known',
       ...(isEmpty ? (['used'] as const) : []),
     ],
     signal,

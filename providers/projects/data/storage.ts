@@ -12,6 +12,7 @@ import { DockerError } from '../../docker/errors.ts'
 import { ProjectError } from '../errors.ts'
 import type { DataPlace } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
+import { Anchor } from './anchor/anchor.ts'
 import { EMPTY_TAR, entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
 
 /** What lies at a path of the host. */
@@ -50,6 +51,7 @@ const GO_MODE = { types: 0x8f280000, folder: 0x80000000, link: 0x08000000 } as c
  * mounted into a container, even into one of an empty image that never starts. All methods throw DockerError.
  */
 export class Storage {
+  readonly anchor: Anchor
   readonly #engine: Pick<DockerEngine, 'use'>
   readonly #node: string
   readonly #beforeCreating: PathHook | undefined
@@ -62,6 +64,7 @@ export class Storage {
     this.#beforeCreating = beforeCreating
     this.#engine = engine
     this.#node = node
+    this.anchor = new Anchor(engine, node)
   }
 
   /** Any call of the engine. It may be slow, since data are being written. */
@@ -175,13 +178,16 @@ export class Storage {
     )
   }
 
-  /** Deletes a volume. False if a container uses it. */
+  /** Deletes a volume. False if a container other than the anchor uses it. */
   async deleteVolume(name: string, signal: AbortSignal): Promise<boolean> {
     await this.#sweep(signal)
     const remove = (docker: Docker, abortSignal: AbortSignal) =>
       docker.getVolume(encodeURIComponent(name)).remove({ abortSignal })
-    const done = this.#engine.use(signal, remove, DELETE_MS).catch(unlessStatus(404))
-    return (await done.then(() => true, unlessStatus(409))) !== null
+    const attempt = async (): Promise<boolean> => {
+      const done = this.#engine.use(signal, remove, DELETE_MS).catch(unlessStatus(404))
+      return (await done.then(() => true, unlessStatus(409))) !== null
+    }
+    return (await attempt()) || this.anchor.release(name, signal, attempt)
   }
 
   /** Deletes a file, or a folder with all in it. No link on the way from `root` to it leads out of `root`. */

@@ -160,9 +160,12 @@ function activity(
     const busy = facts.copies.find(
       ({ assignment }) => assignment.role !== 'spare' && !hasDone(project, assignment, cluster),
     )
-    return busy
-      ? { state: 'stopping', text: lineOf(busy) }
-      : { state: 'stopped', text: 'nothing runs, and its data are kept' }
+    if (busy) return { state: 'stopping', text: lineOf(busy) }
+    const exposed = [...cluster.reportsOf(project.name).values()].filter(({ lacksAnchor }) => lacksAnchor)
+    const hosts = exposed.map(({ node }) => node).join(', ')
+    const warning =
+      hosts && `, but pruning Docker's whole system with --volumes on ${hosts} would delete them`
+    return { state: 'stopped', text: `nothing runs, and its data are kept${warning}` }
   }
   return project.current === null
     ? { state: 'failed', text: project.outcomes.at(-1)?.text ?? 'nothing runs' }

@@ -116,7 +116,7 @@ export const DATA: readonly Scene<ProjectSite>[] = [
       const [, , n3] = site.lab.hosts
       const volumes = 'docker volume ls -q -f name=vault_db_'
       await site.command('projects stop vault')
-      await n3.must(`docker volume rm $(${volumes})`)
+      await site.deleteVolumes(n3, `$(${volumes})`)
       await site.command('projects start vault --detach')
       demand(await refusal(site, n3), /"vault_db_\w+" is missing on n3/)
       demand(await n3.must(volumes), /^$/)

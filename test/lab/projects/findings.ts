@@ -86,14 +86,18 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
     async play(site) {
       const [, , n3] = site.lab.hosts
       await site.command('projects stop db')
-      await n3.must('docker volume rm $(docker volume ls -q | grep db)')
+      await site.deleteVolumes(n3, '$(docker volume ls -q | grep db)')
       await site.command('projects start db --detach')
       const [, volume] = /volume "(\w+)"/.exec((await told(site, 'project-no-data')).seen) ?? []
       await site.command('projects stop db')
       await n3.must(`docker volume create ${volume}`)
-      await site.command('projects start db')
+      await site.command('projects start db --detach')
+      await eventually('the new volume is refused', async () =>
+        must((await told(site, 'project-no-data')).seen.includes('created again'), 'it is still missing'),
+      )
+      await site.command('projects move db n3 --existing --yes')
       await site.command('projects stop db')
-      await n3.must(`docker volume rm ${volume}`)
+      await site.deleteVolumes(n3, volume)
       await site.command('projects start db --detach')
       await follow(site, await told(site, 'project-no-data'))
       await site.well()

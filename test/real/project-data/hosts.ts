@@ -1,10 +1,11 @@
-import { execFileSync } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
 import { pino } from 'pino'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { DataFolder } from '../../../providers/projects/data/data-folder.ts'
@@ -85,6 +86,12 @@ export class TestHost implements DataHost {
     fs.mkdirSync(path, { recursive: true })
     fs.writeFileSync(join(path, 'file'), name)
     return path
+  }
+
+  /** Runs a command of Docker, and returns what it prints. Spaces part its words. */
+  async docker(line: string): Promise<string> {
+    const words = ['-H', `unix://${this.engine.socket}`, ...line.split(' ')]
+    return (await promisify(execFile)('docker', words)).stdout.trim()
   }
 
   /** The names of the volumes that begin so. */

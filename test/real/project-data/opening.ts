@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { volumeLabels } from '../../../providers/projects/data/places.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { fill, NEVER, type TestHost } from './hosts.ts'
@@ -36,7 +37,7 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       safety('no start without a volume'),
     )
     t.notOk((await n1.volumes('new_')).includes('new_files'), 'looking has not created it')
-    await n1.engine.ask('POST /volumes/create', { Name: 'new_files' })
+    await n1.storage.create({ volume: 'new_files' }, volumeLabels('new', 'volume:files'), NEVER)
     rmSync(n1.pathOf(places['folder:up']), { recursive: true })
     await t.rejects(n1.open(project), noData(/new\/up" is missing/), safety('no start without a folder'))
     t.notOk(existsSync(n1.pathOf(places['folder:up'])))

@@ -10,7 +10,7 @@ import {
   type Project,
   RUNS_PROJECTS,
 } from '../../../../providers/projects/project.ts'
-import type { Images, LogKeeper, RunnerData } from '../../../../providers/projects/runner/collaborators.ts'
+import type { Images, LogKeeper } from '../../../../providers/projects/runner/collaborators.ts'
 import type { Roots } from '../../../../providers/projects/runner/folders.ts'
 import { Subnets } from '../../../../providers/projects/runner/networks/subnets.ts'
 import {
@@ -35,7 +35,9 @@ import { PlainCompose } from '../findings/plain-compose.ts'
 import { setUpNetworks } from '../networks/part.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import { createAdmission } from './admission.ts'
+import { setUpAnchor } from './anchor.ts'
 import { createMounts } from './mounts.ts'
+import type { OwnProjectData } from './own-data.ts'
 import { createTraffic } from './traffic.ts'
 
 /** How long a starting agent waits for a leader before it goes by the records on its disk, which may be out of date. */
@@ -47,7 +49,7 @@ export function setUpRunning(
   host: Host<ProjectsOptions>,
   store: ProjectStore,
   images: Images,
-  data: RunnerData,
+  { local: data, host: dataHost }: Pick<OwnProjectData, 'local' | 'host'>,
   logs: LogKeeper,
 ): Runner | null {
   const { node, client, log, clock: timers, views } = host
@@ -85,11 +87,17 @@ export function setUpRunning(
     () => {
       reporting.wake()
       mounts.sweep()
+      anchor.review()
     },
   )
   views.projectSecrets = (container) => runner.secretsOf(container)
-  const reporting = reportingOf(node, 'reports', {
+  const anchor = setUpAnchor(host, dataHost, source, {
+    records: () => confirmed,
     reports: () => runner.reports,
+    onChange: () => reporting.wake(),
+  })
+  const reporting = reportingOf(node, 'reports', {
+    reports: () => anchor.withWarnings(runner.reports),
     store,
     client,
     timers,

@@ -5,6 +5,7 @@ import type { DataLocations } from '../../data/places.ts'
 import { demandCurrent, demandMounted, demandPresent } from '../../data/presence.ts'
 import { homeOf, settle } from '../../data/settle.ts'
 import { readIndex } from '../../data/standby/layout.ts'
+import { demandSameVolumes } from '../../data/witnesses.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { refused } from '../../schedule/placement-change.ts'
@@ -20,7 +21,9 @@ export async function livePlacesOf(
   const { name } = project
   const marks = await host.marks.alone(name, () => settle(host, project, signal))
   const places = { ...marks.used?.places, ...homeOf(project, host.node)?.places }
-  for (const [key, place] of Object.entries(places).filter(([key]) => keys.includes(key))) {
+  const saved = Object.entries(places).filter(([key]) => keys.includes(key))
+  await demandSameVolumes(host, project, Object.fromEntries(saved), marks, signal)
+  for (const [key, place] of saved) {
     demandCurrent(host, name, place, marks)
     if ('path' in place) demandMounted(host, name, place.path, marks)
     await demandPresent(host, project, { key, scope: 'local' }, place, marks, signal)

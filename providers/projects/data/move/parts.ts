@@ -11,6 +11,7 @@ import { requireMovableLinks } from '../nested-links.ts'
 import { holds, splitKey } from '../places.ts'
 import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
 import { homeOf, settle } from '../settle.ts'
+import { demandSameVolumes } from '../witnesses.ts'
 import type { MovedItem } from './wire.ts'
 
 /** The local data, which must all be here. Those that the version no longer uses go along, since a rollback may want them. */
@@ -52,6 +53,14 @@ export async function partsOf(
       key.startsWith('path:') && 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
     parts.push({ key, place, isFile, bytes: 0, within: null })
   }
+  const used = parts.filter(({ key }) => local.some((item) => item.key === key))
+  await demandSameVolumes(
+    host,
+    project,
+    Object.fromEntries(used.map(({ key, place }) => [key, place])),
+    marks,
+    signal,
+  )
   return parts.map((part) => {
     const within = outerOf(part, parts)
     // A pass deletes files. An absolute path is the user's, and both hosts might see the same files there.
