@@ -19,7 +19,7 @@ export type CopyCondition = Pick<CopyReport, 'state' | 'text'>
 interface SupervisorListeners {
   /** `condition` may have changed. */
   readonly onChange: () => void
-  /** Containers that should run do not exist any more. */
+  /** Containers that should run do not exist any more, or others run in their place or beside them. */
   readonly onLoss: (ids: readonly string[]) => void
   /** A container has exited with an error, and will be restarted. */
   readonly onCrash: (container: ProjectContainer) => void
@@ -173,7 +173,7 @@ export class Supervisor {
     this.#awaySinceMs = null
     const containers = all.filter(({ id }) => kept.includes(id))
     const lost = kept.filter((id) => context.tracked({ id })?.isKept && !all.some((each) => each.id === id))
-    if (lost.length > 0) this.#listeners.onLoss(lost)
+    if (lost.length > 0 || all.some((each) => this.#isRival(each, containers))) this.#listeners.onLoss(lost)
     const { fence } = context.with
     const standing = containers.some((each) => context.needsLease(each))
       ? fence.standing(context.name)
@@ -192,6 +192,15 @@ export class Supervisor {
     }
     const isCalm = this.#histories.values().every(({ troubledSinceMs }) => troubledSinceMs === null)
     return this.#found(conditions, isCalm ? LOOK_MS.well : LOOK_MS.troubled)
+  }
+
+  /** Tells whether plain Compose runs a second container of a service, which may write to the same data. */
+  #isRival(container: ProjectContainer, kept: readonly ProjectContainer[]): boolean {
+    const { project, saved } = this.#context
+    const isPlain = container.inputs === null && container.isUp
+    const hasData =
+      project.current !== null && !saved.now.isUnrecorded && Object.keys(saved.now.places).length > 0
+    return isPlain && hasData && kept.some(({ service }) => service === container.service)
   }
 
   async #keep(

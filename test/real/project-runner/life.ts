@@ -4,7 +4,7 @@ import type { Test } from 'tap'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import type { RealEngine } from '../docker/engine.ts'
-import type { Bench } from './bench.ts'
+import { type Bench, IMAGE } from './bench.ts'
 import { file, ROUTED, script, server } from './files.ts'
 
 /** Shipped files, secrets and variables. */
@@ -258,4 +258,45 @@ export async function adoption(t: Test, bench: Bench): Promise<void> {
   t.same(await bench.running(), ['db 2', 'web 2'])
   t.equal((await bench.of('db')).name, 'adoption-db-1')
   t.equal(await bench.shell('db', 'busybox cat /store/row'), 'precious', safety('it keeps its data'))
+}
+
+/** Somebody runs `docker compose up -d` in the folder of a deployed project. Its containers mount the live data. */
+export async function plainAgain(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
+  const volumes = ['store:/store']
+  const shop = file(
+    { db: server(0, { volumes }), web: server(0, { depends_on: ['db'] }) },
+    { volumes: { store: {} } },
+  )
+  const isAlone = async () =>
+    (await bench.containers()).every(({ inputs }) => inputs !== null) && (await bench.running()).length === 2
+  await bench.run(await bench.add(shop))
+  await bench.shell('db', 'echo live >/store/row')
+
+  await bench.stop()
+  await bench.plainUp(shop)
+  t.equal(await bench.shell('db', 'busybox cat /store/row'), 'live')
+  // Compose starts a container only once its dependencies are healthy, which may be in the middle of the repair.
+  await engine.ask(`POST /containers/${(await bench.of('db')).id}/kill`)
+  const rivals: Promise<unknown>[] = []
+  bench.onStep = (step) =>
+    step === 'start db 1' &&
+    rivals.push(bench.containers().then((all) => all.filter(({ inputs }) => inputs === null)))
+  await bench.start()
+  await until(isAlone, { within: 60_000, why: () => bench.steps })
+  t.same(await Promise.all(rivals), [[]], safety('Compose has nothing left to start on the same data'))
+
+  await bench.reported(({ state }) => state === 'ready')
+  const { Id } = (await engine.ask('POST /containers/create', {
+    Image: IMAGE,
+    Cmd: ['/bin/sh', '-c', 'exec httpd -f -p 8000'],
+    StopSignal: 'SIGKILL',
+    Labels: {
+      'com.docker.compose.project': bench.project.name,
+      'com.docker.compose.service': 'db',
+      'com.docker.compose.oneoff': 'False',
+    },
+    HostConfig: { Binds: [`${bench.project.name}_store:/store`], NetworkMode: 'none' },
+  })) as { Id: string }
+  await engine.ask(`POST /containers/${Id}/start`)
+  await t.resolves(until(isAlone, { within: 60_000, why: () => bench.steps }), 'a second writer is removed')
 }

@@ -6,7 +6,7 @@ import { commands } from './commands.ts'
 import { group } from './group.ts'
 import { isolation } from './isolation.ts'
 import { jobs } from './jobs.ts'
-import { adoption, files, guarded, keeping, leaving } from './life.ts'
+import { adoption, files, guarded, keeping, leaving, plainAgain } from './life.ts'
 import { cause, neighbours, particular, stopped } from './like-compose.ts'
 import { networks } from './networks.ts'
 import { standby, unprepared } from './standby.ts'
@@ -38,6 +38,7 @@ const SCENARIOS = {
   unprepared,
   leaving,
   adoption,
+  'plain-again': plainAgain,
   neighbours,
   stopped,
   cause,

@@ -9,6 +9,7 @@ import type { CopyContext } from '../copy-context.ts'
 import { stopsFirst } from '../decisions.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
+import { dropPlain } from './cleanup.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
 import { awaitOtherGroups } from './other-hosts.ts'
 import { Replacement, type UpdateProgress } from './replacement.ts'
@@ -83,6 +84,9 @@ export class CopyUpdate {
     const { main, beside, isRepair, tell } = this.#target
     context.isDrained = false
     await this.#takeStock(signal)
+    // `docker compose up` mounts the live data, and may be about to start its containers beside the new ones.
+    if (context.project.current !== null && main.data.some(({ scope }) => scope === 'local'))
+      await dropPlain(context, signal)
     const stoppedMs = await renewNetworks(context, main.plan, this.#progress, signal)
     const before = await context.containers.list(signal)
     if (!isRepair) await noteAddresses(context, main.plan, before)
@@ -308,7 +312,8 @@ export class CopyUpdate {
     if (containers.length === 0) return
     await this.#context.stop(containers, signal)
     await this.#context.remove(
-      containers.filter(({ inputs }) => inputs !== null),
+      // One that Compose has created during this update has not run before it, so there is nothing to restore.
+      containers.filter((each) => this.#context.tracked(each)?.plainPolicy === undefined),
       signal,
     )
   }
