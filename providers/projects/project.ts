@@ -12,6 +12,7 @@
  * - A split project (`groups/split.ts`) has a record for each group of its services.
  * - A scheduled job (`jobs/history.ts`) is a service that runs at given times, on one of the copies.
  * - Backups (`backups/policy.ts`) keep the data and the version outside the cluster.
+ * - A release (`release/release.ts`) hands a project back to plain Compose.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *
  * Invariants
@@ -51,6 +52,7 @@
 
 import type { TargetAccess } from './backups/policy.ts'
 import type { StoredBackup } from './backups/tags.ts'
+import type { Release } from './release/release.ts'
 import type { PoolMoveKind, Standby } from './standby.ts'
 import type { AutoUpdate } from './updates/auto-update.ts'
 import type { Version } from './version.ts'
@@ -307,6 +309,8 @@ export interface Project {
   readonly replacedPools?: readonly string[]
   /** Of `removed-with-data`: the places that the user has confirmed, by their ids in the account. Absent means all of its own. */
   readonly deletes?: readonly { readonly id: string; readonly node: string }[]
+  /** The project is being handed back to plain Compose. */
+  readonly release?: Release
   /** The pools that the project has given up, with their last epochs. A host deletes such a pool unless it has a later epoch. */
   readonly retiredPools?: readonly { readonly pool: string; readonly epoch: number }[]
 }

@@ -285,7 +285,9 @@ export class ProjectStore {
       dataOfGroup(record),
       this.formerGroups.values.get(record.name),
     ]
-    if (record.wanted === 'removed-with-data') return earlier === undefined ? [] : [{ verb: 'delete', key }]
+    // The data of a released group have the names of the whole project.
+    if (record.wanted === 'removed-with-data' || record.release)
+      return earlier === undefined ? [] : [{ verb: 'delete', key }]
     if (!isSplit(record) || data.keys.length === 0) return []
     const [keys, nodes] = (['keys', 'nodes'] as const).map((field) => [
       ...new Set([...data[field], ...(earlier?.[field] ?? [])]),

@@ -11,6 +11,7 @@ import { setUpFindings } from './findings/findings.ts'
 import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
+import { setUpReleases } from './release/hosts.ts'
 import type { ProjectsOptions } from './settings.ts'
 import { setUpUpdates } from './updates/part.ts'
 import { backupOperations, setUpOwnBackups } from './wiring/backups.ts'
@@ -55,6 +56,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
     platformsOf: images.platformsOf,
     survey: data.survey,
     pools: data.pools,
+    releases: setUpReleases(host, store, data.own),
     ownCopyOf: (name) => runner?.copyOf(name),
     backups: backupOperations(
       () => backups,

@@ -11,7 +11,7 @@ import { usedPlace } from './local-data.ts'
 import { leftMarkOf, wasUsed } from './marks.ts'
 import { aliasesOf } from './names/aliases.ts'
 import { isSetAside } from './names/departure.ts'
-import { holds, nestedPlace, splitKey, usualPlace, withoutEnd } from './places.ts'
+import { holds, nestedPlace, shortHash, splitKey, usualPlace, withoutEnd } from './places.ts'
 import { demandMounted } from './presence.ts'
 import type { PathContent, Storage } from './storage.ts'
 import type { HostSurvey } from './survey.ts'
@@ -179,7 +179,9 @@ function tracesOf({ Labels, Mounts }: Docker.ContainerInfo, shape: ProjectShape)
     const mount = mounts.find((each) => each.target === target)
     const item = shape.data.find(({ key }) => key === mount?.key) ?? null
     if (Type === 'volume') {
-      const ofImage = ANONYMOUS.test(Name) ? anonymousItem(`anonymous:${service}:${target}`, shape) : null
+      // A release hands Compose the volumes that we have named.
+      const isUnnamed = ANONYMOUS.test(Name) || Name.includes(`-${shortHash(`${service}:${target}`)}`)
+      const ofImage = isUnnamed ? anonymousItem(`anonymous:${service}:${target}`, shape) : null
       const takes =
         item !== null && /^(volume|anonymous):/.test(item.key) && (item.volume?.name ?? Name) === Name
       return [{ key: takes ? item.key : (ofImage?.key ?? null), place: { volume: Name } }]

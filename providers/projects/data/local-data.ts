@@ -4,8 +4,9 @@ import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { modeOf } from '../mode.ts'
 import { hasPools, isPooled } from '../pooled.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
+import { versionOf } from '../record.ts'
 import type { RunnerData, WriterReplacement } from '../runner/collaborators.ts'
-import type { DataItem, FileOwner, Version } from '../version.ts'
+import type { Bundle, DataItem, FileOwner, Version } from '../version.ts'
 import { noteReplacedPools } from './account/notes.ts'
 import { dataChanges } from './changes.ts'
 import { type Choice, choicesOf, formerlyDeclared, type HostHistory, withPlaces } from './choices.ts'
@@ -121,6 +122,20 @@ export class LocalData implements RunnerData {
     if (hasPools(project) || project.deletes?.some(({ node }) => node === this.#host.node))
       await this.#standbys().remove(project, signal)
     await this.#host.marks.alone(project.name, () => removeData(this.#host, project, signal))
+  }
+
+  async release(
+    project: Project,
+    bundleOf: (version: Version) => Bundle,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { release } = project
+    const version = versionOf(project, project.current)
+    // Once the record is gone, nothing would delete these pools, and a later deploy would go on with their stale data.
+    if (hasPools(project)) await this.#standbys().dropRetired(project, signal)
+    if (release?.node !== this.#host.node || version === undefined) return
+    const { handOver } = await import('../release/hand-over.ts')
+    await handOver(this.#host, { ...project, release }, { version, bundle: bundleOf(version) }, signal)
   }
 
   async #open(

@@ -8,7 +8,7 @@ import type { ClusterNetworks } from '../../networks/networks.ts'
 import type { DependencyFacts } from '../groups/dependencies.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
-import type { DataItem, FileOwner, RegistryLogin, Version } from '../version.ts'
+import type { Bundle, DataItem, FileOwner, RegistryLogin, Version } from '../version.ts'
 import type { Subnets } from './networks/subnets.ts'
 import type { Compose } from './plan/compose-program.ts'
 
@@ -59,6 +59,11 @@ export interface RunnerData {
   cgroupParentOf(project: Project, signal: AbortSignal): Promise<string | null>
   /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */
   remove(project: Project, signal: AbortSignal): Promise<void>
+  /**
+   * Does this host's part in the release of a removed project. Its containers must be gone.
+   * @throws ProjectError, DockerError, PoolError; what `bundleOf` throws
+   */
+  release(project: Project, bundleOf: (version: Version) => Bundle, signal: AbortSignal): Promise<void>
 }
 
 /** How a copy waits for a source. */

@@ -98,6 +98,11 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
     attempt.tell('deleting the data')
     await context.with.data.remove(project, attempt.signal)
   }
+  if (project.wanted === 'removed' && project.release !== undefined && !attempt.isRepair) {
+    const isHere = project.release.node === assignment?.node
+    attempt.tell(isHere ? 'putting the data where plain Compose finds them' : 'removing its copy')
+    await context.with.data.release(project, (version) => context.versions.bundleOf(version), attempt.signal)
+  }
 }
 
 /** Returns the versions that a host is to run or to prepare. */

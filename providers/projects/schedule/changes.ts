@@ -24,14 +24,22 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   if (after === null)
     return before === null || before.partOf !== undefined
       ? []
-      : [{ type: 'project-changed', text: 'is removed' }]
+      : [
+          {
+            type: 'project-changed',
+            text: before.release ? `is released to plain Compose on ${before.release.node}` : 'is removed',
+          },
+        ]
   const changed = (text: string): ProjectEvent => ({ type: 'project-changed', text })
   const isMain = after.partOf === undefined
   const group = isSplit(after) ? ` (the group of ${labelOf(after)})` : ''
   const { rollout, move } = after
   const moveKind = move === null ? undefined : kindOfMove(move)
   const events: ProjectEvent[] = []
-  if (isMain && before !== null && before.wanted !== after.wanted) events.push(changed(WANTED[after.wanted]))
+  if (isMain && after.release && !before?.release)
+    events.push(changed(`is being released on ${after.release.node}`))
+  if (isMain && before !== null && before.wanted !== after.wanted && !after.release)
+    events.push(changed(WANTED[after.wanted]))
   for (const { of, kind, result, text } of after.outcomes) {
     if (before?.outcomes.some((each) => each.of === of) || (!isMain && typeof of === 'number')) continue
     const what =

@@ -13,8 +13,19 @@ import { place } from './placing.ts'
 
 /* The preconditions that several commands share. */
 
-/** Refuses a command for a project that is being removed. @throws ProjectError `PRJ_REFUSED` */
+/** Refuses a command for a project that is being handed to plain Compose. @throws ProjectError `PRJ_BUSY` */
+export function requireNoRelease({ name, partOf = name, release }: Project): void {
+  if (release !== undefined)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `"${partOf}" is being released to "${release.folder}" on ${release.node}; \`constellation projects release ${partOf}\` waits for the end of that`,
+    )
+}
+
+/** Refuses a command for a project that is being removed or released. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
 export function requireNotRemoved(project: Project): void {
+  // While the data leave their pool, the move refuses other commands, and a user may give it up.
+  if (project.standby === undefined) requireNoRelease(project)
   if (isRemoved(project)) throw refused(`"${project.name}" is being removed; deploy it to have it again`)
 }
 

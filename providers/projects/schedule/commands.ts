@@ -3,7 +3,7 @@ import type { Assignment, Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { assign, reissued } from './assigning.ts'
-import { placed, requireNoMove, requireNotRemoved } from './checks.ts'
+import { placed, requireNoMove, requireNoRelease, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
 import { endMove } from './moving.ts'
@@ -107,9 +107,15 @@ export function removed(
   cluster: Cluster,
 ): Project {
   const wanted = withData ? 'removed-with-data' : 'removed'
-  if (project.wanted === wanted) return project
+  // A plain removal ends a release that cannot go on. The record no longer knows where the data are, so it must not delete any.
+  if (withData) requireNoRelease(project)
+  if (project.wanted === wanted && project.release === undefined) return project
   const { move } = project
-  const idle = interrupted(without(project, 'follows', 'autoUpdate', 'deletes'), 'removed', cluster)
+  const idle = interrupted(
+    without(project, 'follows', 'autoUpdate', 'deletes', 'release'),
+    'removed',
+    cluster,
+  )
   const base =
     move === null
       ? idle

@@ -7,7 +7,14 @@ import type { Home, Placement, Project, Strategy } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
 import { isolationOf, requirePrivatePaths } from '../spec/isolation.ts'
 import { FOR_NEWER, GIVEN_UP } from '../wording.ts'
-import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
+import {
+  checked,
+  placed,
+  requireNoMove,
+  requireNoRelease,
+  requireNoStrayCopy,
+  requireNotRemoved,
+} from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
 import { whyNotWithData } from './homes.ts'
@@ -158,6 +165,7 @@ function flagsOf(project: Project, { placement = {} }: Deploy): Partial<Placemen
 
 /** Returns the record of a project that has no version to run yet. */
 export function begun(name: string, removed: Project | null): Project {
+  if (removed !== null) requireNoRelease(removed)
   if (removed?.wanted === 'removed-with-data')
     throw new ProjectError(
       'PRJ_BUSY',

@@ -8,6 +8,7 @@ import { recordPlaces } from './homes.ts'
 import { failBack, retry, retryInPlace } from './improving.ts'
 import { advanceMove } from './moving.ts'
 import { place } from './placing.ts'
+import { advanceRelease } from './releasing.ts'
 import { advanceRestore } from './restoring.ts'
 import { advanceRollout } from './rollout.ts'
 import { scale } from './scaling.ts'
@@ -52,7 +53,7 @@ export function reconcile(project: Project, cluster: SchedulerView, isGroup = fa
   if (isRemoved(project)) {
     next = retry(assign(next, cluster), cluster)
     if (awaitedByRemoval(next, cluster).length === 0) return null
-  } else next = decide(next, cluster, isGroup)
+  } else next = advanceRelease(decide(next, cluster, isGroup), cluster)
   return isDeepStrictEqual(next, project) ? project : next
 }
 

@@ -144,7 +144,8 @@ function activity(
     if (copy === undefined) return { state: 'removing', text: 'all hosts have removed it' }
     const isAway = copy.state === 'unreachable' && nodeOf(cluster, copy.node)?.isAlive !== true
     const way = isAway ? `; if it is gone for good, run \`sudo constellation forget ${copy.node}\`` : ''
-    return { state: 'removing', text: `waits for ${awaited.join(', ')}: ${lineOf(copy)}${way}` }
+    const aim = project.release ? `it goes back to plain Compose on ${project.release.node}, and ` : ''
+    return { state: 'removing', text: `${aim}waits for ${awaited.join(', ')}: ${lineOf(copy)}${way}` }
   }
   if (move !== null) {
     const report = cluster.moveOf(project.name)

@@ -6,8 +6,8 @@ import type { Environment } from './environment.ts'
 import { FileGatherer } from './gathering.ts'
 
 /** In the order in which Compose prefers them. */
-const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
-const OVERRIDES = [
+export const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
+export const OVERRIDES = [
   'compose.override.yml',
   'compose.override.yaml',
   'docker-compose.override.yml',

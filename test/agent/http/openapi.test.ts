@@ -74,6 +74,7 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/start',
     'POST /api/v1/projects/*/start-without-quorum',
     'POST /api/v1/projects/*/takeover',
+    'POST /api/v1/projects/*/release',
     'POST /api/v1/projects/*/restore',
     'GET /api/v1/projects/*/backups',
     'POST /api/v1/projects/*/backups/search',

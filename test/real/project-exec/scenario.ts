@@ -3,11 +3,13 @@ import type { ContainerInspectInfo } from 'dockerode'
 import t from 'tap'
 import { findCompose } from '../../../providers/projects/runner/plan/compose-program.ts'
 import { until } from '../../until.ts'
+import { leavingScenario } from './leaving.ts'
 import { openShop, PATIENT } from './shop.ts'
 
 t.setTimeout(400_000)
 const SLOW = { timeout: 150_000 }
-const { engine, n1, n2, cli, shell, oneOffs } = await openShop(t)
+const shop = await openShop(t)
+const { engine, n1, n2, cli, shell, oneOffs } = shop
 const oneOffRuns = () =>
   until(async () => (await oneOffs()).find(({ State }) => State === 'running'), PATIENT)
 const noneIsLeft = () => until(async () => (await oneOffs()).length === 0, PATIENT)
@@ -87,6 +89,10 @@ await t.test('plain Compose in the folder is named, and undone', SLOW, async (t)
   await until(async () => (await read()).out === '120\n', { ...PATIENT, why: () => cli('projects shop') })
   await t.resolves(until(async () => named.test((await cli('status')).out), PATIENT))
 })
+
+await t.test('release hands the project to plain Compose, and a deploy takes it back', SLOW, (t) =>
+  leavingScenario(t, shop),
+)
 
 await t.test('what ends a one-off container', SLOW, async (t) => {
   const orphan = cli('projects run shop db', 'sleep 999')

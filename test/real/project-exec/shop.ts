@@ -19,7 +19,7 @@ services:
   db:
     <<: *both
     command: httpd -f -h /data
-    volumes: ["./data:/data", /unnamed]
+    volumes: ["./data:/data", /unnamed, "named:/named"]
     ports: ["8080:80"]
     networks: { default: { aliases: [store] }, back: }
     labels: [traefik.enable=true]
@@ -27,6 +27,7 @@ services:
     secrets: [password]
   app: { <<: *both, command: sleep 9999, depends_on: [db] }
 networks: { back: }
+volumes: { named: }
 secrets: { password: { file: ./password } }
 `
 

@@ -197,6 +197,12 @@ export const ProjectDetail = Type.Object({
   ...RecordDetail.properties,
   domains: Type.Optional(Type.Array(Type.Object(DOMAIN), { description: 'Those of `deploy --domain`' })),
   urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
+  release: Type.Optional(
+    Type.Object(
+      { node: Type.String(), folder: Type.String() },
+      { description: 'Where it is being handed to plain Compose' },
+    ),
+  ),
   autoUpdate: Type.Optional(AutoUpdateDetail),
   follows: Type.Optional(
     Type.Object({

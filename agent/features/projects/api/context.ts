@@ -12,6 +12,7 @@ import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
 import type { DomainSurvey } from '../domains/survey.ts'
 import type { NetworkSurvey } from '../networks/survey.ts'
+import type { ReleaseHosts } from '../release/hosts.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
@@ -35,6 +36,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
   readonly accounts: Pick<AccountHosts, 'inventories' | 'refusal' | 'delete'>
   readonly backups: BackupOperations
+  readonly releases: ReleaseHosts
   /** The setting `projects.image_check`. */
   imageCheck(): ProjectsOptions['imageCheck']
   /** Returns what this host runs or prepares of a project. */

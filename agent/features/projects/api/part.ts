@@ -31,6 +31,7 @@ export function setUpApi(
     | 'pools'
     | 'ownCopyOf'
     | 'backups'
+    | 'releases'
   >,
 ): ProjectsContext {
   const { client, secrets, keys, levels } = host

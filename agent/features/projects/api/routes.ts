@@ -1,6 +1,7 @@
 import type { Routes } from '../../../http/route-table.ts'
 import { addAccountRoutes } from '../account/routes.ts'
 import { addJobRoutes } from '../jobs/routes.ts'
+import { addReleaseRoutes } from '../release/routes.ts'
 import { addUpdateRoutes } from '../updates/part.ts'
 import { addClusterBackupRoutes } from './backups/cluster-routes.ts'
 import { addBackupRoutes } from './backups/routes.ts'
@@ -17,6 +18,7 @@ export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addChangeRoutes(routes, context)
   addStandbyRoutes(routes, context)
   addAccountRoutes(routes, context)
+  addReleaseRoutes(routes, context)
   addBackupRoutes(routes, context)
   addClusterBackupRoutes(routes, context)
   addJobRoutes(routes, context)

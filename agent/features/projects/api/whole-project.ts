@@ -52,6 +52,7 @@ export async function wholeDetail(
     ...sourcesDetail(project, context.sources),
     ...(autoUpdate && { autoUpdate }),
     ...(domains && { domains }),
+    ...(project.release && { release: { node: project.release.node, folder: project.release.folder } }),
     urls: await context.urlsOf(projectOf(project)),
     mayBeStale,
   }

@@ -5,6 +5,7 @@ import { type ClientOptions, clientCommand, newCommand } from '../../../cli/clie
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { dataCommand } from '../account/command.ts'
+import { releaseCommand } from '../release/command.ts'
 import { about, changing, forGroup, YES_OPTION } from './about.ts'
 import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
@@ -54,6 +55,7 @@ export function projectsCommand(io: CliIo): Command {
     startCommand,
     outdatedCommand,
     unfollowCommand,
+    releaseCommand,
     removeCommand,
   ])
     group.addCommand(build(io))

@@ -252,9 +252,9 @@ export const PROJECT_CODES = {
     check: 'projects',
     severity: 'warn',
     meaning:
-      'Somebody has run `docker compose up` or `run` under the name of a deployed project. Compose replaces the live containers with ones that mount the folders beside its file, and the agent then puts its own back. On a host of the project the finding stays for an hour, or until the next version or a restart of the agent.',
+      'Somebody has run `docker compose up` or `run` under the name of a deployed project. Compose replaces the live containers, and the agent then puts its own back. On a host of the project the finding stays for an hour, or until the next version or a restart of the agent.',
     remedy:
-      'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead. Look beside the Compose file for data that were written meanwhile, and remove leftover containers with `docker rm -f`.',
+      'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead, or hand the project back to Compose with `constellation projects release NAME`. Remove leftover containers with `docker rm -f`.',
   },
   'project-update-failed': {
     check: 'projects',

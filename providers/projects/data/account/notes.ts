@@ -1,4 +1,4 @@
-/* What a restore must remember about the data that it replaces. Both functions throw DockerError. */
+/* What a host must remember about replaced data. All functions throw DockerError. */
 
 import type { Move, Project } from '../../project.ts'
 import type { DataHost } from '../data-host.ts'
@@ -25,7 +25,16 @@ export async function noteReplacedPools(
   const isRestored =
     homes.some(({ acceptedAt }) => acceptedAt !== undefined) || standby?.epochs[0]?.base != null
   const replaced = replacedPools.filter((pool) => pool !== standby?.pool)
-  if (!isRestored || replaced.length === 0) return
+  if (isRestored && replaced.length > 0) await notePools(host, name, replaced, signal)
+}
+
+/** Notes that a project has newer data than these pools. Unlike its record, the note outlasts a removal or a release. */
+export async function notePools(
+  host: DataHost,
+  name: string,
+  replaced: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   await host.marks.alone(name, async () => {
     const known = (await host.marks.read(name, signal)).notes.flatMap(({ pools = [] }) => pools)
     if (replaced.every((pool) => known.includes(pool))) return

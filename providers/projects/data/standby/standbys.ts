@@ -1,11 +1,13 @@
 import type { Socket } from 'node:net'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import type { PoolMoveKind, PoolReport } from '../../standby.ts'
 import type { ProjectStore } from '../../store.ts'
+import { notePools } from '../account/notes.ts'
 import { requireUnused, usersOf, userText } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
 import type { MoveSteps } from '../move/steps.ts'
@@ -48,6 +50,7 @@ export class Standbys {
   readonly #sweeping: Loop
   /** The retired pools that this run of the agent has dealt with. */
   readonly #swept = new Set<string>()
+  readonly #dropping = new SerialQueue()
   /** Until a leader has confirmed the records, they may be old ones that this node replays. */
   #isConfirmed = false
 
@@ -107,6 +110,15 @@ export class Standbys {
       if (user === undefined) await pool.alone(signal, () => pool.delete(signal))
       else log.warn({ project: name }, `the pool "${pool.name}" stays, since ${userText(user)} uses it`)
     }
+  }
+
+  /**
+   * Deletes the pools that a project has given up, except those with writes that no other host has had.
+   * @throws ProjectError, PoolError, DockerError
+   */
+  async dropRetired({ name, retiredPools = [] }: Project, signal: AbortSignal): Promise<void> {
+    for (const { pool, epoch } of retiredPools)
+      await this.#dropping.run(() => this.#drop(name, pool, epoch, signal))
   }
 
   /** Deletes a snapshot for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
@@ -189,24 +201,25 @@ export class Standbys {
       : Number.POSITIVE_INFINITY
   }
 
-  /** Deletes the pools that projects have given up, except those with writes that no other host has had. */
   async #sweep(signal: AbortSignal): Promise<number> {
-    const idle = [...this.#with.store.projects.values.values()].filter(({ move }) => move === null)
-    for (const { pool: name, epoch } of idle.flatMap(({ retiredPools = [] }) => retiredPools)) {
-      if (this.#swept.has(name)) continue
-      const pool = new ProjectPool(name, this.#host)
-      await pool.alone(signal, async () => {
-        const isUnique =
-          pool.newestEpoch > epoch || pool.unsent.length > 0 || pool.live.some((each) => each !== epoch)
-        if (isUnique)
-          this.#host.log.warn(
-            { pool: name, path: pool.files.path },
-            'a pool that is no longer used stays, because it has unsent writes',
-          )
-        else await pool.delete(signal)
-      })
-      this.#swept.add(name)
-    }
+    for (const project of [...this.#with.store.projects.values.values()])
+      if (project.move === null) await this.dropRetired(project, signal)
     return Number.POSITIVE_INFINITY
+  }
+
+  async #drop(project: string, name: string, epoch: number, signal: AbortSignal): Promise<void> {
+    if (this.#swept.has(name)) return
+    const pool = new ProjectPool(name, this.#host)
+    await pool.alone(signal, async () => {
+      const isUnique =
+        pool.newestEpoch > epoch || pool.unsent.length > 0 || pool.live.some((each) => each !== epoch)
+      if (!isUnique) return pool.delete(signal)
+      this.#host.log.warn(
+        { pool: name, path: pool.files.path },
+        'a pool that is no longer used stays, because it has unsent writes',
+      )
+      if (pool.newestEpoch <= epoch) await notePools(this.#host, project, [name], signal)
+    })
+    this.#swept.add(name)
   }
 }

@@ -138,7 +138,7 @@ export function withPoolMoveEnded(
   const text = `${POOL_MOVE_NAMES[move.kind]} ${result === 'failed' ? 'failed' : 'was given up'}: ${reason}`
   const next = endMove(project, move, result, `${text}; the data on ${move.from} are unchanged`, nowMs)
   if (!isPooled(next)) return withoutStandby(next)
-  if (move.kind === 'release') return withStandby(next, { isWanted: true })
+  if (move.kind === 'release') return withStandby(without(next, 'release'), { isWanted: true })
   if (move.kind === 'takeover' && result === 'failed') return withStandby(next, { state: 'declined' })
   return rollout !== null && rollout.to === move.forVersion ? abortRollout(next, rollout, text, nowMs) : next
 }
@@ -191,7 +191,8 @@ export function switched(
       ...(move.forVersion !== undefined && { wasStopped: true }),
     },
   }
-  if (move.kind === 'release') return withoutStandby(starting)
+  if (move.kind === 'release')
+    return withoutStandby(project.release ? { ...starting, wanted: 'stopped' } : starting)
   if (report.epoch === undefined)
     return withPoolMoveEnded(project, 'failed', `${to} has named no snapshot`, cluster)
   const reported = [...cluster.poolsOf(project.name).keys()].map(

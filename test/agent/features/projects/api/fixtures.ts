@@ -5,6 +5,7 @@ import { backupOperations } from '../../../../../agent/features/projects/wiring/
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import type { PoolStatus } from '../../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
+import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
 import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { ProjectStore } from '../../../../../providers/projects/store.ts'
@@ -78,6 +79,8 @@ export function projectsOver(client: ConsensusClient) {
     /** What hosts answer about their pools. */
     pools: {} as Record<string, PoolStatus>,
     ownCopy: undefined as ReturnType<ProjectsContext['ownCopyOf']>,
+    /** Why a host refuses a release. */
+    unreleasable: null as string | null,
     /** The sources that use each secret. */
     sources: {} as Record<string, string[]>,
   }
@@ -180,6 +183,14 @@ export function projectsOver(client: ConsensusClient) {
       }),
       () => undefined,
     ),
+    releases: {
+      node: 'n1',
+      async inspect(node, { given, cwd }) {
+        if (world.unreleasable !== null) throw new ProjectError('PRJ_REFUSED', world.unreleasable)
+        const places = { 'volume:db': 'the volume shop_db' }
+        return { target: { node, folder: given ?? cwd ?? '/srv/shop' }, variables: [], places, notes: [] }
+      },
+    },
     imageCheck: () => world.imageCheck,
     ownCopyOf: () => world.ownCopy,
     node: 'n1',

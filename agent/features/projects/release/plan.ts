@@ -1,0 +1,112 @@
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { copiesOf, liveVersions, mountedBy } from '../../../../providers/projects/record.ts'
+import type { Release, ReleaseInspection } from '../../../../providers/projects/release/release.ts'
+import { byKey } from '../../../../runtime/text.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { ReleasePlan } from './answers.ts'
+
+/** Returns what a release will do. @param groups all records of the project, the main one first */
+export function releasePlan(
+  { store }: Pick<ProjectsContext, 'store'>,
+  groups: readonly Project[],
+  { target: { node, folder, files }, variables, places, notes }: ReleaseInspection,
+): ReleasePlan {
+  const [{ name, folders = {} }] = groups as readonly [Project]
+  const [elsewhere] = files === undefined ? [] : Object.entries(folders).filter(([host]) => host !== node)
+  const hasUnnamed = Object.keys(places).some((key) => key.startsWith('anonymous:'))
+  return {
+    ...{
+      node,
+      folder,
+      writesFiles: files !== undefined,
+      needsRoot: files?.uid === 0,
+      variables: [...variables],
+      hasBegun: false,
+    },
+    data: Object.entries(places)
+      .sort(byKey)
+      .map(([key, place]) => ({ key, place })),
+    lacks: lacksOf(groups, node, (store.backups.values.get(name)?.targets.length ?? 0) > 0),
+    notes: [
+      ...notes,
+      ...(elsewhere
+        ? [
+            `to go on in ${elsewhere[1]} on ${elsewhere[0]} instead, first run \`constellation projects move ${name} ${elsewhere[0]}\``,
+          ]
+        : []),
+      ...(hasUnnamed
+        ? ['`docker compose down` detaches unnamed volumes, so begin with `docker compose up -d`']
+        : []),
+    ],
+  }
+}
+
+/** Returns the plan of a release that is under way. */
+export function begunPlan({ node, folder, files }: Release): ReleasePlan {
+  return {
+    node,
+    folder,
+    writesFiles: files !== undefined,
+    needsRoot: files?.uid === 0,
+    variables: [],
+    data: [],
+    lacks: [],
+    notes: [],
+    hasBegun: true,
+  }
+}
+
+function lacksOf(groups: readonly Project[], node: string, hasBackups: boolean): string[] {
+  const [main] = groups as readonly [Project]
+  const versions = groups.flatMap(liveVersions)
+  const shapes = versions.map(({ shape }) => shape)
+  const { routing } = shapes[0] ?? {}
+  const named = (names: readonly string[], text: (list: string) => string): string[] =>
+    names.length === 0 ? [] : [text([...new Set(names)].sort().join(', '))]
+  const images = versions.flatMap((each) => Object.entries(each.images))
+  const others = groups.flatMap(copiesOf).flatMap((copy) => (copy.node === node ? [] : copy.node))
+  return [
+    ...named(others, (list) => `the copies on ${list}, which are removed`),
+    ...(isPooled(main)
+      ? ['the standby and the snapshots, which are deleted once the data have left the pool']
+      : []),
+    ...(hasBackups
+      ? [
+          `backups: no more are made, and \`constellation projects backups ${main.name}\` lists those that stay`,
+        ]
+      : []),
+    ...named(
+      routing?.domains.map(({ name }) => name) ?? [],
+      (list) => `the routes of ${list}: add Traefik labels to the Compose file`,
+    ),
+    ...named(
+      routing?.unpublished.map(({ service, port }) => `${service}:${port}`) ?? [],
+      (list) => `the effect of --unpublish: Compose publishes ${list} again`,
+    ),
+    ...named(
+      shapes.flatMap(({ secrets }) => secrets),
+      (list) =>
+        `the cluster's secrets ${list}: Compose refuses the file until they have "file:" in place of "external: true"`,
+    ),
+    ...named(
+      mountedBy(versions),
+      (list) => `the mounted sources ${list}: replace their volumes with bind mounts`,
+    ),
+    ...named(
+      shapes.flatMap(({ networks = [] }) => networks),
+      (list) => `the networks ${list}, which span hosts: create local ones with \`docker network create\``,
+    ),
+    ...named(
+      shapes.flatMap(({ services }) => services.flatMap(({ name, schedule }) => (schedule ? name : []))),
+      (list) => `the schedules of ${list}: Compose runs such a service at each \`up\``,
+    ),
+    ...(main.follows ? [`deploys from the source ${main.follows.source}`] : []),
+    ...(main.autoUpdate ? ['automatic updates'] : []),
+    ...named(
+      images.flatMap(([name, { build }]) => (build ? name : [])),
+      (list) => `the build contexts of ${list}, unless the folder has them; the built images stay on ${node}`,
+    ),
+    `pinned images: those that run keep their tags on ${node} until the next pull or build`,
+  ]
+}

@@ -1,0 +1,122 @@
+import { ProjectError } from '../errors.ts'
+import { addressOf, projectOf } from '../groups/records.ts'
+import { isPooled, withStandby } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
+import type { Release, ReleaseTarget } from '../release/release.ts'
+import { assign, reissued } from './assigning.ts'
+import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
+import { type Cluster, statusOf, troubleOf } from './cluster.ts'
+import { removed } from './commands.ts'
+import { whyDown } from './eligibility.ts'
+import { refused } from './placement-change.ts'
+import { withoutStandby, withPoolMove } from './standby/switching.ts'
+
+/* The command release, and the scheduler's part in it. `../release/release.ts` describes the steps. */
+
+/**
+ * Returns the host on which plain Compose can go on with a project.
+ * @param groups all records of the project, the main one first
+ * @param preferred the choice among several copies without data
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function hostOfRelease(groups: readonly Project[], preferred: string, cluster: Cluster): string {
+  for (const record of groups) requireReleasable(record, groups.length > 1, cluster)
+  const [main] = groups as readonly [Project]
+  const { name, folders = {} } = main
+  const withData = groups.filter(({ homes }) => homes.length > 0)
+  const homes = [...new Set(withData.flatMap(({ homes }) => homes.map(({ node }) => node)))].sort()
+  if (withData.some(({ homes }) => homes.length > 1))
+    throw refused(
+      `each copy of "${name}" has data of its own, on ${homes.join(', ')}; first keep one with \`constellation deploy --on NODE --copies 1\``,
+    )
+  const elsewhere = withData.find(({ homes: [home] }) => home?.node !== homes[0])
+  if (elsewhere !== undefined)
+    throw refused(
+      `"${name}" has data on ${homes.join(', ')}, and plain Compose uses one host; first run \`constellation projects move ${addressOf(elsewhere)} ${homes[0]}\``,
+    )
+  const hosts = groups.flatMap((each) => copiesOf(each).map(({ node }) => node)).sort()
+  const withFolder = hosts.filter((node) => node in folders)
+  const choice = withFolder.length > 0 ? withFolder : hosts
+  const node = homes[0] ?? (choice.includes(preferred) ? preferred : (choice[0] ?? preferred))
+  const needed = groups.flatMap((each) => [
+    ...removed(each, { withData: false }, cluster).assignments.map((assignment) => assignment.node),
+    ...poolHostsOf(each, cluster),
+  ])
+  for (const host of [node, ...needed.filter((each) => statusOf(cluster, each) !== 'gone')]) {
+    const down = whyDown(cluster, host)
+    if (down !== null) throw refused(`${down}; ${wayWithout(main, host, homes)}`)
+  }
+  return node
+}
+
+/** Returns the records in which the release of a project has begun. @throws as `hostOfRelease` */
+export function released(
+  groups: readonly Project[],
+  order: ReleaseTarget & Pick<Release, 'id'>,
+  cluster: Cluster,
+): readonly Project[] {
+  if (hostOfRelease(groups, order.node, cluster) !== order.node)
+    throw new ProjectError('PRJ_BUSY', 'the project has moved meanwhile, so nothing was released; try again')
+  return groups.map((record) => {
+    const next = { ...record, release: { ...order, poolHosts: poolHostsOf(record, cluster) } }
+    if (!isPooled(next)) return advanceRelease(withoutStandby(next), cluster)
+    return withPoolMove(withStandby(next, { isWanted: false }), { kind: 'release' }, cluster)
+  })
+}
+
+/** Has the hosts that have failed in a release try again at once. */
+export function releaseRetried(project: Project, cluster: Cluster): Project {
+  if (!isRemoved(project)) return project
+  return project.assignments
+    .filter((each) => troubleOf(project, each, cluster) !== null)
+    .reduce((next, each) => reissued(next, each, cluster), project)
+}
+
+/** Begins the hand-over once the data are in no pool. */
+export function advanceRelease(project: Project, cluster: Cluster): Project {
+  const { release, move } = project
+  if (release === undefined || move !== null || isRemoved(project)) return project
+  if (isPooled(project)) return without(project, 'release')
+  const next = removed(without(project, 'release'), { withData: false }, cluster)
+  const added = [...new Set([release.node, ...release.poolHosts])]
+    .filter((node) => !next.assignments.some((each) => each.node === node))
+    .map((node) => newAssignment(node, cluster.nowMs))
+  return assign({ ...next, release, assignments: [...next.assignments, ...added] }, cluster)
+}
+
+function requireReleasable(record: Project, isGroup: boolean, cluster: Cluster): void {
+  const name = projectOf(record)
+  requireNotRemoved(record)
+  requireNoMove(record)
+  requireNoRollout(record)
+  if (record.current === null)
+    throw refused(
+      `no version of "${name}" has got healthy, so there is nothing to hand back; run \`constellation projects remove ${name}\``,
+    )
+  if (liveVersions(record).some(({ shape }) => shape.isolation))
+    throw refused(
+      `"${name}" was restored beside its original, whose ports, names and paths its Compose file still has; release the original, or copy these data out with \`constellation projects exec ${name}\``,
+    )
+  // One group could fail to leave its pool after the others have been handed over.
+  if (isGroup && record.standby !== undefined)
+    throw refused(`"${name}" is split into groups and has a standby; first deploy it with --no-standby`)
+  const lacking = copiesOf(record).find((copy) => troubleOf(record, copy, cluster)?.state === 'no-data')
+  if (lacking !== undefined)
+    throw refused(
+      `${lacking.node} lacks data of "${name}"; \`constellation projects ${name}\` says what to do`,
+    )
+}
+
+function poolHostsOf({ name, standby }: Project, cluster: Cluster): readonly string[] {
+  return standby === undefined
+    ? []
+    : [...new Set([standby.node ?? [], ...cluster.poolsOf(name).keys()].flat())]
+}
+
+function wayWithout(project: Project, host: string, homes: readonly string[]): string {
+  const { name } = project
+  if (!homes.includes(host))
+    return `it has a copy of "${name}" to remove. Bring it back, or run \`sudo constellation forget ${host}\` if it is gone for good`
+  return `it has the data of "${name}". Bring it back, or first run \`constellation projects ${isPooled(project) ? 'takeover' : 'restore'} ${name}\``
+}
