@@ -116,7 +116,14 @@ async function leaves(t: Test, host: Host): Promise<void> {
   t.match(await host.must(INSTALL), 'does not run')
   t.equal(await host.must(STATE), 'inactive enabled')
   t.equal(await host.must('constellation init >&2; constellation kv get greeting'), 'hello')
-  await host.must('dpkg --purge constellation')
+  const pool = '/var/lib/constellation-projects/.pools/shop.main.1'
+  await host.must(`mkdir -p ${pool} /etc/systemd/system/constellation.service.d; echo data >${pool}/image
+    cp /usr/share/constellation/floating-address.conf /etc/systemd/system/constellation.service.d`)
+  t.match(
+    await host.must('dpkg --purge constellation'),
+    new RegExp(`Warning: .*\\n  ${pool}\\n[^]*leaving\\.md`),
+  )
+  t.equal(await host.must(`cat ${pool}/image; rm -r /var/lib/constellation-projects`), 'data')
   t.equal(await host.must('find /etc /usr /var -iname "*constellation*"'), '')
   t.equal(await host.must('id -un constellation'), 'constellation', 'the user stays')
 }
