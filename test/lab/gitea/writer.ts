@@ -53,9 +53,11 @@ export class Writer {
   /** Oldest first. */
   writes: GiteaWrite[] = []
   readonly #curl: readonly string[]
+  readonly #address: string
 
   /** @param newUser the output of {@link NEW_USER} */
-  constructor(lab: Pick<Lab, 'enterVisitor'>, site: string, newUser: string) {
+  constructor(lab: Pick<Lab, 'enterVisitor'>, site: string, newUser: string, address = FLOATING_ADDRESS) {
+    this.#address = address
     const token = /\b[0-9a-f]{40}\b/.exec(newUser)?.[0]
     const headers = ['-H', `Host: ${site}`, '-H', `Authorization: token ${token}`]
     this.#curl = [...lab.enterVisitor, 'curl', '-sS', '--noproxy', '*', ...headers]
@@ -126,7 +128,7 @@ export class Writer {
     for (const { path } of (await this.#get('git/trees/main')).tree) found.add(path)
     const rows: GiteaAttachment[] = await this.#get('issues/1/assets')
     for (const row of rows) found.add(idOf(row))
-    const urls = rows.map(({ uuid }) => `${FLOATING_ADDRESS}/attachments/${uuid}`)
+    const urls = rows.map(({ uuid }) => `${this.#address}/attachments/${uuid}`)
     const files = rows.length === 0 ? '' : await this.#run('-m', '30', '-w', '\\n', ...urls)
     const whole = new Set(files.split('\n'))
     return {
@@ -154,7 +156,7 @@ export class Writer {
   }
 
   #ask(path: string, seconds: number, ...options: readonly string[]): Promise<string> {
-    return this.#run('--fail-with-body', '-m', String(seconds), ...options, FLOATING_ADDRESS + path)
+    return this.#run('--fail-with-body', '-m', String(seconds), ...options, this.#address + path)
   }
 
   async #run(...options: readonly string[]): Promise<string> {

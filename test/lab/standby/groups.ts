@@ -1,5 +1,6 @@
 import type { Group } from '../projects/groups.ts'
 import { CHAOS } from './chaos.ts'
+import { LEAVING } from './leaving.ts'
 import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
 import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
 
@@ -31,5 +32,10 @@ export const STANDBY_GROUPS: readonly Group[] = [
   },
   { name: 'standby-history', what: 'restore, and rollback --with-data', scenes: [HISTORY] },
   { name: 'standby-blackout', what: 'a power cut of all hosts, and a late holder', scenes: [BLACKOUT] },
+  {
+    name: 'standby-leaving',
+    what: 'from plain Compose to a standby, and back by release and purge',
+    scenes: LEAVING,
+  },
   { name: 'standby-chaos', what: 'random faults for --minutes, with three databases', scenes: [CHAOS] },
 ]
