@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { ownLinkTo } from '../../restic/name-changes.ts'
 import type { DataPlace, Project } from '../project.ts'
 import { type AccountPlace, accountPlaceText, placeId } from './account/account.ts'
 import { inventoryOf } from './account/inventory.ts'
@@ -69,7 +70,7 @@ async function freeNames(
   for (const [key, place] of Object.entries({ ...shown?.places, ...used?.places })) {
     const [{ kind, rest }, folder] = [splitKey(key), folders?.[node]]
     if (kind === 'folder' && folder !== undefined && 'path' in place && !(await storage.has(place, signal)))
-      links.push({ name: posix.resolve(folder, rest), target: place.path })
+      links.push({ name: posix.resolve(folder, rest), target: ownLinkTo(place.path) })
   }
   if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
 }
