@@ -20,6 +20,7 @@
  * - A report confirms an assignment only if both have the same generation.
  * - A single project starts on another host only after the old copy has stopped or lost its lease, or a user has written its host off.
  * - A host never starts a project without the local data that the record lists for it.
+ * - A move or a restore whose start fails goes back at most once, and only after its target has stopped (`schedule/returning.ts`).
  *
  * A deploy
  * 1. The command collects the files (`spec/`), and sends them to an agent twice: for the plan, and to confirm it.
@@ -168,6 +169,10 @@ export interface Rollout {
   readonly canary?: CanaryProgress
   /** The project was stopped, so the old version does not start, and a failure leaves it stopped. */
   readonly wasStopped?: true
+  /** Of `rollback --with-data`: the snapshot with the data that it has replaced. They come back if the rollout does not succeed. */
+  readonly replacedData?: string
+  /** With `wasStopped`: the project has stopped only for `rollback --with-data`, so it runs again after a failure. */
+  readonly resumes?: true
   /** The new version is the first with local data, or the first without. Known once the hosts have prepared. */
   readonly homes?: 'added' | 'released'
   /** Of a first deploy: the absolute paths that its plan has found missing and never used, which these hosts create. */
@@ -198,6 +203,22 @@ export interface Move {
   readonly forVersion?: number
   /** The data come from this backup, not from the host `from`. With a standby, `kind` is `restore`. */
   readonly backup?: RestoredBackup
+  /** What ran when the move began. If the start fails, the project goes back to it. Absent if there is nothing to go back to. */
+  readonly before?: { readonly version: number; readonly home?: Home }
+  /** This move is a return: it undoes a change whose start has failed. A return has no `before`, so it is never undone itself. */
+  readonly undoes?: FailedStart
+}
+
+/** A move, a restore or a `rollback --with-data` whose start has failed. */
+export interface FailedStart {
+  /** As `ChangeOutcome.of`. */
+  readonly of: number | string
+  /** The beginning of the text of its outcome, which says why it has failed. */
+  readonly text: string
+  /** Of a restore: the version and the home that it has replaced. Nothing runs until they are back. */
+  readonly replaced?: Move['before']
+  /** The groups of a split project that switch back together, including this one. */
+  readonly together?: readonly string[]
 }
 
 /** The backup that a move restores. */
@@ -235,6 +256,8 @@ export interface ChangeOutcome {
   readonly atMs: number
   /** A later deploy has asked for what runs, so this failure needs no more attention. */
   readonly isWithdrawn?: true
+  /** The project has gone back to the host and the data that it had before this change. */
+  readonly isUndone?: true
 }
 
 /** What has become of a revision of a source that a project follows. */

@@ -32,6 +32,8 @@ export interface CopyReport {
   readonly running: number | null
   /** The versions whose files and images it has ready, whatever `state` says about what runs. */
   readonly prepared?: readonly number[]
+  /** Of a standby or the target of a move, from 0.8.0 on: whether it could start the project now. */
+  readonly fitness?: Fitness
   /** The data of the newest prepared version, with the `VOLUME`s of its images. */
   readonly data: readonly DataItem[]
   /** Where it keeps the local data, once they exist. */
@@ -40,6 +42,16 @@ export interface CopyReport {
   readonly downMs: number | null
   /** The container that protects its volumes from Docker's prune commands cannot run on this host. */
   readonly lacksAnchor?: true
+}
+
+/** The result of a host's checks of whether it could start a project. */
+export interface Fitness {
+  /** The version that it has checked; null before the first result, and while it fetches a missing image. */
+  readonly version: number | null
+  /** What would keep that version from starting, in one line; null if nothing would. */
+  readonly obstacle: string | null
+  /** The id of the move for which it has repeated all checks. */
+  readonly move?: string
 }
 
 /** What the target of a move says about the copy of the data. */

@@ -8,6 +8,7 @@
  * - An epoch is the life of one writable subvolume on one host. It begins as a clone of a snapshot.
  * - Each change of the epoch is a move with a `kind`: the target prepares, the holder stops, the target names a snapshot, and one
  *   compare-and-set records the new epoch and holder. A takeover skips the first two steps.
+ * - The standby tries regularly whether it could start the project (`runner/fitness/`). An obstacle disarms the project.
  * - While the project is armed, it runs under its lease and the guard (`providers/guard`), and the end of the lease starts a takeover.
  *
  * Invariants
@@ -73,6 +74,10 @@ export interface Standby {
   readonly epochs: readonly DataEpoch[]
   /** Snapshots up to this time name the versions of a removed project whose pool this project continues. Milliseconds since 1970. */
   readonly inheritedUntilMs: number
+  /** A switchover to this host has failed at the start of this version, so the host does not count as able to take over. */
+  readonly failedStart?: { readonly node: string; readonly version: number; readonly text: string }
+  /** The former standbys that could not start the project. They are not filled again while the search for a fit host lasts. */
+  readonly passedOver?: readonly string[]
 }
 
 /** What a host says about its pool of a project. It writes that to the replicated state, and only when it changes. */

@@ -44,6 +44,11 @@ async function drain(
     const row = rows.find((each) => each.id === id) ?? {}
     const held = heldBy(row)
     if (held === '') {
+      if (Array.isArray(row.keptProjects))
+        throw new CliError(
+          'CLI_FAILED',
+          `${who} keeps running ${row.keptProjects.map(cell).join('; ')}. Mend that on the standby, and the project switches over; if you stop ${who} now, the project is down until ${who} is back`,
+        )
       if (options.json === true) return printBody(io, await api.expect(path, order))
       const kept = leasesOf(row).join(', ')
       io.print(`drained: ${who} holds no lease${kept && ` but ${kept}`} and does not lead; it can be stopped`)

@@ -37,6 +37,12 @@ export const NodesSchema = Type.Array(
     leavingProjects: Type.Optional(
       Type.Integer({ description: 'While it is drained: how many projects are still to move away' }),
     ),
+    keptProjects: Type.Optional(
+      Type.Array(Type.String(), {
+        description:
+          'While it is drained: the projects whose standby could not start them, each with the reason',
+      }),
+    ),
     id: Type.String(),
     incarnation: Type.Integer(),
     rttMs: nullable(Type.Number()),
@@ -103,9 +109,13 @@ function wayOf(
   }
 }
 
-function leavingOf({ features }: HttpContext, { name }: Member): { readonly leavingProjects?: number } {
+function leavingOf(
+  { features }: HttpContext,
+  { name }: Member,
+): { readonly leavingProjects?: number; readonly keptProjects?: string[] } {
   const leavingProjects = features.views.leavingProjects?.(name).length ?? 0
-  return leavingProjects > 0 ? { leavingProjects } : {}
+  const keptProjects = [...(features.views.keptProjects?.(name) ?? [])]
+  return { ...(leavingProjects > 0 && { leavingProjects }), ...(keptProjects.length > 0 && { keptProjects }) }
 }
 
 function factsOf({ catalog }: HttpContext, { id, name }: Member): { readonly facts?: NodeFacts } {

@@ -1,6 +1,6 @@
+import { listeners } from '../../../discovery/host-sockets.ts'
 import { counted } from '../../../runtime/words.ts'
 import { ok } from '../../findings/finding.ts'
-import { listeners } from '../../findings/probes/sockets.ts'
 import { checkFindings, loopbackFindings, serviceFileFindings } from '../../findings/rules/services.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import type { DiscoveryParts } from '../facts.ts'

@@ -13,6 +13,7 @@ import { type Choice, choicesOf, formerlyDeclared, type HostHistory, withPlaces 
 import type { DataHost } from './data-host.ts'
 import { recordedApart } from './declared.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
+import { whatHostLacks } from './fitness.ts'
 import { itemsOf } from './items.ts'
 import { leftMarkOf, type ProjectMarks, usedMark, wasUsed } from './marks.ts'
 import { unblock } from './names/arrival.ts'
@@ -103,6 +104,17 @@ export class LocalData implements RunnerData {
       signal,
     )
     return places
+  }
+
+  async whyUnfit(
+    project: Project,
+    version: Version,
+    devices: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string | null> {
+    const isFull = isPooled(project) && this.#standbys().keeperOf(project).pool.space?.pressure === 'full'
+    if (isFull) return 'its pool is full, and the disk has no room for it to grow'
+    return whatHostLacks(this.#host, project, version, devices, signal)
   }
 
   writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void> {

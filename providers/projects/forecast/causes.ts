@@ -5,6 +5,7 @@ import type { Project } from '../project.ts'
 import { copiesOf } from '../record.ts'
 import { statusOf, troubleOf } from '../schedule/cluster.ts'
 import { candidates, isAmong } from '../schedule/eligibility.ts'
+import { whyUnfitStandby } from '../schedule/fitness.ts'
 import { isEveryHostEligible, whyNoHost } from '../schedule/placement-change.ts'
 import { standbyStatusOf } from '../schedule/standby/status.ts'
 import { summaryOf } from '../schedule/summary.ts'
@@ -58,6 +59,8 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
       cause: 'standby-lost',
       text: `its data are on ${dataHolderOf(record)}, and its standby ${node} is down too`,
     }
+  const unfit = whyUnfitStandby(record, node, cluster)
+  if (unfit !== null) return { cause: 'standby-not-ready', text: `its standby would not take over: ${unfit}` }
   if (takeover === 'manual')
     return {
       cause: 'standby-manual',

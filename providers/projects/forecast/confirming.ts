@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { PROJECT_TIMING } from '../../guard/timing.ts'
 import { epochOf, isPooled } from '../pooled.ts'
 import type { Assignment, Project } from '../project.ts'
-import type { CopyReport, MoveReport } from '../report.ts'
+import type { CopyReport, Fitness, MoveReport } from '../report.ts'
 import { type Cluster, currentReport, statusOf, troubleOf } from '../schedule/cluster.ts'
 import { poolReportOf } from '../schedule/standby/choosing.ts'
 import { whyUnreadable } from '../schedule/unreadable.ts'
@@ -21,8 +21,11 @@ export function copyReportOf(
   present: Present,
 ): CopyReport | null {
   const { node, version, generation, prepare, isGuarded } = assignment
-  const state = currentReport(record, assignment, cluster)?.state ?? 'working'
-  if (state !== 'working' || statusOf(cluster, node) !== 'up') return null
+  if (statusOf(cluster, node) !== 'up') return null
+  const known = currentReport(record, assignment, cluster)
+  const fitness = fitnessOf(record, node, cluster)
+  if (known !== null && known.state !== 'working')
+    return isDeepStrictEqual(known.fitness, fitness) ? null : { ...known, ...(fitness && { fitness }) }
   if (isGuarded && version !== null && cluster.holderOf(record.name) !== node) return null
   const trouble = lastingTroubleOf(record, assignment, present)
   if (trouble !== null) return { ...trouble, generation }
@@ -36,7 +39,15 @@ export function copyReportOf(
   const reports = cluster.reportsOf(record.name)
   // Only reports tell of the `VOLUME`s of images, and a rollout would release the data without them.
   const data = (reports.get(node) ?? reports.values().next().value)?.data ?? []
-  const report = { project: record.name, node, generation, data, places: {}, downMs: null }
+  const report = {
+    project: record.name,
+    node,
+    generation,
+    data,
+    places: {},
+    downMs: null,
+    ...(fitness && { fitness }),
+  }
   return missing === undefined
     ? { ...report, state: 'ready', text: '', running: version, prepared: prepare }
     : {
@@ -46,6 +57,12 @@ export function copyReportOf(
         running: null,
         prepared: reports.get(node)?.prepared ?? [],
       }
+}
+
+/** A host is expected to find the same obstacle whenever it checks again, and none if it has not finished a check yet. */
+function fitnessOf({ name, current, move }: Project, node: string, cluster: Cluster): Fitness | undefined {
+  const known = cluster.reportsOf(name).get(node)?.fitness
+  return known && { ...known, version: current, ...(move?.to === node && { move: move.id }) }
 }
 
 /** Returns the report with which the target of a move answers its present step. */

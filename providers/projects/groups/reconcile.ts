@@ -9,6 +9,7 @@ import { secretChanged } from '../schedule/versions.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
 import { isSplit, splitOf } from './records.ts'
 import { advanceRestoreOfGroups } from './restoring.ts'
+import { advanceReturnOfGroups } from './returning.ts'
 import { advanceTogether, type ViewOfGroup, withFailureShared, withJobs } from './rollout.ts'
 
 /** As `reconcile`, for all records of one project, the main one first. The results have the same order. */
@@ -18,6 +19,8 @@ export function reconcileGroups(
 ): readonly (Project | null)[] {
   const restored = advanceRestoreOfGroups(groups, viewOf)
   if (restored !== groups) return restored
+  const returned = advanceReturnOfGroups(groups, viewOf)
+  if (returned !== groups) return returned
   if (!groups.some(isSplit)) return groups.map((each) => reconcile(each, viewOf(each)))
   // Each group sees where the others have just been placed.
   const alone = new Map<string, Project | null>()
@@ -54,7 +57,11 @@ function decideTogether(groups: readonly Project[], viewOf: ViewOfGroup): readon
 /** Once `rollback --with-data` has restored the data of one group, the version that it replaces must not run in any. */
 function withStopShared(groups: readonly Project[]): readonly Project[] {
   if (!groups.some(({ rollout }) => rollout?.wasStopped)) return groups
-  return groups.map((each) => ({ ...each, rollout: each.rollout && { ...each.rollout, wasStopped: true } }))
+  const resumes = groups.some(({ rollout }) => rollout?.resumes)
+  return groups.map((each) => ({
+    ...each,
+    rollout: each.rollout && { ...each.rollout, wasStopped: true, ...(resumes && { resumes }) },
+  }))
 }
 
 /** Begins to roll out a changed secret, but only if all groups can. */

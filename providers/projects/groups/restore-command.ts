@@ -3,7 +3,7 @@ import { shortHash } from '../data/places.ts'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import type { Move, Project } from '../project.ts'
-import { copiesOf, isRemoved, versionOf, withVersion } from '../record.ts'
+import { copiesOf, isRemoved, versionOf, without, withVersion } from '../record.ts'
 import { requireNoMove, requireNoRollout } from '../schedule/checks.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { refused } from '../schedule/placement-change.ts'
@@ -66,11 +66,16 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
   const dropped = keepsVersion ? [] : others
   const moving = [...restored, ...dropped.map((each) => emptied(each, first, number))]
   const together = moving.map(({ name }) => name)
+  // The groups go back all or none. A group that is new, is dropped or does not run has nothing to go back to.
+  const hasWayBack = moving.every(({ move }) => move?.before !== undefined)
   return [
     ...living.filter(({ name }) => spared.includes(name)),
     ...moving.map((each) => {
       const move = each.move as Required<Move>
-      return { ...each, move: { ...move, backup: { ...move.backup, together } } }
+      return {
+        ...each,
+        move: { ...(hasWayBack ? move : without(move, 'before')), backup: { ...move.backup, together } },
+      }
     }),
   ].sort(byName)
 }
@@ -84,7 +89,12 @@ function withoutRollout(groups: readonly Project[], cluster: Cluster): readonly 
     requireNoMove(each)
     if (!isStuck) requireNoRollout(each)
     return each.rollout
-      ? endAbortedRollout(each, { ...each.rollout, reason: GIVEN_UP }, 'a backup is restored', cluster.nowMs)
+      ? endAbortedRollout(
+          each,
+          { ...without(each.rollout, 'replacedData'), reason: GIVEN_UP },
+          'a backup is restored',
+          cluster.nowMs,
+        )
       : each
   })
 }

@@ -51,6 +51,16 @@ export interface RunnerData {
     replaceWriters?: WriterReplacement,
   ): Promise<Readonly<Record<string, DataPlace>>>
   /**
+   * Returns which device, shared path, external volume or room a version lacks on this host; null if it lacks none.
+   * @throws ProjectError `PRJ_NO_DATA`, DockerError
+   */
+  whyUnfit(
+    project: Project,
+    version: Version,
+    devices: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string | null>
+  /**
    * Writes a file into an existing folder through the engine, because the agent lacks the privilege to change a file's owner.
    * @throws DockerError
    */

@@ -21,6 +21,8 @@ import type { JobOrder } from './exec/job-run.ts'
 import type { ServicePort } from './exec/ports.ts'
 import type { ProcessClient, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
+import { FitnessChecks } from './fitness/fitness.ts'
+import type { HostWatch } from './fitness/host-watch.ts'
 import { removeNetworks } from './networks/networks.ts'
 import { type CopyCondition, Supervisor } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
@@ -40,6 +42,7 @@ export class Copy {
   readonly #loop: Loop
   readonly #supervisor: Supervisor
   readonly #fencing: Loop
+  readonly #fitness: FitnessChecks
   #task: string
   #attempt = new AbortController()
   /** This run of the agent has compared the containers with the task. */
@@ -55,7 +58,7 @@ export class Copy {
 
   /** @param onChange called when `report`, `claims` or `isOver` may have changed */
   constructor(
-    options: Omit<CopyOptions, 'lifetime'>,
+    options: Omit<CopyOptions, 'lifetime'> & { readonly host: HostWatch },
     collaborators: RunnerCollaborators,
     onChange: () => void,
   ) {
@@ -90,6 +93,8 @@ export class Copy {
       busyWith,
       onChange,
     })
+    const isIdle = (): boolean => busyWith() === null
+    this.#fitness = new FitnessChecks(this.#context, { host: options.host, isIdle, onChange })
     this.#fencing = fencingOf(this.#context, () => {
       this.#supervisor.forgetRuns()
       this.#attempt.abort()
@@ -100,12 +105,15 @@ export class Copy {
     this.#loop.start()
     this.#supervisor.start()
     this.#fencing.start()
+    this.#fitness.start()
   }
 
   /** Stops the loops of the copy and removes its one-off containers. All other containers keep running. */
   async stop(): Promise<void> {
     await this.#interruptions.close()
-    const stopped = Promise.all([this.#loop.stop(), this.#supervisor.stop(), this.#fencing.stop()])
+    const stopped = Promise.all(
+      [this.#loop, this.#supervisor, this.#fencing, this.#fitness].map((each) => each.stop()),
+    )
     this.#lifetime.abort()
     await Promise.all([stopped, this.#interruptions.done, this.#context.oneOffs.close()])
   }
@@ -137,6 +145,7 @@ export class Copy {
       this.#attempt.abort()
       this.#loop.wake()
     } else if (this.#isChecked && !hadCurrent) this.#loop.wake()
+    this.#fitness.wake()
   }
 
   /**
@@ -301,7 +310,9 @@ export class Copy {
   /** The report for the scheduler; null without an assignment, and until a restarted agent has inspected the containers. */
   get report(): CopyReport | null {
     const condition = this.#condition()
-    return condition && reportOf(this.#context, { node: this.#node, task: this.#task, condition })
+    const report = condition && reportOf(this.#context, { node: this.#node, task: this.#task, condition })
+    const fitness = this.#fitness.report
+    return report && { ...report, ...(fitness && { fitness }) }
   }
 
   #condition(): CopyCondition | null {
@@ -331,6 +342,7 @@ export class Copy {
       return signal.aborted ? 0 : await this.#failed(error, task, isRepair)
     } finally {
       this.#supervisor.wake()
+      this.#fitness.wake()
       this.#onChange()
     }
   }
@@ -352,6 +364,7 @@ export class Copy {
       this.#onChange()
     }
     await this.#interruptions.done
+    await this.#fitness.interrupt()
     await context.oneOffs.sweep()
     await perform(context, { isRepair, tell, onChange: this.#onChange, signal })
     signal.throwIfAborted()

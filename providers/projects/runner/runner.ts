@@ -6,6 +6,7 @@
  *   guarded, checks the data, and replaces the containers whose configuration has changed (`update/`).
  * - The supervisor restarts containers that exit, and watches their health (`supervisor.ts`).
  * - The fencing loop stops a guarded copy that has lost its lease (`fencing.ts`).
+ * On a standby or the target of a move, a fourth loop tries whether the project could start (`fitness/`).
  * `reporting.ts` writes the state of each copy to the replicated state, `networks/` manages the projects' networks,
  * `source-mounts.ts` provides mounted sources, and `exec/` serves `projects exec`, `run` and `restart`.
  *
@@ -30,6 +31,7 @@ import type { CopyReport } from '../report.ts'
 import type { Version } from '../version.ts'
 import type { ImageAdmission, RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
+import { HostWatch } from './fitness/host-watch.ts'
 import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
 import { idOf } from './plan/versions.ts'
@@ -55,6 +57,7 @@ export class Runner {
   readonly #options: RunnerOptions
   readonly #with: RunnerCollaborators
   readonly #onChange: () => void
+  readonly #host: HostWatch
   readonly #copies = new Map<string, Held>()
   /** Ensures that a new copy is created only after the files of the project's previous copy are removed. */
   readonly #queue = new SerialQueue()
@@ -74,6 +77,7 @@ export class Runner {
     this.#options = options
     this.#with = collaborators
     this.#onChange = onChange
+    this.#host = new HostWatch(collaborators)
   }
 
   /** Loads the saved state of each copy and claims the leases of guarded copies. No container is started or stopped before `start`. */
@@ -245,7 +249,9 @@ export class Runner {
   }
 
   #add(folders: Folders, saved: SavedState): Copy {
-    const copy = new Copy({ node: this.#options.node, folders, saved }, this.#with, () => this.#changed())
+    const copy = new Copy({ node: this.#options.node, folders, saved, host: this.#host }, this.#with, () =>
+      this.#changed(),
+    )
     this.#logsOnly.delete(saved.now.project.name)
     this.#copies.set(saved.now.project.name, { copy, folders, saved })
     return copy

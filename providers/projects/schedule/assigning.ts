@@ -5,6 +5,7 @@ import type { Assignment, Project, Rollout } from '../project.ts'
 import { canaryPercent, copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
 import { type Cluster, currentReport, hasDone } from './cluster.ts'
 import { whyUnreadable } from './unreadable.ts'
+import { awaitsReturn } from './way-back.ts'
 
 type Runs = Pick<Assignment, 'version' | 'beside'>
 type Orders = Runs & Pick<Assignment, 'prepare' | 'isGuarded'>
@@ -55,6 +56,7 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
   const { current, rollout, move } = project
   const stopsAllCopies = move?.backup?.together && (move.step === 'stopping' || move.step === 'copying')
   if (stopsAllCopies && assignment.role !== 'spare') return idle
+  if (mustStopForReturn(project, assignment)) return idle
   if (assignment.role === 'leaving') return leavingOrders(project, assignment, cluster) ?? idle
   // The version that a restore replaces may lack its files or images, which must not keep its host from reporting the stop.
   if (move?.backup !== undefined && move.step !== 'starting') {
@@ -87,6 +89,14 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
       ? inRollout(rollout, assignment.node)
       : { ...NOTHING, version: current }
   return { ...runs, prepare, isGuarded: modeOf(project).isGuarded }
+}
+
+/** A host whose start has failed prepares nothing, since a missing image would keep it from reporting the stop. */
+function mustStopForReturn(project: Project, { node, role }: Assignment): boolean {
+  const { move } = project
+  if (move?.undoes === undefined || move.step === 'starting' || role === 'spare') return false
+  if (node !== move.from) return move.undoes.together !== undefined
+  return awaitsReturn(project) || move.step !== 'preparing'
 }
 
 function inRollout(rollout: Rollout, node: string): Runs {

@@ -60,9 +60,11 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   if (move !== null && move.id !== before?.move?.id)
     events.push(
       changed(
-        moveKind === undefined
-          ? `moves from ${move.from} to ${move.to}${group}`
-          : `begins ${POOL_MOVE_NAMES[moveKind]} on ${move.to}${group}`,
+        move.undoes
+          ? `goes back to what ran before on ${move.to}${group}`
+          : moveKind === undefined
+            ? `moves from ${move.from} to ${move.to}${group}`
+            : `begins ${POOL_MOVE_NAMES[moveKind]} on ${move.to}${group}`,
       ),
     )
   if (before !== null && copiesWanted(before) !== copiesWanted(after))

@@ -41,6 +41,8 @@ export interface Cluster {
   readonly isSettled: boolean
   /** Whether a quorum remains when any one voter is lost. */
   readonly survivesVoterLoss: boolean
+  /** Whether all members know how to undo a move or a restore whose start fails. */
+  readonly undoesFailedStarts?: boolean
   readonly projects: readonly Project[]
   /** By name. */
   readonly secrets: ReadonlyMap<string, SecretRecord>

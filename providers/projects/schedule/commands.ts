@@ -6,12 +6,12 @@ import { assign, reissued } from './assigning.ts'
 import { placed, requireNoMove, requireNoRelease, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
-import { endMove } from './moving.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
 import { withRestoreEnded } from './restoring.ts'
 import { endAbortedRollout } from './rollout.ts'
 import { requirePoolable } from './standby/wish.ts'
 import { secretChanged } from './versions.ts'
+import { endMove } from './way-back.ts'
 
 /*
  * The commands promote, scale, stop, start and remove. Each is a pure function that returns the new record, on which the scheduler
@@ -78,7 +78,8 @@ export function stopped(project: Project, cluster: Cluster): Project {
 }
 
 /**
- * Starts a stopped project with the current secrets. For a running project, it retries the copies that have failed.
+ * Starts a stopped project with the current secrets. For a running project, it retries the copies that have failed, and trusts a
+ * standby again on which a start has failed.
  * @throws ProjectError `PRJ_REFUSED`
  */
 export function started(project: Project, cluster: Cluster): Project {
@@ -90,7 +91,9 @@ export function started(project: Project, cluster: Cluster): Project {
     return next.rollout === null ? next : { ...next, rollout: { ...next.rollout, wasStopped: true } }
   }
   const failed = copiesOf(project).filter((copy) => troubleOf(project, copy, cluster) !== null)
-  return failed.reduce((next, copy) => reissued(next, copy, cluster), project)
+  const { standby } = project
+  const trusted = standby?.failedStart ? { ...project, standby: without(standby, 'failedStart') } : project
+  return failed.reduce((next, copy) => reissued(next, copy, cluster), trusted)
 }
 
 /** What `remove --volumes` does to one record. */
@@ -141,5 +144,6 @@ function interrupted(project: Project, what: string, cluster: Cluster): Project 
   const { rollout } = project
   if (rollout === null || isRemoved(project)) return project
   const reason = rollout.reason ?? GIVEN_UP
-  return endAbortedRollout(project, { ...rollout, reason }, `the project was ${what}`, cluster.nowMs)
+  const ending = what === 'removed' ? without(rollout, 'replacedData') : rollout
+  return endAbortedRollout(project, { ...ending, reason }, `the project was ${what}`, cluster.nowMs)
 }

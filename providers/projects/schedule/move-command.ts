@@ -8,7 +8,7 @@ import { GIVEN_UP } from '../wording.ts'
 import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
-import { endMove, withHostReplaced } from './moving.ts'
+import { withHostReplaced } from './moving.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
 import { withRestoreEnded } from './restoring.ts'
@@ -16,6 +16,7 @@ import { endAbortedRollout } from './rollout.ts'
 import { poolReportOf } from './standby/choosing.ts'
 import { withPoolMove, withPoolMoveEnded } from './standby/switching.ts'
 import { whyUnreadable } from './unreadable.ts'
+import { endMove, wayBackOf } from './way-back.ts'
 
 export interface MoveOrder {
   /** A random id that is valid in the name of a volume. */
@@ -74,16 +75,17 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   requireNoRollout(project)
   const lack = whyUnreadable(project, project.current, cluster)
   if (lack !== null) throw refused(`"${name}" could not start on ${to}: ${lack}`)
+  const undoable = { ...next, ...wayBackOf(project, from, 'move', cluster) }
   switch (modeOf(project).kind) {
     case 'local-data':
-      return withData(project, next, source, cluster)
+      return withData(project, undoable, source, cluster)
     case 'standby':
     case 'armed-standby':
-      return switchedOver(project, next, cluster)
+      return switchedOver(project, undoable, cluster)
     case 'floating':
     case 'guarded':
     case 'pinned':
-      return withoutData(project, next, source, cluster)
+      return withoutData(project, undoable, source, cluster)
   }
 }
 
@@ -176,7 +178,12 @@ function withoutCopying(
   const idle =
     rollout === null
       ? project
-      : endAbortedRollout(project, { ...rollout, reason: GIVEN_UP }, `it moves to ${to}`, cluster.nowMs)
+      : endAbortedRollout(
+          project,
+          { ...without(rollout, 'replacedData'), reason: GIVEN_UP },
+          `it moves to ${to}`,
+          cluster.nowMs,
+        )
   const home = { node: to, places, acceptedAt: new Date(cluster.nowMs).toISOString() }
   const homes = idle.homes.map((each) => (each.node === from ? home : each))
   // The user vouches that a lost host runs nothing. A reachable host keeps its assignment, so that it is told to stop.

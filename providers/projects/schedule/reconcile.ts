@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { lacksUpstream } from '../groups/dependencies.ts'
+import { isMovedTogether } from '../groups/returning.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import { assign } from './assigning.ts'
@@ -10,6 +11,7 @@ import { advanceMove } from './moving.ts'
 import { place } from './placing.ts'
 import { advanceRelease } from './releasing.ts'
 import { advanceRestore } from './restoring.ts'
+import { advanceReturn, beginReturn } from './returning.ts'
 import { advanceRollout } from './rollout.ts'
 import { scale } from './scaling.ts'
 import { chooseStandby } from './standby/choosing.ts'
@@ -24,12 +26,23 @@ import { secretChanged } from './versions.ts'
  */
 const PASSES_MAX = 5
 
-const DECISIONS = [place, advanceRestore, advanceMove, advanceRollout, secretChanged, improve]
+const DECISIONS = [
+  place,
+  advanceRestore,
+  beginReturn,
+  advanceReturn,
+  advanceMove,
+  advanceRollout,
+  secretChanged,
+  improve,
+]
 const DECISIONS_WITH_STANDBY = [
   recordEpoch,
   chooseStandby,
   place,
   advanceRestore,
+  beginReturn,
+  advanceReturn,
   advancePoolMove,
   advanceMove,
   advanceRollout,
@@ -71,6 +84,7 @@ function decide(project: Project, cluster: SchedulerView, isGroup: boolean): Pro
   const skipped = [
     ...(isGroup ? SHARED_DECISIONS : []),
     ...(project.move?.backup?.together ? [advanceRestore] : []),
+    ...(isMovedTogether(project) ? [advanceMove, advancePoolMove, advanceReturn] : []),
   ]
   let next = project
   for (let pass = 0; pass < PASSES_MAX; pass++) {

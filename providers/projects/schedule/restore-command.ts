@@ -8,7 +8,7 @@ import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled, poolName } from '../pooled.ts'
 import type { Move, Project, RestoredBackup } from '../project.ts'
-import { copiesOf, isRemoved, versionOf, withVersion } from '../record.ts'
+import { copiesOf, isRemoved, versionOf, without, withVersion } from '../record.ts'
 import type { Version } from '../version.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { assign } from './assigning.ts'
@@ -21,6 +21,7 @@ import { DEFAULT_PLACEMENT, refused, whyNoHost } from './placement-change.ts'
 import { endAbortedRollout } from './rollout.ts'
 import { NEW_STANDBY } from './standby/wish.ts'
 import { isSameContent, type VersionContent } from './versions.ts'
+import { wayBackOf } from './way-back.ts'
 
 export interface RestoreCommand {
   /** Of the move. Random, and valid in the name of a volume. */
@@ -88,6 +89,7 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
   const move: Move = {
     ...{ id, from, to, step: 'preparing', sinceMs: cluster.nowMs },
     ...((getsPool || isPooled(base)) && { kind: 'restore' }),
+    ...wayBackOf(base, from, 'restore', cluster),
     backup: {
       ...backup,
       version: isKept ? current.number : number,
@@ -151,7 +153,12 @@ function idle(project: Project, cluster: Cluster): Project {
     )
   requireNoMove(project)
   if (rollout !== null && copiesOf(project).every(({ node }) => isLost(cluster, node)))
-    return endAbortedRollout(project, { ...rollout, reason: GIVEN_UP }, 'a backup is restored', cluster.nowMs)
+    return endAbortedRollout(
+      project,
+      { ...without(rollout, 'replacedData'), reason: GIVEN_UP },
+      'a backup is restored',
+      cluster.nowMs,
+    )
   requireNoRollout(project)
   return project
 }

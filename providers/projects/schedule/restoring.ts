@@ -6,10 +6,11 @@ import type { Assignment, ChangeOutcome, Home, Move, Project, RestoredBackup } f
 import { without } from '../record.ts'
 import type { MoveReport } from '../report.ts'
 import { type Cluster, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
-import { endMove, whoIsAbsent, withHostReplaced } from './moving.ts'
+import { whoIsAbsent, withHostReplaced } from './moving.ts'
 import { withCopy } from './placing.ts'
 import { isOverdue } from './rollout.ts'
 import { switched, withoutStandby } from './standby/switching.ts'
+import { endMove } from './way-back.ts'
 
 /** Takes a restore one step further, if the reports allow that. */
 export function advanceRestore(project: Project, cluster: SchedulerView): Project {

@@ -17,6 +17,7 @@ import {
 import { homedAt, withHomes } from './homes.ts'
 import { freeTurns, parallelismOf } from './parallelism.ts'
 import { whyUnreadable } from './unreadable.ts'
+import { withDataReturning } from './way-back.ts'
 
 /**
  * Hosts report their own failures, so these timeouts only catch a host that never finishes. All timeouts in this file use
@@ -83,11 +84,12 @@ export function endAbortedRollout(project: Project, rollout: Rollout, rest: stri
     atMs: nowMs,
   }
   // A project that was stopped before the deploy goes back to being stopped.
-  const wanted = rollout.wasStopped && next.wanted === 'running' ? 'stopped' : next.wanted
+  const wanted = rollout.wasStopped && !rollout.resumes && next.wanted === 'running' ? 'stopped' : next.wanted
   const failed = [...(next.failed ?? []), rollout.to].filter(
     (number) => versionOf(next, number) !== undefined,
   )
-  return withOutcome({ ...next, wanted, placement, failed, rollout: null }, outcome)
+  const ended = withOutcome({ ...next, wanted, placement, failed, rollout: null }, outcome)
+  return withDataReturning(ended, rollout, nowMs)
 }
 
 /** Tells whether a host has exceeded the time limit for its assignment. Time counts only while the host is up. */

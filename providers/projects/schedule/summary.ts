@@ -151,6 +151,7 @@ function activity(
     const report = cluster.moveOf(project.name)
     const isCopying = move.step === 'copying' || (move.step === 'preparing' && report?.state === 'copying')
     const detail = isCopying && report?.id === move.id ? report.text : move.step
+    if (move.undoes) return { state: 'moving', text: `back to what ran before on ${move.to}: ${detail}` }
     const kind = kindOfMove(move)
     const way =
       move.backup || (move.from === move.to && kind) ? `on ${move.to}` : `from ${move.from} to ${move.to}`

@@ -1,5 +1,6 @@
 import type { Group } from '../projects/groups.ts'
 import { CHAOS } from './chaos.ts'
+import { RETURNS, UNFIT } from './failed-starts.ts'
 import { LEAVING } from './leaving.ts'
 import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
 import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
@@ -31,6 +32,7 @@ export const STANDBY_GROUPS: readonly Group[] = [
     scenes: [CONVERSION],
   },
   { name: 'standby-history', what: 'restore, and rollback --with-data', scenes: [HISTORY] },
+  { name: 'standby-failed-starts', what: 'an unfit standby, and starts that fail', scenes: [UNFIT, RETURNS] },
   { name: 'standby-blackout', what: 'a power cut of all hosts, and a late holder', scenes: [BLACKOUT] },
   {
     name: 'standby-leaving',

@@ -3,6 +3,7 @@ import { RealEngine } from '../docker/engine.ts'
 import { backupCrash, backupStop, dumps } from './backups.ts'
 import { Bench } from './bench.ts'
 import { commands } from './commands.ts'
+import { fitness } from './fitness.ts'
 import { group } from './group.ts'
 import { isolation } from './isolation.ts'
 import { jobs } from './jobs.ts'
@@ -36,6 +37,7 @@ const SCENARIOS = {
   guarded,
   standby,
   unprepared,
+  fitness,
   leaving,
   adoption,
   'plain-again': plainAgain,

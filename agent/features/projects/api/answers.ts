@@ -119,6 +119,11 @@ const RecordDetail = Type.Object({
       ),
       snapshot: Type.Optional(SnapshotId),
       backup: Type.Optional(text('The id of the backup that it restores')),
+      undoes: Type.Optional(
+        Type.Union([Type.Integer(), Type.String()], {
+          description: 'It goes back to what ran before this move or version, whose start has failed',
+        }),
+      ),
       text: text('What the target says'),
       bytes: Type.Number(),
       since: Time,

@@ -24,6 +24,7 @@ import type { ProjectCommand, ProjectsContext } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering, refuseIf } from './requests.ts'
 import { DataRestoreRequest, TakeoverRequest } from './standby-answers.ts'
+import { allowWayBack } from './way-back.ts'
 
 const moveCommandModule = onFirstUse<
   typeof import('../../../../providers/projects/schedule/move-command.ts')
@@ -55,6 +56,7 @@ const standbyChanges = () => import('./standby-changes.ts')
 type GroupsCommand = (project: Project, cluster: Cluster) => Project | readonly Project[]
 
 const NOTHING = Type.Object({}, { additionalProperties: false })
+const MOVING_VERBS = new Set(['move', 'restore', 'rollback'])
 const RESPONSES = {
   200: {
     description: 'The project just after the change, which the hosts then carry out',
@@ -86,7 +88,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
         const command = await commandFor(given, reply)
         if (verb === 'move' || verb === 'restore' || fieldsOf(given).withData === true)
           await requireUnused(context, reply, command)
-        return change(context, reply, command, fieldsOf(given).dryRun === true)
+        return change(context, reply, command, fieldsOf(given).dryRun === true, MOVING_VERBS.has(verb))
       }),
     })
   add(
@@ -178,6 +180,7 @@ export async function change(
   reply: FastifyReply,
   command: GroupsCommand,
   isDryRun = false,
+  mayMove = false,
 ): Promise<ProjectDetail> {
   const name = nameIn(reply.request)
   const decide = () => {
@@ -187,6 +190,10 @@ export async function change(
       ? []
       : records.filter((each) => !isDeepStrictEqual(each, context.store.projects.values.get(each.name)))
     return { answer: { records, named: records.find((each) => each.name === name) ?? old }, groups }
+  }
+  if (mayMove && !isDryRun) {
+    await refresh(context, leaderCall(reply))
+    await allowWayBack(context, decide().groups, leaderCall(reply))
   }
   const { named, records } = await commit(context, name, decide, operationCall(reply))
   return detailOf(context, named, false, records)

@@ -93,6 +93,7 @@ export function projectDetail(
       ...(move.kind && { kind: move.kind }),
       ...(move.snapshot && { snapshot: move.snapshot }),
       ...(move.backup && { backup: move.backup.id }),
+      ...(move.undoes && { undoes: move.undoes.of }),
       text: progress?.text ?? '',
       bytes: progress?.bytes ?? 0,
       since: time(move.sinceMs),

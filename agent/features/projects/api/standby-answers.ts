@@ -42,6 +42,7 @@ export const StandbyDetail = Type.Object({
   state: Type.Enum(['converting', 'filling', 'armed', 'manual', 'alone', 'waiting', 'taking-over']),
   holder: text('The host that has the writable data'),
   node: nullable(text("The standby's host")),
+  obstacle: Type.Optional(text('Why the standby could not start the project')),
   epoch: Type.Integer({ description: 'Rises with each takeover, switchover and restore' }),
   text: Type.String(),
   ageMs: measured("How long ago the standby's copy was equal to the holder's data"),

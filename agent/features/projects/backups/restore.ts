@@ -23,6 +23,7 @@ import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { formerDataOf, requireUnusedFor } from '../account/refusals.ts'
 import { refuseIf } from '../api/requests.ts'
+import { allowWayBack } from '../api/way-back.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import { chosenBackup, passedOverNotes, withoutMisdated } from './choice.ts'
@@ -155,6 +156,7 @@ export async function restoreBackup(
     )
     if (keys.length > 0) await requireUnusedFor(context, record, signal, { keys, others })
   }
+  if (!order.dryRun) await allowWayBack(context, [project, ...groups], call)
   return commit(context, newName, decide, call)
 }
 

@@ -39,6 +39,7 @@ export function versionGoal(version: number, wanted: 'done' | 'given-up'): Watch
       if (rollout.canary) return rollout.canary.isStalled ? { result: 'open', text: summary.text } : null
       return rollout.step === 'waiting' ? { result: 'waiting', text: summary.text } : null
     }
+    if (isGoingBack(project, version)) return null
     const outcome = outcomes.findLast(({ of }) => of === version)
     if (outcome !== undefined) {
       const isDone = wanted === 'done' ? outcome.result === 'done' : outcome.result !== 'done'
@@ -94,9 +95,14 @@ export function moveGoal(id: string): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const outcome = project.outcomes.findLast(({ of }) => of === id)
-    if (project.move?.id === id || outcome === undefined) return null
+    if (project.move?.id === id || isGoingBack(project, id) || outcome === undefined) return null
     return { result: outcome.result === 'done' ? 'done' : 'failed', text: outcome.text }
   }
+}
+
+/** The outcome of a change whose start has failed is complete only when the project is back at what ran before. */
+function isGoingBack(project: ProjectDetail, of: number | string): boolean {
+  return (project.groups ?? [project]).some(({ move }) => move?.undoes === of)
 }
 
 function removal(name: string): WatchGoal {

@@ -77,6 +77,8 @@ function hostTexts({ copies, move, standby }: RecordDetail): readonly Record<'no
 
 function stepText({ rollout, move, standby }: RecordDetail): string {
   if (move !== null) {
+    if (move.undoes !== undefined && move.step !== 'starting')
+      return `The start has failed; going back to what ran before on ${move.to}`
     const steps = {
       preparing: `Preparing ${move.kind ? `${POOL_MOVE_NAMES[move.kind]} on ` : ''}${move.to}`,
       stopping: `Stopping on ${move.from}`,

@@ -24,6 +24,7 @@ export async function runTakeover(io: CliIo, address: string, options: AskingOpt
   const { move } = await post(true)
   await warnAndConfirm(io, address, options, [
     ...(standby ? [ageLine(standby)] : []),
+    ...(standby?.obstacle ? [`The start will probably fail: ${standby.obstacle}.`] : []),
     `${address} starts on ${move?.to} without the writes that ${move?.from} has accepted since. Those are kept aside on ${move?.from}, and never merged.`,
     // A holder that answers is stopped first.
     ...(move?.step === 'stopping'

@@ -61,7 +61,7 @@ export const PROJECT_CODES = {
     severity: 'fail',
     dependsOn: STALE,
     meaning:
-      'The host of a project with a standby is away, and the standby does not take over by itself: the takeover is manual, or the copy is too old or out of reach.',
+      'The host of a project with a standby is away, and the standby does not take over by itself: the takeover is manual, the copy is too old or out of reach, or the standby could not start the project.',
     remedy:
       'Bring the host back, which loses nothing. Or make sure that it is off, and run `sudo constellation projects takeover NAME` to go on with the copy.',
   },
@@ -102,6 +102,16 @@ export const PROJECT_CODES = {
       "The standby of a project is up, but has no copy of the holder's data from the last 30 seconds. No automatic takeover is possible until it has caught up.",
     remedy:
       '`constellation projects NAME` says why. Check the disks of both hosts and the network between them, or deploy with `--standby-on` to choose another host.',
+  },
+  'project-standby-unfit': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 5000,
+    dependsOn: STALE,
+    meaning:
+      'The standby of a project could not start it: it lacks an image, a port, a device, a path, a network or room, or a switchover to it has failed. It does not take over by itself.',
+    remedy:
+      'Mend that on the standby, which checks again by itself, or deploy with `--standby-on` to choose another host. After a failed switchover, `sudo constellation projects move NAME HOST` tries again, and `sudo constellation projects start NAME` arms the standby without a try.',
   },
   'project-unsent-writes': {
     check: 'projects',

@@ -7,6 +7,7 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import { Presence } from '../../../../providers/projects/schedule/presence.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 
 type ViewCollaborators = Pick<
@@ -106,6 +107,7 @@ export class ClusterView {
       isSettled: this.#presence.isSettled(clock.now()),
       // With the log in etcd the quorum does not depend on the agents.
       survivesVoterLoss: etcd !== undefined || peers.filter(({ voter }) => voter).length >= 3,
+      undoesFailedStarts: levels.refusal(LEVEL.dataNames) === null,
       projects: [...projects.values.values()],
       secrets: secrets.values,
       canRead: (name) => this.#store.canRead(name),

@@ -67,6 +67,17 @@ export function setUpScheduling(
     )
     return [...new Set(leaving.map(({ name, partOf }) => partOf ?? name))]
   }
+  host.views.keptProjects = (node) => {
+    const held = [...store.projects.values.values()].filter(
+      ({ standby, homes }) => standby !== undefined && homes[0]?.node === node,
+    )
+    if (held.length === 0) return []
+    const cluster = view.now()
+    return held.flatMap((project) => {
+      const reason = switchingModule().whyCordonedStays(project, cluster)
+      return reason === null ? [] : `"${project.name}": ${reason}`
+    })
+  }
   // A cluster that has never had a project gets no lease for them.
   const stopWaiting = store.onChange(() => {
     if (store.projects.values.size === 0) return

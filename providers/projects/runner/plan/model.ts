@@ -74,7 +74,15 @@ export interface ModelService {
   readonly environment?: Readonly<Record<string, string | null>>
   readonly labels?: Readonly<Record<string, string>>
   readonly volumes?: readonly ModelMount[]
-  readonly ports?: readonly { readonly target: number; readonly protocol?: string }[]
+  readonly ports?: readonly {
+    readonly target: number
+    readonly protocol?: string
+    readonly published?: string | number
+    readonly host_ip?: string
+  }[]
+  /** Older releases of Compose print `SOURCE:TARGET`. */
+  readonly devices?: readonly (string | { readonly source: string })[]
+  readonly sysctls?: Readonly<Record<string, string>>
   readonly expose?: readonly string[]
   readonly secrets?: readonly ModelGrant[]
   readonly configs?: readonly ModelGrant[]

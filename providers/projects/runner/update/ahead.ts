@@ -9,6 +9,7 @@ import type { DataLocations } from '../../data/places.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataItem } from '../../version.ts'
 import type { CopyContext } from '../copy-context.ts'
+import { isTransient } from '../errors.ts'
 import { createNetworks, removeNetworks, renewNetworks } from '../networks/networks.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 import { createContainers } from './creating.ts'
@@ -16,12 +17,12 @@ import { createContainers } from './creating.ts'
 /** The host has no containers of the project, so a changed network stops none. */
 const UNATTENDED = { tell: (): void => {}, drainCopy: async (): Promise<void> => {} }
 
-/** Gives a host without containers the networks of this version, in place of those of other versions. */
+/** Gives a host without containers the networks of this version, in place of those of other versions. Returns why that has failed, if it has. */
 export function createNetworksAhead(
   context: CopyContext,
   plan: VersionPlan,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string | null> {
   return ifPossible(context, plan, signal, async () => {
     await renewNetworks(context, plan, UNATTENDED, signal)
     await removeNetworks(context, [plan], signal)
@@ -43,7 +44,7 @@ export async function createContainersAhead(
   if (!(isPooled(project) || context.isGuarded || context.hasMovedIn) || project.current === null) return
   // The engine mounts a volume when it creates a container, and the old holder may still have that file system mounted.
   if (context.isGuarded && plan.version.shape.data.some(mayBeInUseElsewhere))
-    return createNetworksAhead(context, plan, signal)
+    return void (await createNetworksAhead(context, plan, signal))
   const services = plan.services.filter((each) => each.replicas > 0 && !isCreatedInOrder(plan, each))
   if (services.length === 0) return
   await ifPossible(context, plan, signal, async () => {
@@ -82,14 +83,16 @@ async function ifPossible(
   plan: VersionPlan,
   signal: AbortSignal,
   work: () => Promise<void>,
-): Promise<void> {
+): Promise<string | null> {
   // A network that is created out of turn could receive the addresses that the file gives to another network.
-  if (Object.values(plan.networks).some(({ ipam = {} }) => Object.keys(ipam).length > 0)) return
+  if (Object.values(plan.networks).some(({ ipam = {} }) => Object.keys(ipam).length > 0)) return null
   try {
     if ((await context.containers.list(signal)).length === 0) await work()
+    return null
   } catch (error) {
     signal.throwIfAborted()
     const reason = context.versions.redact(messageOf(error))
     context.with.log.debug({ project: context.name, reason }, 'nothing was created ahead of the start')
+    return isTransient(error) ? null : reason
   }
 }

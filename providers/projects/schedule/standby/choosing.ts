@@ -1,8 +1,10 @@
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
+import { without } from '../../record.ts'
 import type { PoolReport } from '../../standby.ts'
-import { type Cluster, type SchedulerView, statusOf, troubleOf, zoneOf } from '../cluster.ts'
+import { type Cluster, nodeOf, type SchedulerView, statusOf, troubleOf, zoneOf } from '../cluster.ts'
 import { ranked, whyNot } from '../eligibility.ts'
+import { hasChecked, reportedObstacleOn, whyUnfitStandby } from '../fitness.ts'
 import { withHostReplaced } from '../moving.ts'
 
 /** How long a standby may be away or broken before another host is filled. A reboot must not cost a full copy. */
@@ -64,7 +66,7 @@ function otherZonesFirst(names: readonly string[], holder: string, cluster: Clus
   return names.toSorted((a, b) => Number(isNear(a)) - Number(isNear(b)))
 }
 
-/** Gives a project a standby if it has none, and replaces a standby that stays away or broken. */
+/** Gives a project a standby if it has none, and replaces a standby that stays away, broken or unfit. */
 export function chooseStandby(project: Project, cluster: SchedulerView): Project {
   if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
   const { node, isChosen } = project.standby
@@ -85,6 +87,14 @@ export function chooseStandby(project: Project, cluster: SchedulerView): Project
     return epochOn(node) > 0
       ? project
       : withStandby(project, { node: candidates.find((name) => epochOn(name) > 0) ?? node })
+  if (statusOf(cluster, node) === 'up' && whyUnfitStandby(project, node, cluster) !== null)
+    return withUnfitReplaced(project, node, cluster)
+  if (
+    project.standby.passedOver &&
+    hasCurrentCopy(project, node, cluster) &&
+    hasChecked(project, node, cluster)
+  )
+    return { ...project, standby: without(project.standby, 'passedOver') }
   const isGone = statusOf(cluster, node) === 'gone'
   if ((isChosen && !isGone) || !hasFailed(project, node, cluster)) return project
   // Going on by name tries every host in turn, however many of them refuse.
@@ -93,6 +103,27 @@ export function chooseStandby(project: Project, cluster: SchedulerView): Project
   // A standby that is away gets no further turn, so starting again with the other zones cannot go in circles.
   const [next] = candidates.includes(node) ? others : otherZonesFirst(others, holder, cluster)
   return next === undefined ? project : withStandby(project, { node: next, isChosen: false })
+}
+
+/** Returns the host that would replace an unfit standby; null if a user has chosen the standby, or all other hosts have had their turn. */
+export function nextStandbyOf(project: Project, cluster: Cluster): string | null {
+  if (!isPooled(project) || project.standby.isChosen) return null
+  const { node, passedOver = [] } = project.standby
+  const candidates = standbyCandidates(project, dataHolderOf(project), cluster)
+  return candidates.find((name) => name !== node && !passedOver.includes(name)) ?? null
+}
+
+/** Each host gets one turn, because a device that only the holder has would otherwise have the data copied round in circles. */
+function withUnfitReplaced(project: PooledProject, node: string, cluster: SchedulerView): Project {
+  const { standby } = project
+  // The host's own checks now explain the failed start, and will tell when it is mended.
+  if (standby.failedStart?.node === node && reportedObstacleOn(project, node, cluster) !== null)
+    return { ...project, standby: without(standby, 'failedStart') }
+  const next = nextStandbyOf(project, cluster)
+  const isUrgent =
+    nodeOf(cluster, dataHolderOf(project))?.isCordoned || !poolReportOf(project, node, cluster)?.newestEpoch
+  if (next === null || cluster.lasted(`unfit ${node}`) < (isUrgent ? REFUSAL_MS : ABSENCE_MS)) return project
+  return withStandby(project, { node: next, passedOver: [...(standby.passedOver ?? []), node] })
 }
 
 function hasFailed(project: PooledProject, node: string, cluster: SchedulerView): boolean {

@@ -8,6 +8,7 @@ import { type Cluster, isLost, statusOf, troubleOf } from '../cluster.ts'
 import { rolledBack } from '../deploy.ts'
 import { whyDown } from '../eligibility.ts'
 import { refused } from '../placement-change.ts'
+import { wayBackOf } from '../way-back.ts'
 import { poolReportOf } from './choosing.ts'
 import { withPoolMove } from './switching.ts'
 
@@ -57,7 +58,8 @@ export function restored(
   cluster: Cluster,
 ): Project {
   requireRestorable(project, cluster)
-  return withPoolMove(project, { id, kind: 'restore', snapshot }, cluster)
+  const wayBack = wayBackOf(project, dataHolderOf(project), 'restore', cluster)
+  return withPoolMove(project, { id, kind: 'restore', snapshot, ...wayBack }, cluster)
 }
 
 interface DataRollback {
@@ -81,13 +83,13 @@ export function rolledBackWithData(
   requireRestorable(project, cluster)
   const { name, current, failed = [], standby } = project
   const ran = project.versions.map(({ number }) => number).filter((number) => !failed.includes(number))
-  const hasFailedSince = failed.some((number) => number > (current ?? 0))
+  const hasFailedSince = failed.some((number) => number > (current ?? 0) && hasTouchedData(project, number))
   const target = to ?? (hasFailedSince ? ran.at(-1) : ran.at(-2))
   const next = target === current ? project : rolledBack(project, { to: target, by }, cluster)
   // The target has run on after each failed deploy, perhaps for months, so only the deploy that came last counts.
   const successor =
     ran.find((number) => number > (target ?? 0)) ??
-    Math.max(0, ...failed.filter((number) => number > (target ?? 0)))
+    Math.max(0, ...failed.filter((number) => number > (target ?? 0) && hasTouchedData(project, number)))
   const snapshot = snapshotBeforeVersion(snapshots, successor, standby.inheritedUntilMs)
   if (snapshot === undefined)
     throw new ProjectError(
@@ -96,9 +98,22 @@ export function rolledBackWithData(
     )
   return withPoolMove(
     next,
-    { id, kind: 'restore', snapshot: snapshot.name, ...(next.rollout && { forVersion: next.rollout.to }) },
+    {
+      id,
+      kind: 'restore',
+      snapshot: snapshot.name,
+      ...(next.rollout
+        ? { forVersion: next.rollout.to }
+        : wayBackOf(project, dataHolderOf(project), 'restore', cluster)),
+    },
     cluster,
   )
+}
+
+/** Tells whether a failed version may have changed the present data. That of an undone restore or rollback has only run on others. */
+function hasTouchedData({ outcomes, standby }: PooledProject, version: number): boolean {
+  const isOfBackup = standby.epochs.some(({ versions }) => versions?.restored === version)
+  return !isOfBackup && !outcomes.some(({ of, isUndone }) => of === version && isUndone)
 }
 
 function requireRestorable(project: Project, cluster: Cluster): asserts project is PooledProject {

@@ -4,6 +4,7 @@ import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type Cluster, statusOf, troubleOf } from '../cluster.ts'
 import { whyDown } from '../eligibility.ts'
+import { whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, poolReportOf } from './choosing.ts'
 import { isAutomatic, isStandbyReady } from './takeover.ts'
 
@@ -11,7 +12,7 @@ import { isAutomatic, isStandbyReady } from './takeover.ts'
 export interface StandbyStatus {
   /**
    * `converting`: the data are on their way into the pool or out of it. `filling`: the standby is not ready yet. `armed`: it would take
-   * over by itself. `manual`: it would take over on a command. `alone`: it is missing, broken or lagging. `waiting`: the holder is away,
+   * over by itself. `manual`: it would take over on a command. `alone`: it is missing, lagging, or could not start the project. `waiting`: the holder is away,
    * and no automatic takeover is possible.
    */
   readonly state: 'converting' | 'filling' | 'armed' | 'manual' | 'alone' | 'waiting' | 'taking-over'
@@ -21,6 +22,8 @@ export interface StandbyStatus {
   readonly epoch: number
   /** One line. For trouble it says what can be done. */
   readonly text: string
+  /** Why the standby could not start the project, if that is so. */
+  readonly obstacle?: string
 }
 
 type StandbyLine = readonly [StandbyStatus['state'], string]
@@ -35,7 +38,8 @@ export function standbyStatusOf(project: Project, cluster: Cluster): StandbyStat
     : statusOf(cluster, holder) === 'up'
       ? withHolder(project, cluster)
       : withoutHolder(project, cluster)
-  return { state, holder, node: standby.node, epoch: epochOf(project), text }
+  const obstacle = whyUnfitStandby(project, standby.node, cluster)
+  return { state, holder, node: standby.node, epoch: epochOf(project), text, ...(obstacle && { obstacle }) }
 }
 
 function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
@@ -55,6 +59,8 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
     ]
   if (!isStandbyReady(project, cluster)) {
     if (report?.problem) return ['alone', `${copyText(project, cluster)}: ${report.problem}`]
+    const unfit = whyUnfitStandby(project, node, cluster)
+    if (unfit !== null) return ['alone', unfit]
     const trouble = spare && troubleOf(project, spare, cluster)
     if (trouble) return ['alone', `${node} cannot run it: ${trouble.text}`]
     if (hasCurrentCopy(project, node, cluster)) return ['filling', `${node} fetches the files and images`]
@@ -81,6 +87,12 @@ function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   if (down !== null) return ['waiting', `the standby ${down}; bring ${holder} back`]
   if (move?.kind === 'takeover' || move?.kind === 'forced-takeover')
     return ['taking-over', `${node} takes over`]
+  const unfit = whyUnfitStandby(project, node, cluster)
+  if (unfit !== null && poolReportOf(project, node, cluster)?.newestEpoch)
+    return [
+      'waiting',
+      `${unfit}. Bring ${holder} back, or mend that and run \`constellation projects takeover ${name}\``,
+    ]
   if (isFenced(project) && wanted === 'running' && standby.takeover === 'auto')
     return ['taking-over', `${node} takes over once the lease of ${holder} has ended`]
   if (!poolReportOf(project, node, cluster)?.newestEpoch)

@@ -1,16 +1,18 @@
 import { modeOf } from '../../mode.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
-import type { ChangeOutcome, Move, Project } from '../../project.ts'
+import type { ChangeOutcome, Move, Project, Rollout } from '../../project.ts'
 import { newAssignment, versionOf, withAssignment, without } from '../../record.ts'
 import type { MoveReport } from '../../report.ts'
 import { snapshotsIn } from '../../snapshots.ts'
 import { type DataEpoch, POOL_MOVE_NAMES, type PoolMoveKind } from '../../standby.ts'
 import { type Cluster, hasDone, isLost, nodeOf, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
-import { endMove, whoIsAbsent, withHostReplaced } from '../moving.ts'
+import { verdictOnTarget, whyUnfitStandby } from '../fitness.ts'
+import { whoIsAbsent, withHostReplaced } from '../moving.ts'
 import { withCopy } from '../placing.ts'
 import { abortRollout, isOverdue } from '../rollout.ts'
 import { whyUnreadable } from '../unreadable.ts'
-import { poolReportOf, whyNotStandby } from './choosing.ts'
+import { awaitsReturn, endMove, wayBackOf } from '../way-back.ts'
+import { nextStandbyOf, poolReportOf, whyNotStandby } from './choosing.ts'
 
 /* The moves of a project with a standby, up to the step `starting`, which `../moving.ts` ends. */
 
@@ -41,6 +43,7 @@ function successorOfCordoned(project: Project, cluster: Cluster): string | null 
   if (node === null || nodeOf(cluster, holder)?.isCordoned !== true) return null
   const isFit =
     whyNotStandby(project, holder, node, cluster) === null &&
+    whyUnfitStandby(project, node, cluster) === null &&
     poolReportOf(project, node, cluster)?.problem == null
   return isFit ? node : null
 }
@@ -64,7 +67,11 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
     cluster.lasted(`cordoned ${last.of}`) < SWITCHOVER_RETRY_MS
   )
     return project
-  return withPoolMove(project, { kind: 'switchover', to }, cluster)
+  return withPoolMove(
+    project,
+    { kind: 'switchover', to, ...wayBackOf(project, dataHolderOf(project), 'move', cluster) },
+    cluster,
+  )
 }
 
 /** Records that the holder has created the subvolume of the epoch, or that it has a later one than a restored record knows. */
@@ -96,8 +103,9 @@ export function advancePoolMove(project: Project, cluster: SchedulerView): Proje
     return switched({ ...project, standby }, move, report, cluster)
 
   // A holder need not be healthy to prepare: a restore is often the remedy for its sickness.
-  const awaitedNode =
-    move.step === 'stopping' ? move.from : move.step === 'preparing' && move.to !== move.from ? move.to : null
+  const isPreparing = move.step === 'preparing' && move.to !== move.from && !awaitsReturn(project)
+  const awaitedNode = move.step === 'stopping' ? move.from : isPreparing ? move.to : null
+  const verdict = verdictOnTarget(project, move, cluster)
   const awaited = project.assignments.find(({ node }) => node === awaitedNode)
   const trouble = awaited && troubleOf(project, awaited, cluster)
   const needed = move.step === 'copying' && isTakeover(move) ? [move.to] : [move.from, move.to]
@@ -107,6 +115,7 @@ export function advancePoolMove(project: Project, cluster: SchedulerView): Proje
   const failure =
     (lost === undefined ? whoIsAbsent(move, needed, cluster) : `${lost} is away`) ??
     whyUnreadable(project, project.current, cluster) ??
+    verdict.failure ??
     (report?.state === 'failed' ? report.text : null) ??
     (trouble ? `${trouble.node}: ${trouble.text}` : null) ??
     (awaited && isOverdue(project, awaited, cluster) ? `${awaited.node} does not answer` : null)
@@ -120,8 +129,10 @@ export function advancePoolMove(project: Project, cluster: SchedulerView): Proje
     return project
   if (move.step === 'stopping') return awaited?.version === null ? to('copying') : project
   const isPrepared =
-    rollout === null || cluster.reportsOf(project.name).get(move.to)?.prepared?.includes(rollout.to)
-  return report?.state === 'checked' && isPrepared && statusOf(cluster, move.from) === 'up'
+    rollout === null ||
+    move.undoes !== undefined ||
+    cluster.reportsOf(project.name).get(move.to)?.prepared?.includes(rollout.to)
+  return report?.state === 'checked' && isPrepared && verdict.isFit && statusOf(cluster, move.from) === 'up'
     ? to('stopping')
     : project
 }
@@ -166,7 +177,25 @@ function versionOfCopy(project: PooledProject, snapshot: string): Pick<Project, 
   const missed = standby.epochs.flatMap(({ number, versions }) => (number > epoch && versions) || [])
   const version = versionOf(project, missed[0]?.replaced ?? null)
   if (version === undefined || rollout !== null || missed.at(-1)?.restored !== current) return null
-  return { current: version.number, failed: [...failed, ...missed.map(({ restored }) => restored)] }
+  const all = new Set([...failed, ...missed.map(({ restored }) => restored)])
+  return { current: version.number, failed: [...all].filter((number) => number !== version.number) }
+}
+
+/** Makes the version that a restore has replaced the current one again. The version of the restore counts as failed. */
+export function withVersionBack(project: Project, version: number): Project {
+  const { current, failed = [] } = project
+  if (current === null || current === version) return project
+  return { ...project, current: version, failed: [...failed, current] }
+}
+
+/** The current version fits only the replaced data, so a rollback always goes back to them, whether that version was healthy or not. */
+function wayBackOfRollback(
+  { wasStopped }: Rollout,
+  { epoch }: MoveReport,
+  cluster: Cluster,
+): Pick<Rollout, 'replacedData' | 'resumes'> {
+  if (!cluster.undoesFailedStarts || !epoch?.last || epoch.last === epoch.base) return {}
+  return { replacedData: epoch.last, ...(!wasStopped && { resumes: true }) }
 }
 
 /** Returns the record in which the target is the holder of a new epoch, and the old holder is the standby. */
@@ -178,8 +207,11 @@ export function switched(
 ): Project {
   const { from, to } = move
   const { rollout, standby } = project
+  const replaced = move.undoes?.replaced
   const starting: PooledProject = {
     ...project,
+    ...(replaced && withVersionBack(project, replaced.version)),
+    standby: move.undoes || from === to ? standby : without(standby, 'failedStart'),
     ...(isTakeover(move) && versionOfCopy(project, report.epoch?.base ?? '')),
     homes: [{ node: to, places: report.places, ...(move.kind === 'release' && { movedBy: move.id }) }],
     move: { ...move, step: 'starting', sinceMs: cluster.nowMs },
@@ -189,6 +221,7 @@ export function switched(
       ...(rollout.updated?.includes(from) && { updated: [to] }),
       // Neither may the current version run on the restored data of an earlier version.
       ...(move.forVersion !== undefined && { wasStopped: true }),
+      ...(move.forVersion !== undefined && wayBackOfRollback(rollout, report, cluster)),
     },
   }
   if (move.kind === 'release')
@@ -199,7 +232,11 @@ export function switched(
     (node) => poolReportOf(project, node, cluster)?.newestEpoch ?? 0,
   )
   const number = Math.max(report.epoch.number, epochOf(project) + 1, ...reported.map((epoch) => epoch + 1))
-  const next = withEpoch(starting, { ...report.epoch, number, isCreated: false })
+  const { current } = project
+  const versions = replaced &&
+    current !== null &&
+    current !== replaced.version && { versions: { replaced: current, restored: replaced.version } }
+  const next = withEpoch(starting, { ...report.epoch, ...versions, number, isCreated: false })
   if (from === to) return next
   const swapped = withStandby(next, {
     node: standby.node !== to && standby.isChosen ? standby.node : from,
@@ -214,6 +251,15 @@ export function switched(
 export function isSwitchingFrom(project: Project, node: string, cluster: Cluster): boolean {
   const { move } = project
   if (statusOf(cluster, node) !== 'up') return false
-  if (move?.kind === 'switchover') return move.from === node
-  return dataHolderOf(project) === node && successorOfCordoned(project, cluster) !== null
+  if (move?.kind === 'switchover')
+    return move.from === node || (move.undoes !== undefined && move.to === node)
+  if (dataHolderOf(project) !== node) return false
+  const seeksStandby = whyCordonedStays(project, cluster) !== null && nextStandbyOf(project, cluster) !== null
+  return seeksStandby || successorOfCordoned(project, cluster) !== null
+}
+
+/** Returns why a cordoned holder keeps a project although it has a standby; null unless the reason is that the standby is unfit. */
+export function whyCordonedStays(project: Project, cluster: Cluster): string | null {
+  if (!isPooled(project) || nodeOf(cluster, dataHolderOf(project))?.isCordoned !== true) return null
+  return whyUnfitStandby(project, project.standby.node, cluster)
 }

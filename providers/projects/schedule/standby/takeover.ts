@@ -2,6 +2,7 @@ import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../p
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type Cluster, type SchedulerView, serves, statusOf } from '../cluster.ts'
+import { hasChecked, whyUnfitStandby } from '../fitness.ts'
 import { LEASELESS_MS } from '../moving.ts'
 import { hasCurrentCopy } from './choosing.ts'
 import { withPoolMove } from './switching.ts'
@@ -17,12 +18,16 @@ export function isAutomatic({ standby }: Pick<PooledProject, 'standby'>, cluster
   return standby.takeover === 'auto' && cluster.survivesVoterLoss
 }
 
-/** Tells whether the standby has a current copy, and the files and images to run it. */
+/** Tells whether the standby has a current copy, has the files and images to run it, and has found nothing in their way. */
 export function isStandbyReady(project: PooledProject, cluster: Cluster): boolean {
   const { name, standby, current } = project
   const prepared = cluster.reportsOf(name).get(standby.node ?? '')?.prepared
   return (
-    hasCurrentCopy(project, standby.node, cluster) && current !== null && prepared?.includes(current) === true
+    hasCurrentCopy(project, standby.node, cluster) &&
+    current !== null &&
+    prepared?.includes(current) === true &&
+    hasChecked(project, standby.node, cluster) &&
+    whyUnfitStandby(project, standby.node, cluster) === null
   )
 }
 
@@ -58,6 +63,8 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
     return project
   if (copy === undefined || !copy.isGuarded || copy.version === null || copy.mayRunUnguarded) return project
   if (cluster.holderOf(project.name) !== null || statusOf(cluster, node) !== 'up') return project
+  // The takeover would give up the holder's last writes, and leave the project down even when the holder is back.
+  if (whyUnfitStandby(project, node, cluster) !== null) return project
   if (statusOf(cluster, dataHolderOf(project)) === 'up' && cluster.lasted('leaseless') < LEASELESS_MS)
     return project
   return withPoolMove(project, { kind: 'takeover', to: node, step: 'copying' }, cluster)

@@ -29,6 +29,8 @@ export class ModelHost {
   data: number | null = null
   /** The data that restores have written beside those in use, by the id of the move. */
   readonly staged = new Map<string, number>()
+  /** The data that those restores have replaced. */
+  readonly replaced = new Map<string, number | null>()
   running: number | null = null
   starts = 0
   report: CopyReport | null = null
@@ -61,11 +63,13 @@ export class ModelHost {
     return this.#isDone && (this.#project?.generation ?? 0) >= generation
   }
 
-  /** Puts restored data in place once the record names them. */
+  /** Puts restored data in place once the record names them, and the replaced data when it undoes the restore. */
   settle({ homes }: Project): void {
-    const id = homes.find(({ node }) => node === this.name)?.restoredBy ?? ''
-    this.data = this.staged.get(id) ?? this.data
+    const { restoredBy: id = '', undoneRestore = '' } = homes.find(({ node }) => node === this.name) ?? {}
+    if (this.staged.has(id)) this.replaced.set(id, this.data)
+    this.data = this.staged.get(id) ?? this.replaced.get(undoneRestore) ?? this.data
     this.staged.delete(id)
+    this.replaced.delete(undoneRestore)
   }
 
   /** Hears of the record. It acts on a new assignment at `dueMs`. */

@@ -66,6 +66,8 @@ export class Model {
   holder: string | null = null
   move: MoveReport | null = null
   moveFails = false
+  /** False as in a cluster with a member of an older release. */
+  undoesFailedStarts = true
   nowMs = 0
   /** How often the scheduler has written. */
   writes = 0
@@ -122,6 +124,7 @@ export class Model {
       canRead: (name) => !this.unreadable.has(name),
       reportsOf: (name) => (name === 'shop' ? this.reports : new Map()),
       survivesVoterLoss: this.hosts.length >= 3,
+      undoesFailedStarts: this.undoesFailedStarts,
       poolsOf: () => new Map(),
       moveOf: () => this.move,
       holderOf: () => this.holder,
@@ -150,6 +153,7 @@ export class Model {
   wipe(name: string): this {
     this.host(name).data = null
     this.host(name).staged.clear()
+    this.host(name).replaced.clear()
     return this.set(name, 'off').set(name, 'up')
   }
 

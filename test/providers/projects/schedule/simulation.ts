@@ -56,6 +56,8 @@ export class Simulation {
   #restoring: { readonly move: Move; readonly data: number; readonly current: number | null } | null = null
   /** No earlier version may run on the present data. */
   #restoredVersion = 0
+  /** What the last restore has replaced. */
+  #replaced = { id: '', written: 0, restoredVersion: 0 }
   /** The hosts that a user has written off, with the generation of the record that tells them so. */
   readonly #writtenOff = new Map<string, number>()
 
@@ -158,6 +160,10 @@ export class Simulation {
         else model.set(from, fault).pass(20)
         this.#restore()
       },
+      'restore that fails to start, not on': () => {
+        this.#restore()
+        if (model.record.move !== null) model.host(model.record.move.to).fault = 'failed'
+      },
       'move to': () =>
         model.command((project, cluster) =>
           moved(project, { id: `m${this.#count++}`, to: name, from: from ?? undefined }, cluster),
@@ -182,12 +188,24 @@ export class Simulation {
     if (record.move?.id === move.id && record.move.step === 'starting') {
       if (record.current !== version) throw new Error('a restore switches without its version')
       if (isSourceWrittenOff) this.#writtenOff.set(move.from, record.generation ?? 0)
+      this.#replaced = { id: move.id, written: this.#written, restoredVersion: this.#restoredVersion }
       this.#written = data
       this.#restoredVersion = version
     } else if (record.current !== current) throw new Error('a restore changes the version without a switch')
     else if (version !== current && hosts.some(({ running }) => running === version))
       throw new Error('the restored version runs on the old data')
     if (record.move?.id !== move.id || record.move.step === 'starting') this.#restoring = null
+  }
+
+  /** Once a failed restore is undone, the project must go on with the data that it had before. */
+  #checkReturn(): void {
+    const { move } = this.#model.record
+    const { id, written, restoredVersion } = this.#replaced
+    if (move?.undoes && move.before) throw new Error('a return can be undone')
+    if (move?.undoes?.of !== id || move.step !== 'starting') return
+    this.#replaced.id = ''
+    this.#written = written
+    this.#restoredVersion = restoredVersion
   }
 
   /** A host gets its turn alone, or with at most half of the copies once the version has started on another. */
@@ -210,6 +228,7 @@ export class Simulation {
     const { project } = this.#model
     if (project === null) return
     this.#checkRestore()
+    this.#checkReturn()
     this.#checkTurns()
     for (const [name, generation] of this.#writtenOff)
       if (this.#model.host(name).hasFollowed(generation)) this.#writtenOff.delete(name)

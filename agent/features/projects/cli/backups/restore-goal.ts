@@ -10,7 +10,8 @@ export function restoreGoal(first: ProjectDetail): WatchGoal {
     const ended = project.outcomes.filter(
       ({ of }) => typeof of === 'string' && !first.outcomes.some((each) => each.of === of),
     )
-    if (ended.length === 0 || (project.groups ?? [project]).some(({ move }) => move?.backup)) return null
+    if (ended.length === 0 || (project.groups ?? [project]).some(({ move }) => move?.backup ?? move?.undoes))
+      return null
     const failure = ended.find(({ result }) => result !== 'done')
     if (failure) return { result: 'failed', text: failure.text }
     const labelled = ended.map(({ of, text }) => {

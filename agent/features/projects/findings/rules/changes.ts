@@ -39,9 +39,10 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
     current === null
       ? 'nothing runs'
       : `it is back at version ${current}${outdated ? ', with the old value of a secret' : ''}`
-  const withData = isPooled(project)
-    ? ' If that version has changed the data, `sudo constellation projects rollback NAME --with-data` restores them.'
-    : ''
+  const withData =
+    isPooled(project) && !outcome.isUndone
+      ? ' If that version has changed the data, `sudo constellation projects rollback NAME --with-data` restores them.'
+      : ''
   const { remedy } = PROJECT_CODES['project-version-failed']
   return [
     finding('project-version-failed', {

@@ -8,6 +8,7 @@ import {
   zoneOf,
 } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
+import { whyUnfitStandby } from '../../../../../providers/projects/schedule/fitness.ts'
 import {
   poolReportOf,
   standbyCandidates,
@@ -28,9 +29,15 @@ export function waitingTakeover({ project, cluster }: ProjectFacts): readonly Fi
   const { holder, node } = status
   const about = { node: ifCordoned(cluster, holder), subject: project.name }
   const down = `the project "${project.name}" is down: ${whyDown(cluster, holder)}`
+  const unfit = whyUnfitStandby(project, node, cluster)
   if (statusOf(cluster, node ?? '') === 'up' && poolReportOf(project, node, cluster)?.newestEpoch)
     return [
-      finding('project-takeover-waits', { ...about, seen: `${down}, and ${copyText(project, cluster)}` }),
+      finding('project-takeover-waits', {
+        ...about,
+        ...(unfit === null
+          ? { seen: `${down}, and ${copyText(project, cluster)}` }
+          : explained(`${down}, and its standby ${node} cannot start it`, unfit)),
+      }),
     ]
   const seen = `${down}, and no standby with a copy is up`
   const remedy = `Bring ${holder} or the standby back. If all copies are lost for good, \`sudo constellation projects restore NAME\` brings back the newest backup. Or put your own copy of the data on another host and run \`sudo constellation projects move NAME OTHER --existing\`.`
@@ -45,6 +52,11 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   if (status?.state !== 'alone' && status?.state !== 'filling') return []
   const { state, holder, node, text } = status
   const subject = project.name
+  const unfit = statusOf(cluster, node ?? '') === 'up' ? whyUnfitStandby(project, node, cluster) : null
+  if (unfit !== null) {
+    const what = `the project "${subject}" would not survive the loss of ${holder}, because its standby ${node} cannot start it`
+    return [finding('project-standby-unfit', { node, subject, ...explained(what, unfit) })]
+  }
   const last = project.outcomes.findLast(({ kind }) => kind !== undefined)
   if (last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS) {
     const seen = `${holder} has taken over the project "${subject}" with its standby copy`

@@ -125,6 +125,7 @@ export function projectsOver(client: ConsensusClient) {
       nodes: world.nodes,
       isSettled: true,
       survivesVoterLoss: world.survivesVoterLoss,
+      undoesFailedStarts: world.older === null,
       poolsOf: () => new Map(world.poolReports.map((each) => [each.node, each])),
       projects: [...store.projects.values.values()],
       secrets: store.secrets.values,

@@ -13,12 +13,12 @@ export async function splitSiteWithTarget(t: Test, repositories?: Parameters<typ
   const cluster = await clusterWithTargets(t, repositories, site)
   const { store } = cluster
   /** Has the hosts of the restores answer until nothing changes, and returns what each group was told to run, in order. */
-  const finish = async ({ slow = '', failing = '' } = {}): Promise<string[]> => {
+  const finish = async ({ slow = '', failing = '', unhealthy = /never/ } = {}): Promise<string[]> => {
     const steps: string[] = []
     for (const state of ['checked', 'equal']) {
       for (const record of site.groups()) {
         const { name, move } = record
-        if (!move || (name === slow && state === 'equal')) continue
+        if (!move?.backup || (name === slow && state === 'equal')) continue
         const data = versionOf(record, move.backup.version).shape.data
         const places = Object.fromEntries(data.map(({ key }) => [key, { volume: move.backup.id }]))
         const report =
@@ -27,7 +27,7 @@ export async function splitSiteWithTarget(t: Test, repositories?: Parameters<typ
             : { state, text: '' }
         await site.write(store.prefixes.moves + name, { id: move.id, places, ...report })
       }
-      steps.push(...(await site.settle()))
+      steps.push(...(await site.settle(unhealthy)))
     }
     return steps.map((step) => step.replace(/ n\d/, ''))
   }

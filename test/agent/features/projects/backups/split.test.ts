@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import { backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
 import { advanceRestoreOfGroups } from '../../../../../providers/projects/groups/restoring.ts'
 import { switched } from '../../../../../providers/projects/schedule/standby/switching.ts'
@@ -66,6 +67,25 @@ t.test('a failure or a cancellation in one group changes none', async (t) => {
   await root('POST /api/v1/projects/shop/move', { to: 'n1' })
   t.same(await finish(), [])
   t.same([current(), volumes(), record('shop--web').move], [all(2), before, null])
+})
+
+t.test('if one group does not start, all go back to their data and their version', async (t) => {
+  const { deploy, restore, finish, current, volumes, groups, world } = await setUp(t)
+  await deploy(NEXT)
+  const before = volumes()
+  await restore()
+  t.ok(world.levels.includes(LEVEL.dataNames))
+  const steps = await finish({ unhealthy: /^shop--store n2 3/ })
+  t.same(
+    [...new Set(steps.slice(steps.findLastIndex((step) => step.endsWith(' 3')) + 1))],
+    [...all(null), ...all(2)],
+  )
+  t.same([current(), volumes()], [all(2), before])
+  for (const { move, outcomes } of groups())
+    t.match(
+      [move, outcomes.at(-2)],
+      [null, { result: 'failed', text: /^the group of store does not run on n2: failed; version 2 runs/ }],
+    )
 })
 
 t.test('the backups of the groups are of one version', async (t) => {

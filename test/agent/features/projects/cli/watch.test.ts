@@ -53,6 +53,26 @@ t.test(
   },
 )
 
+t.test('watching waits for the return after a failed start, and then fails', async (t) => {
+  const move = { id: 'm', from: 'n1', to: 'n2', step: 'starting', text: '', bytes: 0, since: '' } as const
+  const moving = { ...ended('done', ''), move }
+  for (const [first, of] of [
+    [moving, 'm'],
+    [rolling('updating'), 2],
+  ] as const) {
+    const failed = (text: string) => ({
+      ...ended('failed', ''),
+      outcomes: [{ of, result: 'failed', text, at: '' }],
+    })
+    const back = { ...move, id: 'mu', from: 'n2', to: 'n1', step: 'copying', undoes: of }
+    const { result, text, told } = await watching(first, {
+      'GET projects/shop': [{ ...failed('it goes back'), move: back }, failed('it runs on n1 again')],
+    })
+    t.same([result, text], ['failed', 'it runs on n1 again'])
+    t.ok(told.includes('The start has failed; going back to what ran before on n1'))
+  }
+})
+
 t.test(
   'watching ends without a result when the agent stays away, the user stops it, or the token ends',
   async (t) => {

@@ -3,7 +3,7 @@ import t, { type Test } from 'tap'
 import { projectFindings } from '../../../../../agent/features/projects/findings/project-findings.ts'
 import { setUpPoolMetrics } from '../../../../../agent/features/projects/metrics.ts'
 import { eventsBetween } from '../../../../../providers/projects/schedule/changes.ts'
-import { endMove } from '../../../../../providers/projects/schedule/moving.ts'
+import { endMove } from '../../../../../providers/projects/schedule/way-back.ts'
 import { poolWith, site } from './site.ts'
 
 async function watched(t: Test) {
@@ -33,6 +33,17 @@ t.test('each trouble of a standby is one finding', async (t) => {
   lose('n2')
   t.match(found(), [{ code: 'project-standby-missing', node: null }])
 })
+
+t.test(
+  'a standby that could not start the project is a finding, also while the holder is away',
+  async (t) => {
+    const { found, report, lose } = await watched(t)
+    await report('n2', { prepared: [1], fitness: { version: 1, obstacle: 'port 80/tcp is in use' } })
+    t.match(found(), [{ code: 'project-standby-unfit', node: 'n2', detail: /port 80/ }])
+    lose('n1')
+    t.match(found(), [{ code: 'project-takeover-waits', detail: /port 80/ }])
+  },
+)
 
 t.test('a project that waits says how old its copy is', async (t) => {
   const { found, reportPool, lose } = await watched(t)

@@ -67,6 +67,7 @@ export class GroupsModel {
   get cluster(): Cluster {
     return {
       ...{ nowMs: this.nowMs, nodes: this.#nodes, isSettled: true, survivesVoterLoss: true },
+      undoesFailedStarts: true,
       projects: this.groups,
       secrets: this.context.store.secrets.values,
       canRead: () => true,

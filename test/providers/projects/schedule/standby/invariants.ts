@@ -1,5 +1,6 @@
 import { dataHolderOf, epochOf } from '../../../../../providers/projects/pooled.ts'
 import type { Move, Project } from '../../../../../providers/projects/project.ts'
+import { statusOf } from '../../../../../providers/projects/schedule/cluster.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../../../../providers/projects/standby.ts'
 import type { StandbyModel } from './model.ts'
 import type { StandbyHost } from './model-host.ts'
@@ -30,6 +31,12 @@ export class Invariants {
   #recordedAtMs = 0
   /** The version for which `rollback --with-data` has restored the data. */
   #restoredFor: number | undefined
+  /** The data that the last restore has replaced. */
+  #replaced: Writes = NO_WRITES
+  /** The hosts that were blocked in each tick of the present move. */
+  #blocked: readonly StandbyHost[] = []
+  /** The project was stopped during the present move, and so needed no fit target. */
+  #wasStopped = false
 
   constructor(model: StandbyModel) {
     this.#model = model
@@ -42,6 +49,7 @@ export class Invariants {
   write(): void {
     const { hosts, nowMs, project } = this.#model
     if (project?.current == null) this.#recordedAtMs = nowMs
+    this.#blocked = this.#blocked.filter(({ fault }) => fault === 'blocked')
     let writers = 0
     for (const { name, mounted, running } of hosts) {
       if (mounted === null || running === null) continue
@@ -58,6 +66,11 @@ export class Invariants {
       demand(!isLater || this.#abandoned.has(before.version), 'a version runs on the data of a later one')
       if (project?.rollout && project.rollout.to === this.#restoredFor)
         demand(running === this.#restoredFor, 'the replaced version runs on the restored data')
+      if (this.#restoredFor !== undefined && project?.move?.undoes?.of === this.#restoredFor)
+        demand(
+          running === this.#restoredFor || project.move.step === 'starting',
+          'the replaced version runs before its data are back',
+        )
       if (running === project?.move?.forVersion)
         demand(running === this.#restoredFor, 'a rollback starts before its restore')
       this.#expected = mounted.data
@@ -87,12 +100,15 @@ export class Invariants {
     for (const number of rollout?.step === 'rolling-back' ? [rollout.to] : failed) this.#abandoned.add(number)
     if (standby?.state === 'armed' && before.standby?.state === 'unarmed')
       demand(standby.takeover === 'auto' && hosts.length > 2, 'a manual standby is armed')
+    this.#judgeStart(before, project)
     if (by === 'scheduler' && move !== null && move.id !== before.move?.id) this.#begun(project, move)
     if (before.move?.backup && before.move.step !== 'starting') {
       if (move?.step === 'starting') this.#switchedToBackup(before, project, move)
       else demand(project.current === before.current, 'a restore changes the version without a switch')
     } else if (before.move !== null && epochOf(project) > epochOf(before))
       this.#switched(before, project, before.move)
+    else if (before.move?.undoes?.replaced && before.move.step === 'stopping' && move?.step === 'starting')
+      this.#expected = this.#replaced
     else if (before.move === null && before.homes.length > 0)
       demand(dataHolderOf(project) === dataHolderOf(before), 'the holder changes without a move')
   }
@@ -115,10 +131,45 @@ export class Invariants {
     }
   }
 
-  #begun({ standby, wanted }: Project, { kind, from }: Move): void {
+  /** Judges what becomes of a move whose target cannot start the project. */
+  #judgeStart(before: Project, project: Project): void {
+    const [old, { move, standby, outcomes, wanted }] = [before.move, project]
+    const { hosts, cluster } = this.#model
+    if (move?.id !== old?.id) this.#blocked = hosts.filter(({ fault }) => fault === 'blocked')
+    if (move?.kind === 'switchover' && move.step === 'stopping' && !move.undoes && old?.step === 'preparing')
+      demand(
+        wanted !== 'running' || !this.#blocked.some(({ name }) => name === move.to) || this.#wasStopped,
+        'a holder stops for a host that cannot start the project',
+      )
+    this.#wasStopped = move !== null && (wanted !== 'running' || (move.id === old?.id && this.#wasStopped))
+    if (move?.undoes && move.id !== old?.id) {
+      demand(old?.undoes === undefined, 'a return is undone')
+      this.reached.add(
+        `return of a ${typeof move.undoes.of === 'number' ? 'rollback' : old?.backup ? 'backup' : (move.kind ?? 'move')}`,
+      )
+    }
+    if (standby?.state === 'armed' && before.standby?.state === 'unarmed')
+      demand(this.#obstacleOn(standby.node) === null, 'an unfit standby is armed')
+    if (old?.before === undefined || old.step !== 'starting' || move !== null) return
+    const { result, text } = outcomes.findLast(({ of }) => of === old.id) ?? {}
+    const areUp = [old.from, old.to].every((node) => statusOf(cluster, node) === 'up')
+    demand(result !== 'failed' || !areUp || /no snapshot/.test(text ?? ''), 'a failed start does not go back')
+  }
+
+  #obstacleOn(node: string | null): string | null {
+    const fitness = this.#model.cluster.reportsOf('shop').get(node ?? '')?.fitness
+    return fitness?.version === this.#model.project?.current ? (fitness?.obstacle ?? null) : null
+  }
+
+  #begun({ standby, wanted, current }: Project, { kind, from, to, undoes }: Move): void {
     const holder = this.#model.host(from)
-    if (kind === 'switchover') demand(holder.isCordoned, 'the project moves unasked')
+    if (kind === 'switchover' && !undoes) {
+      const { node, version } = standby?.failedStart ?? {}
+      demand(holder.isCordoned, 'the project moves unasked')
+      demand(node !== to || version !== current, 'a cordon repeats a switchover that has failed')
+    }
     if (kind !== 'takeover') return
+    demand(this.#obstacleOn(to) === null, 'an unfit standby takes over')
     demand(standby?.takeover === 'auto' && wanted === 'running', 'a takeover begins that nobody wants')
     demand(!holder.mayRun, 'a takeover begins while the holder has its lease')
     const isSound =
@@ -126,7 +177,7 @@ export class Invariants {
     demand(!isSound || this.reached.has('guardless'), 'a sound holder is taken over')
   }
 
-  #switched(before: Project, project: Project, { kind, from, to, forVersion }: Move): void {
+  #switched(before: Project, project: Project, { kind, from, to, forVersion, undoes }: Move): void {
     const [source, target] = [this.#model.host(from), this.#model.host(to)]
     const base = target.keeper.poolOf(project).find(project.standby?.epochs.at(-1)?.base)?.data
     demand(base !== undefined, 'the new holder lacks the snapshot of its epoch')
@@ -142,8 +193,13 @@ export class Invariants {
         'a takeover begins with empty data',
       )
     } else if (kind === 'restore') {
-      const isKept = source.keeper.poolOf(before).snapshots.some(({ data }) => data === this.#expected)
+      const pool = source.keeper.poolOf(before)
+      const volume = from === to ? undefined : pool.live.get(epochOf(before))
+      if (volume !== undefined) this.#left.set(volume, { host: source, base: { ...NO_WRITES } })
+      const isKept = from !== to || pool.snapshots.some(({ data }) => data === this.#expected)
       demand(isKept, 'a restore drops the present data')
+      if (undoes) demand(base === this.#replaced, 'a return brings other data than those from before')
+      else this.#replaced = this.#expected
       if (forVersion !== undefined) this.#rolledBack(project, forVersion, base)
     } else demand(base === this.#expected, 'a planned move loses writes')
     this.#expected = base
@@ -154,6 +210,7 @@ export class Invariants {
     const pool = source.keeper.poolOf(before)
     const volume = pool.live.get(epochOf(before))
     demand(project.current === backup?.version, 'a restore switches without its version')
+    this.#replaced = this.#expected
     this.#expected = this.#model.restored.get(id) ?? NO_WRITES
     this.reached.add(
       `backup ${backup.isSourceWrittenOff ? 'of a lost host' : from === to ? 'in place' : 'elsewhere'}`,

@@ -2,17 +2,19 @@ import { PROJECT_TIMING } from '../../../../../providers/guard/timing.ts'
 import { epochOf, isPooled } from '../../../../../providers/projects/pooled.ts'
 import type { Assignment, Project } from '../../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../../providers/projects/record.ts'
-import type { CopyReport } from '../../../../../providers/projects/report.ts'
+import type { CopyReport, Fitness } from '../../../../../providers/projects/report.ts'
+import { isCheckedFirst } from '../../../../../providers/projects/schedule/fitness.ts'
 import { VOLUME } from '../model.ts'
 import type { Condition } from '../model-host.ts'
 import type { StandbyModel } from './model.ts'
 import { ModelKeeper, placesAt, volumeOf } from './model-keeper.ts'
-import type { ModelVolume } from './model-pool.ts'
+import type { ModelVolume, Writes } from './model-pool.ts'
 
 /** `frozen`: its agent stands still, while its containers and its guard go on. */
 export type HostCondition = Condition | 'frozen'
 
 const JOINING_MS = 20_000
+const CHECK_MS = 10_000
 
 /**
  * A host with its runner and its guard. It follows `runner/task.ts`, `fencing.ts` and `supervisor.ts`. A version with `unpullable` in
@@ -27,8 +29,13 @@ export class StandbyHost {
   nodeMeta: Readonly<Record<string, string>> = {}
   /** False from a power cut of all hosts until gossip hears of it again. */
   isMember = true
-  /** `full`: it cannot receive data. `offline`: it cannot pull. `guardless`: it takes no lease. `sick`: what it runs is unhealthy. */
-  fault: 'full' | 'offline' | 'guardless' | 'sick' | null = null
+  /**
+   * `full`: it cannot receive data. `offline`: it cannot pull. `guardless`: it takes no lease. `sick`: what it runs is unhealthy.
+   * `blocked`: no container starts, and its checks find that. `crashing`: containers write for a moment and fail, and no check finds that.
+   */
+  fault: 'full' | 'offline' | 'guardless' | 'sick' | 'blocked' | 'crashing' | null = null
+  /** Tells whether a version fails on some data, after it has written to them. */
+  failsOn = (_data: Writes): boolean => false
   /** The last record that it has heard of. */
   project: Project | null = null
   running: number | null = null
@@ -47,6 +54,9 @@ export class StandbyHost {
   #places: CopyReport['places'] = {}
   #lacksData = false
   #dueMs = 0
+  #fitness: Fitness | undefined
+  #checkAtMs = 0
+  #failsToStart = false
   #bootedAtMs = -Infinity
 
   constructor(name: string, model: StandbyModel) {
@@ -100,6 +110,7 @@ export class StandbyHost {
       text: state,
       running: this.running,
       prepared: this.#prepared,
+      ...(this.#fitness && { fitness: this.#fitness }),
       data: [VOLUME],
       places: this.#places,
       downMs: null,
@@ -112,6 +123,9 @@ export class StandbyHost {
     this.project = project
     this.#assignment = project?.assignments.find(({ node }) => node === this.name)
     if (project !== null) this.keeper.take(project)
+    const isAsked =
+      this.#assignment?.role === 'spare' && project?.wanted === 'running' && project.current !== null
+    this.#fitness = isAsked ? (this.#fitness ?? { version: null, obstacle: null }) : undefined
     if (this.#assignment?.generation === before?.generation) return
     this.isLeaseWaived = false
     this.#lacksData = false
@@ -149,6 +163,20 @@ export class StandbyHost {
     this.keeper.work(project)
     if (this.#state === 'working' && this.nowMs >= this.#dueMs) this.#state = this.#perform(project)
     if (this.running === null && this.#kept !== null) this.#start(project, this.#kept)
+    if (this.#fitness !== undefined && this.#state !== 'working') this.#check(project, this.#fitness)
+  }
+
+  /** It follows `runner/fitness`. */
+  #check({ current: version, move }: Project, known: Fitness): void {
+    const id = move?.to === this.name && isCheckedFirst(move) ? move.id : undefined
+    const isNew = known.version !== version || (id !== undefined && id !== known.move)
+    if (!isNew && this.nowMs < this.#checkAtMs) return
+    this.#checkAtMs = this.nowMs + CHECK_MS
+    this.#fitness = {
+      version,
+      obstacle: this.fault === 'blocked' ? 'port 80 is in use' : null,
+      ...(id && { move: id }),
+    }
   }
 
   #perform(project: Project): CopyReport['state'] {
@@ -168,11 +196,12 @@ export class StandbyHost {
       if (!fetched.includes(version)) return 'failed'
       if (this.isGuarded && !this.isLeaseWaived && !this.mayRun) return 'working'
       if (this.running !== version) {
+        if (this.fault === 'blocked') return 'failed'
         this.#start(project, version)
         this.#takeTime()
         return 'working'
       }
-      if (is(version, 'unhealthy')) {
+      if (is(version, 'unhealthy') || (this.#failsToStart && this.#kept !== version)) {
         this.#stop()
         return 'failed'
       }
@@ -187,6 +216,7 @@ export class StandbyHost {
     if (version === this.#assignment?.version) this.#lacksData = volume === null
     if (volume === null) return
     this.#places = placesAt(volumeOf(project))
+    this.#failsToStart = this.fault === 'crashing' || this.failsOn(volume.data)
     this.mounted = volume
     this.running = version
     // An update stops the old containers for good. The scheduler asks for them again if the new ones fail.

@@ -104,6 +104,7 @@ export class StandbyModel {
       ),
       isSettled: this.#presence.isSettled(this.nowMs),
       survivesVoterLoss: this.hosts.length >= 3,
+      undoesFailedStarts: true,
       projects: this.project === null ? [] : [this.project],
       secrets: new Map(),
       canRead: () => true,

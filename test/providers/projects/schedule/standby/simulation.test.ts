@@ -24,6 +24,7 @@ const TO_REACH = [
   ),
   ...Object.keys(POOL_MOVE_NAMES).map((kind) => `${kind} starting`),
   ...['in place', 'elsewhere', 'of a lost host'].map((where) => `backup ${where}`),
+  ...['switchover', 'restore', 'backup', 'rollback'].map((what) => `return of a ${what}`),
   ...['rest', 'rollout', 'switchover', 'restore'].map((what) => `death during ${what}`),
 ]
 

@@ -16,7 +16,7 @@ import { seededRandom } from '../../../../seeded-random.ts'
 import { backupOf, type ModelBackup } from '../model-backup.ts'
 import { StandbyViolation } from './invariants.ts'
 import { StandbyModel } from './model.ts'
-import { blackOut, heal, killHolder, loseDisk, repair } from './trials.ts'
+import { blackOut, failNextStart, heal, killHolder, loseDisk, repair } from './trials.ts'
 
 const SIZES = [3, 4, 3, 5, 2]
 const EVENTS = 24
@@ -56,6 +56,7 @@ export class StandbySimulation {
     // Most faults follow a command closely, so that they hit the steps of rollouts and moves.
     for (let event = 0; event < events; event++) {
       if (model.hasQuorum) this.#act((name) => this.#commands(name))
+      if (model.project?.move && model.random() < 0.3) failNextStart(model)
       model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
       if (model.random() < 0.6) this.#act((name) => this.#faults(name))
       model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))
@@ -83,7 +84,7 @@ export class StandbySimulation {
 
   #faults(name: string): Actions {
     const { model } = this
-    const fault = this.#pick(['full', 'offline', 'guardless', 'sick'] as const)
+    const fault = this.#pick(['full', 'offline', 'guardless', 'sick', 'blocked', 'crashing'] as const)
     return {
       ...Object.fromEntries(FAULTS.map((each) => [`${name} is ${each}`, () => model.set(name, each)])),
       [`${name} is ${fault}`]: () => {
@@ -95,6 +96,7 @@ export class StandbySimulation {
       'the holder loses power': () => killHolder(model, 'off'),
       'the holder is cut off': () => killHolder(model, 'cut'),
       'the holder freezes': () => killHolder(model, 'frozen'),
+      'the next start fails': () => failNextStart(model),
       'all hosts lose power': () => blackOut(model),
       'a new leader': () => model.newLeader(),
       'start --without-quorum': () => model.hasQuorum || model.holder.waiveLease(),

@@ -18,8 +18,19 @@ export function repair(model: StandbyModel): StandbyModel {
   model.invariants.note('all hosts are repaired')
   for (const host of model.hosts) {
     model.set(host.name, 'up')
-    Object.assign(host, { fault: null, isCordoned: false })
+    Object.assign(host, { fault: null, isCordoned: false, failsOn: () => false })
   }
+  return model
+}
+
+/** The next start of the project fails after some writes, on whichever host it happens. */
+export function failNextStart(model: StandbyModel): StandbyModel {
+  model.invariants.note('the next start will fail')
+  for (const host of model.hosts)
+    host.failsOn = () => {
+      for (const each of model.hosts) each.failsOn = () => false
+      return true
+    }
   return model
 }
 
@@ -96,6 +107,8 @@ export function heal(model: StandbyModel): void {
   else if (model.project.wanted === 'stopped') model.command(started)
   settle()
   settle()
+  // The finding about a failed switchover advises this.
+  if (model.record.standby?.failedStart) model.command(started)
   const { standby, current } = model.record
   const goal = standby && (standby.takeover === 'auto' && model.hosts.length > 2 ? 'armed' : 'manual')
   const isWell = (): boolean =>

@@ -1,6 +1,6 @@
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import { SocketAddress } from 'node:net'
-import type { HostPort } from '../../../discovery/host-port.ts'
+import type { HostPort } from './host-port.ts'
 
 /** The state of a socket that waits for others, in the tables of the kernel. */
 const WAITING = { tcp: '0A', udp: '07' }

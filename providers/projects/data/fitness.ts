@@ -1,0 +1,32 @@
+import type { Project } from '../project.ts'
+import type { Version } from '../version.ts'
+import type { DataHost } from './data-host.ts'
+import { placeText, usualPlace } from './places.ts'
+import { demandMounted, demandPresent } from './presence.ts'
+
+/**
+ * Checks what a project needs on a host besides the local data that it brings along: devices, shared paths and external volumes.
+ * Returns what is missing; null if nothing is. It creates nothing.
+ * @throws ProjectError `PRJ_NO_DATA` with the words in which a start would refuse a shared path; DockerError
+ */
+export async function whatHostLacks(
+  host: DataHost,
+  project: Project,
+  { shape }: Version,
+  devices: readonly string[],
+  signal: AbortSignal,
+): Promise<string | null> {
+  const existing = await host.storage.existing(devices, signal)
+  const device = devices.find((path) => !existing.has(path))
+  if (device !== undefined) return `the device ${JSON.stringify(device)} is missing`
+  for (const item of shape.data.filter(({ scope }) => scope !== 'local')) {
+    const place = usualPlace(project.name, item, host.dataDir(), null)
+    if (item.volume?.isExternal && !(await host.storage.has(place, signal)))
+      return `${placeText(place)} is missing; create it there`
+    if (item.scope !== 'shared' || !item.key.startsWith('path:') || !('path' in place)) continue
+    const marks = await host.marks.read(project.name, signal)
+    demandMounted(host, project.name, place.path, marks)
+    await demandPresent(host, project, item, place, marks, signal)
+  }
+  return null
+}

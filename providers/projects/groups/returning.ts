@@ -1,0 +1,81 @@
+/* Groups that were restored together share one version, so they go back together if the start of one of them fails. */
+
+import type { Move, Project } from '../project.ts'
+import { without } from '../record.ts'
+import { assign } from '../schedule/assigning.ts'
+import { advanceMove, whyStartFails } from '../schedule/moving.ts'
+import { advanceReturn, whyNoReturn, withReturn } from '../schedule/returning.ts'
+import { advancePoolMove } from '../schedule/standby/switching.ts'
+import { awaitsReturn, endMove } from '../schedule/way-back.ts'
+import { labelOf } from './records.ts'
+import type { ViewOfGroup } from './rollout.ts'
+
+/** Tells whether the groups of a project take the present step of this record's move together. */
+export function isMovedTogether(record: Project): boolean {
+  return isOnProbation(record) || isReturning(record)
+}
+
+/** Takes the step that `isMovedTogether` is about. Returns `groups` itself if there is nothing to do. */
+export function advanceReturnOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+  const [starting, returning] = [groups.filter(isOnProbation), groups.filter(isReturning)]
+  const changed = starting.length > 0 ? judged(starting, viewOf) : advanced(returning, viewOf)
+  if (changed.size === 0) return groups
+  return groups.map((each) => {
+    const next = changed.get(each)
+    return next ? assign(next, viewOf(each)) : each
+  })
+}
+
+/** A group that has started keeps its move until all have, because it may still have to go back. */
+function isOnProbation({ move }: Project): boolean {
+  return move?.step === 'starting' && move.before !== undefined && move.backup?.together !== undefined
+}
+
+function isReturning(record: Project): boolean {
+  return awaitsReturn(record) && record.move?.undoes?.together !== undefined
+}
+
+function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Project, Project> {
+  const moveOf = ({ move }: Project): Move => move as Move
+  const inAll = (change: (record: Project) => Project) => new Map(groups.map((each) => [each, change(each)]))
+  const together = groups.map(({ name }) => name)
+  const [text] = groups.flatMap((each) => {
+    const reason = whyStartFails(each, moveOf(each), viewOf(each))
+    return reason === null
+      ? []
+      : `the group of ${labelOf(each)} does not run on ${moveOf(each).to}: ${reason}`
+  })
+  const canReturn = groups.every(
+    (each) =>
+      moveOf(each).backup?.together?.length === groups.length &&
+      whyNoReturn(each, moveOf(each), viewOf(each)) === null,
+  )
+  if (text !== undefined && canReturn)
+    return inAll((each) =>
+      withReturn(each, moveOf(each), { of: moveOf(each).id, text, together }, viewOf(each)),
+    )
+  const results = groups.map((each) => advanceMove(each, viewOf(each)))
+  const isDecided =
+    results.every(({ move }) => move === null) ||
+    results.some(({ move, outcomes }) => move === null && outcomes.at(-1)?.result !== 'done')
+  // Without a way back each group ends its move by itself.
+  return isDecided ? inAll((each) => ({ ...each, move: without(moveOf(each), 'before') })) : new Map()
+}
+
+/** The groups stop one by one, and one transaction gives all of them their former data and version. */
+function advanced(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Project, Project> {
+  const tried = new Map(
+    groups.map((each) => [each, advanceReturn(advancePoolMove(each, viewOf(each)), viewOf(each))]),
+  )
+  const results = [...tried.values()]
+  const isCut = groups.some(({ move }) => move?.undoes?.together?.length !== groups.length)
+  const failure = isCut
+    ? 'it has ended in another group'
+    : results.find(({ move }) => move === null)?.outcomes.at(-1)?.text
+  if (failure !== undefined)
+    return new Map(
+      groups.map((each) => [each, endMove(each, each.move as Move, 'failed', failure, viewOf(each).nowMs)]),
+    )
+  if (results.every(({ move }) => move?.step === 'starting')) return tried
+  return new Map([...tried].filter(([each, next]) => next !== each && next.move?.step !== 'starting'))
+}

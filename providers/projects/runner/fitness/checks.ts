@@ -1,0 +1,96 @@
+import { sizeText } from '../../../../runtime/text.ts'
+import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import type { CopyContext } from '../copy-context.ts'
+import type { VersionPlan } from '../plan/plan.ts'
+import { createNetworksAhead } from '../update/ahead.ts'
+import type { HostChange, HostWatch } from './host-watch.ts'
+import { needsOccupants, whatIsTaken, whichAddressLacks } from './ports.ts'
+import { devicesOf, whyTrialFails } from './trial.ts'
+
+/** What a check is about. */
+export interface CheckSubject {
+  readonly context: CopyContext
+  readonly plan: VersionPlan
+  readonly host: HostWatch
+  /** The check has no earlier result that still counts. */
+  readonly isFirst: boolean
+  /** Call it before a repair that may take long. */
+  readonly onRepair: () => void
+  readonly signal: AbortSignal
+}
+
+/** One condition for a start of the project on this host. */
+export interface Check {
+  /** `often`: it shares its look at the host with all projects. `regularly`: it costs calls of the engine. `seldom`: it starts containers. */
+  readonly pace: 'often' | 'regularly' | 'seldom'
+  /** The change that makes it due at once. */
+  readonly on?: HostChange
+  /** Repairs what it can, and returns the obstacle that remains. A lasting error that it throws counts as an obstacle too. */
+  readonly run: (subject: CheckSubject) => Promise<string | null>
+}
+
+/** The engine writes a few files for each container. */
+const FREE_BYTES_MIN = 32 * 2 ** 20
+
+/** In the order in which they run and are reported. A check runs only while those before it pass, so a trial has its image. */
+export const CHECKS: readonly Check[] = [
+  { pace: 'regularly', run: room },
+  { pace: 'regularly', on: 'image', run: images },
+  { pace: 'regularly', on: 'network', run: networks },
+  { pace: 'often', on: 'container', run: ports },
+  { pace: 'regularly', run: storage },
+  { pace: 'seldom', run: trials },
+]
+
+async function room({ host, signal }: CheckSubject): Promise<string | null> {
+  const bytes = (await host.freeBytes(signal)) ?? FREE_BYTES_MIN
+  return bytes < FREE_BYTES_MIN ? `Docker's disk has less than ${sizeText(FREE_BYTES_MIN)} free` : null
+}
+
+async function images({ context, plan: { version }, onRepair, signal }: CheckSubject): Promise<null> {
+  const { engine, images, admission } = context.with
+  for (const { reference } of Object.values(version.images)) {
+    const found = await engine.use(signal, (docker, abortSignal) =>
+      docker
+        .getImage(reference)
+        .inspect({ abortSignal } as object)
+        .catch(unlessStatus(404)),
+    )
+    if (found !== null) continue
+    onRepair()
+    await images.fetch(version, context.versions.bundleOf(version).logins, () => {}, signal)
+    await admission.require(version, signal)
+  }
+  return null
+}
+
+async function networks({ context, plan, signal }: CheckSubject): Promise<string | null> {
+  const keys = new Set(plan.services.flatMap(({ definition }) => Object.keys(definition.networks ?? {})))
+  const existing = new Set((await context.containers.networks(signal)).map(({ name }) => name))
+  const missing = [...keys]
+    .map((key) => plan.networks[key] ?? {})
+    .filter(({ name = '' }) => !existing.has(name))
+  const external = missing.find(({ external, spans }) => external && !spans)
+  if (external !== undefined) return `the external network "${external.name}" is missing; create it there`
+  // During a rollout the host has the networks of the coming version.
+  const isRepairable = missing.length > 0 && context.project.rollout === null
+  return isRepairable ? createNetworksAhead(context, plan, signal) : null
+}
+
+async function ports({ context, plan: { services }, host, isFirst }: CheckSubject): Promise<string | null> {
+  if (!needsOccupants(services)) return null
+  return whatIsTaken(context.name, services, await host.occupants(isFirst)) ?? whichAddressLacks(services)
+}
+
+function storage({ context, plan, signal }: CheckSubject): Promise<string | null> {
+  return context.with.data.whyUnfit(context.project, plan.version, devicesOf(plan.services), signal)
+}
+
+async function trials({ context, plan, signal }: CheckSubject): Promise<string | null> {
+  for (const service of plan.services) {
+    signal.throwIfAborted()
+    const reason = await whyTrialFails(context, service)
+    if (reason !== null) return reason
+  }
+  return null
+}

@@ -1,0 +1,120 @@
+import type { Readable } from 'node:stream'
+import type Docker from 'dockerode'
+import type { HostPort } from '../../../../discovery/host-port.ts'
+import { listeners } from '../../../../discovery/host-sockets.ts'
+import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { LineSplitter } from '../../../docker/engine/events.ts'
+import { roomAt } from '../../data/file-systems.ts'
+import type { InfoClient } from '../../data/storage.ts'
+import type { RunnerCollaborators } from '../collaborators.ts'
+
+/** What has changed in the engine. `engine`: it may have restarted, so anything may have. */
+export type HostChange = 'container' | 'image' | 'network' | 'engine'
+
+/** What holds the ports and the container names of this host. */
+export interface HostOccupants {
+  readonly containers: readonly Docker.ContainerInfo[]
+  readonly listeners: Readonly<Record<string, readonly HostPort[]>>
+}
+
+const EVENTS: Readonly<Record<string, readonly string[]>> = {
+  container: ['start', 'die'],
+  image: ['untag', 'delete'],
+  network: ['create', 'destroy'],
+}
+const RETRY_MS = 2_000
+/** The projects of a host share one list of its occupants for this long, unless a container starts or ends. */
+const OCCUPANTS_MS = 9_000
+const CALL_MS = 10_000
+
+/** Looks at the host on behalf of all projects that check it, so that the load does not grow with their number. */
+export class HostWatch {
+  readonly #with: Pick<RunnerCollaborators, 'engine' | 'timers'>
+  readonly #followers = new Set<(change: HostChange) => void>()
+  #events: Loop | null = null
+  #occupants: { readonly atMs: number; readonly found: Promise<HostOccupants> } | null = null
+  #rootDir: string | null = null
+
+  constructor(collaborators: Pick<RunnerCollaborators, 'engine' | 'timers'>) {
+    this.#with = collaborators
+  }
+
+  /** The number of projects that check this host. */
+  get size(): number {
+    return this.#followers.size
+  }
+
+  /** Calls `listener` at each change. Returns the function that ends this. The stream of events is open only while it has a listener. */
+  follow(listener: (change: HostChange) => void): () => void {
+    this.#followers.add(listener)
+    const { timers } = this.#with
+    // The checks also run by the clock, so a lost stream only delays them.
+    this.#events ??= new Loop(
+      { retryMs: RETRY_MS },
+      { timers, step: (signal) => this.#listen(signal), failed() {} },
+    )
+    this.#events.start()
+    return () => {
+      this.#followers.delete(listener)
+      if (this.#followers.size > 0) return
+      void this.#events?.stop()
+      this.#events = null
+    }
+  }
+
+  /** @param isFresh does not accept the answer that another project has got @throws DockerError */
+  occupants(isFresh: boolean): Promise<HostOccupants> {
+    const atMs = this.#with.timers.now()
+    if (isFresh || this.#occupants === null || atMs - this.#occupants.atMs >= OCCUPANTS_MS)
+      this.#occupants = { atMs, found: this.#findOccupants() }
+    return this.#occupants.found
+  }
+
+  /** Returns the free bytes where the engine stores containers; null if the agent may not see that. @throws DockerError */
+  async freeBytes(signal: AbortSignal): Promise<number | null> {
+    this.#rootDir ??= await this.#with.engine.use(
+      signal,
+      async (docker, abortSignal) =>
+        (await (docker as unknown as InfoClient).info({ abortSignal })).DockerRootDir,
+    )
+    return (await roomAt(this.#rootDir))?.bytes ?? null
+  }
+
+  async #findOccupants(): Promise<HostOccupants> {
+    const [containers, tcp, udp] = await Promise.all([
+      this.#with.engine.use(AbortSignal.timeout(CALL_MS), (docker, abortSignal) =>
+        docker.listContainers({ all: true, abortSignal }),
+      ),
+      listeners('tcp'),
+      listeners('udp'),
+    ])
+    return { containers, listeners: { tcp, udp } }
+  }
+
+  async #listen(signal: AbortSignal): Promise<number> {
+    const filters = { type: Object.keys(EVENTS), event: Object.values(EVENTS).flat() }
+    const stream = await this.#with.engine.use(
+      signal,
+      (docker) => docker.getEvents({ filters, abortSignal: signal } as Docker.GetEventsOptions),
+      Number.POSITIVE_INFINITY,
+    )
+    const splitter = new LineSplitter()
+    try {
+      for await (const chunk of stream as Readable)
+        for (const line of splitter.push(chunk)) {
+          const { Type, Action } = fieldsOf(parseJson(line))
+          if (EVENTS[String(Type)]?.includes(String(Action))) this.#changed(Type as HostChange)
+        }
+    } finally {
+      this.#rootDir = null
+      if (!signal.aborted) this.#changed('engine')
+    }
+    return RETRY_MS
+  }
+
+  #changed(change: HostChange): void {
+    if (change === 'container' || change === 'engine') this.#occupants = null
+    for (const listener of this.#followers) listener(change)
+  }
+}

@@ -1,0 +1,73 @@
+import { createServer } from 'node:net'
+import type Docker from 'dockerode'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import type { ServicePlan } from '../plan/plan.ts'
+import type { HostOccupants } from './host-watch.ts'
+
+interface FixedPort {
+  /** "" for all addresses. */
+  readonly host: string
+  readonly port: number
+  readonly protocol: string
+}
+
+const ALL_ADDRESSES = new Set(['', '0.0.0.0', '::'])
+
+/** Tells whether the services need a port or a container name that something else could have. */
+export function needsOccupants(services: readonly ServicePlan[]): boolean {
+  return services.some(({ containerName }) => containerName !== null) || fixedPortsOf(services).length > 0
+}
+
+/**
+ * Names the first port or container name of the services that is taken; null if all are free. Containers of the project itself are not
+ * in the way, because a start replaces them.
+ */
+export function whatIsTaken(
+  project: string,
+  services: readonly ServicePlan[],
+  { containers, listeners }: HostOccupants,
+): string | null {
+  const isOwn = ({ Labels }: Docker.ContainerInfo): boolean => Labels?.[COMPOSE_LABELS.project] === project
+  for (const { host, port, protocol } of fixedPortsOf(services)) {
+    const overlaps = (other = ''): boolean =>
+      other === host || ALL_ADDRESSES.has(host) || ALL_ADDRESSES.has(other)
+    const holder = containers.find(({ Ports }) =>
+      Ports?.some(({ IP, PublicPort, Type }) => PublicPort === port && Type === protocol && overlaps(IP)),
+    )
+    if (holder !== undefined && !isOwn(holder))
+      return `port ${port}/${protocol} is in use by the container ${JSON.stringify(holder.Names[0]?.slice(1))}`
+    if (
+      holder === undefined &&
+      listeners[protocol]?.some((each) => each.port === port && overlaps(each.host))
+    )
+      return `port ${port}/${protocol} is in use by a program of that host`
+  }
+  const named = services.find(({ containerName }) =>
+    containers.some(
+      (each) => !isOwn(each) && containerName !== null && each.Names.includes(`/${containerName}`),
+    ),
+  )
+  return named ? `another container has the name "${named.containerName}"` : null
+}
+
+/** Names an address on which the services publish a port, and which this host lacks; null if it has all. */
+export async function whichAddressLacks(services: readonly ServicePlan[]): Promise<string | null> {
+  for (const host of new Set(fixedPortsOf(services).map(({ host }) => host)).difference(ALL_ADDRESSES)) {
+    const lacks = await new Promise<boolean>((resolve) => {
+      const server = createServer()
+      server.on('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'EADDRNOTAVAIL'))
+      server.listen({ host, port: 0 }, () => server.close(() => resolve(false)))
+    })
+    if (lacks) return `it publishes a port on ${host}, which is not an address of that host`
+  }
+  return null
+}
+
+/** Of a range that is published for one port of the container, the engine takes any free port, so that is left out. */
+function fixedPortsOf(services: readonly ServicePlan[]): readonly FixedPort[] {
+  return services.flatMap(({ definition, replicas }) =>
+    (replicas > 0 ? (definition.ports ?? []) : []).flatMap(({ published, host_ip = '', protocol = 'tcp' }) =>
+      Number(published) > 0 ? { host: host_ip, port: Number(published), protocol } : [],
+    ),
+  )
+}

@@ -1,0 +1,45 @@
+/* What the scheduler concludes from the checks by which a host tries whether it could start a project (`../runner/fitness/`). */
+
+import type { Move, Project } from '../project.ts'
+import type { Cluster } from './cluster.ts'
+
+/** Returns what a host has found in the way of the current version; null if it has found nothing, or does not check. */
+export function reportedObstacleOn(project: Project, node: string | null, cluster: Cluster): string | null {
+  const fitness = cluster.reportsOf(project.name).get(node ?? '')?.fitness
+  return project.wanted === 'running' && fitness?.version === project.current ? fitness.obstacle : null
+}
+
+/** Returns why a standby could not start the project, in a sentence that names the host; null if nothing is known against it. */
+export function whyUnfitStandby(project: Project, node: string | null, cluster: Cluster): string | null {
+  const obstacle = reportedObstacleOn(project, node, cluster)
+  if (obstacle !== null) return `${node} could not start it: ${obstacle}`
+  const failed = project.standby?.failedStart
+  return project.wanted === 'running' && failed?.node === node && failed.version === project.current
+    ? `the last switchover has failed, because ${failed.text}`
+    : null
+}
+
+/** Tells whether a host has checked the current version. A host of a release before 0.8.0 does not check, and is believed. */
+export function hasChecked(project: Project, node: string | null, cluster: Cluster): boolean {
+  const fitness = cluster.reportsOf(project.name).get(node ?? '')?.fitness
+  return fitness === undefined || fitness.version === project.current
+}
+
+/** Tells whether the target of a move repeats its checks before the source stops. A return has nothing to lose by trying. */
+export function isCheckedFirst({ step, from, to, kind, backup, undoes }: Move): boolean {
+  return step === 'preparing' && from !== to && (kind ?? 'switchover') === 'switchover' && !backup && !undoes
+}
+
+/** Returns the target's verdict on a move: whether the source may stop, or else the reason for which the move must fail. */
+export function verdictOnTarget(
+  project: Project,
+  move: Move,
+  cluster: Cluster,
+): { readonly isFit: boolean; readonly failure: string | null } {
+  const fitness = cluster.reportsOf(project.name).get(move.to)?.fitness
+  if (!isCheckedFirst(move) || fitness === undefined) return { isFit: true, failure: null }
+  // An earlier result may be about an obstacle that the user has just removed.
+  if (fitness.move !== move.id || fitness.version !== project.current) return { isFit: false, failure: null }
+  const obstacle = reportedObstacleOn(project, move.to, cluster)
+  return { isFit: obstacle === null, failure: obstacle && `${move.to} could not start it: ${obstacle}` }
+}

@@ -1,0 +1,115 @@
+/* What a record notes so that a failed start can be undone, and how a return is reported. `returning.ts` takes its steps. */
+
+import { dataHolderOf, isPooled } from '../pooled.ts'
+import type { ChangeOutcome, FailedStart, Move, Project, Rollout } from '../project.ts'
+import { kindOfMove, withOutcome } from '../record.ts'
+import { unsuccessfulText } from '../wording.ts'
+import { type Cluster, statusOf } from './cluster.ts'
+
+/**
+ * Returns the field `before` for a move from a host; no field if going back would be pointless. A move loses nothing by going back, so
+ * it is enough that the project runs. A restore is often the remedy for broken data, so the project must also be healthy.
+ */
+export function wayBackOf(
+  project: Project,
+  from: string,
+  change: 'move' | 'restore',
+  cluster: Cluster,
+): Pick<Move, 'before'> {
+  const { name, current, wanted, homes } = project
+  const { running = null, state } = cluster.reportsOf(name).get(from) ?? {}
+  const isWell = state === 'ready' || state === 'working' || (state === 'sick' && change === 'move')
+  const runs = wanted === 'running' && running !== null && isWell && statusOf(cluster, from) === 'up'
+  if (!runs || current === null || !cluster.undoesFailedStarts) return {}
+  const home = homes.find(({ node }) => node === from)
+  return { before: { version: current, ...(home && { home }) } }
+}
+
+/** Tells whether the data and the version of a failed restore are about to be replaced by those from before. */
+export function awaitsReturn({ move }: Project): boolean {
+  return move?.undoes?.replaced !== undefined && move.step !== 'starting'
+}
+
+/** Returns the id of the move that undoes a change. It is valid in the name of a volume. */
+export function returnIdOf(of: FailedStart['of'], nowMs: number): string {
+  return typeof of === 'string' ? `${of}u` : `u${Math.floor(nowMs).toString(36)}`
+}
+
+/** Removes a move from the record and adds its outcome. The end of a return also completes the outcome of the change that it undoes. */
+export function endMove(
+  project: Project,
+  move: Move,
+  result: ChangeOutcome['result'],
+  text: string,
+  atMs: number,
+): Project {
+  const kind = kindOfMove(move)
+  const next = move.undoes ? withReturnEnded(project, move, move.undoes, result, text) : project
+  return withOutcome({ ...next, move: null }, { of: move.id, ...(kind && { kind }), result, text, atMs })
+}
+
+function withReturnEnded(
+  project: Project,
+  { step, snapshot }: Move,
+  undone: FailedStart,
+  result: ChangeOutcome['result'],
+  text: string,
+): Project {
+  const isUndone = step === 'starting'
+  // The current version must not start on the data of the earlier version that a rollback has restored.
+  const mustStop = !isUndone && typeof undone.of === 'number' && project.wanted === 'running'
+  const way =
+    !isUndone && snapshot !== undefined
+      ? `. The data from before are the snapshot ${snapshot}: run \`constellation projects restore ${project.name} --snapshot ${snapshot}\`${mustStop ? ', and then `projects start`' : ''}`
+      : ''
+  const rest =
+    result === 'done' ? text : isUndone ? `it has gone back, but ${text}` : `it could not go back: ${text}`
+  const outcomes = project.outcomes.map((each) =>
+    each.of === undone.of
+      ? { ...each, text: `${undone.text}; ${rest}${way}`, ...(isUndone && { isUndone }) }
+      : each,
+  )
+  return { ...project, outcomes, ...(mustStop && { wanted: 'stopped' }) }
+}
+
+/** Says what runs after a return, and where the writes of the failed start are. */
+export function returnedText(project: Project, { from, to, undoes }: Move, runs: boolean): string {
+  const { name, current, standby, homes } = project
+  if (undoes?.replaced === undefined) {
+    const writes = homes.length > 0 ? `, with all that it has written on ${from}` : ''
+    return `it ${runs ? 'runs' : 'is'} on ${to} again${writes}`
+  }
+  const back = `version ${current} ${runs ? 'runs' : 'is stopped'} on ${to} again, with the data from before`
+  const kept = !isPooled(project)
+    ? `on ${from}; \`constellation projects data ${name}\` lists them`
+    : from === to
+      ? `as the snapshot ${standby?.epochs.at(-1)?.last}`
+      : `on ${from} as a snapshot of unsent writes`
+  return `${back}. The restored data and what was written to them are kept ${kept}`
+}
+
+/**
+ * Begins to bring back the data that `rollback --with-data` has replaced, because their version stays the current one.
+ * @param ended the record from which the rollout was just removed
+ */
+export function withDataReturning(ended: Project, rollout: Rollout, nowMs: number): Project {
+  const { move, current } = ended
+  const { to: of, replacedData: snapshot, reason } = rollout
+  if (snapshot === undefined || current === null) return ended
+  // A takeover is under way, and the current version must not start on the restored data after it.
+  if (move !== null && move.step !== 'starting') return { ...ended, wanted: 'stopped' }
+  const idle = move ? endMove(ended, move, 'given-up', `version ${of} will not start`, nowMs) : ended
+  const textWith = (rest: string): string => unsuccessfulText(of, reason, rest)
+  const holder = dataHolderOf(ended)
+  return {
+    ...idle,
+    outcomes: idle.outcomes.map((each) =>
+      each.of === of ? { ...each, text: textWith('the data from before are being restored') } : each,
+    ),
+    move: {
+      ...{ id: returnIdOf(of, nowMs), from: holder, to: holder, step: 'preparing', sinceMs: nowMs },
+      ...{ kind: 'restore', snapshot },
+      undoes: { of, text: textWith('').slice(0, -'; '.length), replaced: { version: current } },
+    },
+  }
+}
