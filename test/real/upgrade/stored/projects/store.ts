@@ -2,8 +2,8 @@ import type { ProjectStore } from '../../../../../providers/projects/store.ts'
 import { projectsOver } from '../../../../agent/features/projects/api/fixtures.ts'
 import { FakeConsensus } from '../../../../agent/http/fake-consensus.ts'
 
-const BACKED_UP = 'constellation/feature-state/projects/'
-const TRANSIENT = 'constellation/claim/feature-state/projects/'
+export const BACKED_UP = 'constellation/feature-state/projects/'
+export const TRANSIENT = 'constellation/claim/feature-state/projects/'
 
 /** The key prefix under which 0.7.0 has stored each kind of record, by its field in `ProjectStore`. */
 export const KEYS = {

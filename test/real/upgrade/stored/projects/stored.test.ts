@@ -1,0 +1,83 @@
+import { posix } from 'node:path'
+import t from 'tap'
+import { manifestReader } from '../../../../../providers/projects/backups/manifest.ts'
+import { backupsIn } from '../../../../../providers/projects/backups/tags.ts'
+import { DataMarks, RESTORE_MARKS } from '../../../../../providers/projects/data/marks.ts'
+import { readIndex } from '../../../../../providers/projects/data/standby/layout.ts'
+import { EMPTY_TAR, tarOf } from '../../../../../providers/projects/data/tar.ts'
+import { snapshotName, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { PROJECTS_COMMIT, readFixture, type StoredProjects } from './fixture.ts'
+import { KEYS, storeWith } from './store.ts'
+
+const { records, marks, backup, pool } = readFixture<StoredProjects>(`${PROJECTS_COMMIT}-projects`)
+const signal = new AbortController().signal
+
+/** The values whose keys begin so, by the rest of their keys. */
+function below(all: Readonly<Record<string, unknown>>, prefix: string): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(all).flatMap(([key, value]) =>
+      key.startsWith(prefix) ? [[key.slice(prefix.length), value]] : [],
+    ),
+  )
+}
+
+t.test(`each kind of record of ${PROJECTS_COMMIT} is read whole`, async (t) => {
+  const store = await storeWith(records)
+  for (const [kind, prefix] of Object.entries(KEYS)) {
+    t.not(store[kind].values.size, 0, `there are ${kind}`)
+    t.strictSame(Object.fromEntries(store[kind].values), below(records, prefix), kind)
+  }
+})
+
+t.test('each kind of its marks is read whole', async (t) => {
+  const kinds = new Set<string>()
+  for (const folder of new Set(Object.keys(marks).map(posix.dirname))) {
+    const files = Object.entries(below(marks, `${folder}/`))
+    async function* archive(): AsyncGenerator<Buffer> {
+      for (const [name, mark] of files)
+        yield tarOf(name, Buffer.from(JSON.stringify(mark))).subarray(0, -EMPTY_TAR.length)
+      yield EMPTY_TAR
+    }
+    const storage = { read: (_place, _top, _signal, use) => use(archive()) }
+    const read = await new DataMarks(storage, () => '/srv').read(posix.basename(folder), signal)
+    for (const [name, mark] of files) {
+      const [kind] = name.split(/[-.]/)
+      const { used, disks, left, copies, restores } = read
+      const found = { used: [used], disks: [{ disks }], left, copy: copies, restore: restores }[kind]
+      t.strictSame(
+        found.find(({ id, state }) => id === mark.id && state === mark.state),
+        mark,
+        `${folder}/${name}`,
+      )
+      kinds.add(kind)
+    }
+  }
+  t.strictSame([...kinds].sort(), ['copy', 'disks', 'left', 'restore', 'used'])
+  t.ok(Object.keys(marks).some((path) => path.includes(`/${RESTORE_MARKS}/`)))
+})
+
+t.test('its backup is listed, and the manifest is read whole', async (t) => {
+  const [{ id: snapshot, time, tags }] = backup.snapshots
+  const [atMs, facts] = [Date.parse(time), Object.fromEntries(tags.map((tag) => tag.split('=')))]
+  t.strictSame(backupsIn([{ id: snapshot, atMs, tags, host: '' }]), [
+    { id: facts.id, version: 1, method: 'stop', copy: '', bytes: Number(facts.bytes), atMs, snapshot },
+  ])
+  const files = { 'version/manifest.json': Buffer.from(JSON.stringify(backup.manifest)) }
+  const repository = {
+    async *read(_snapshot: string, path: string) {
+      yield files[path]
+    },
+  }
+  t.hasStrict(await manifestReader({ open: () => repository })({}, snapshot, signal), backup.manifest)
+})
+
+t.test('the snapshots and the index of its pool are understood', async (t) => {
+  t.not(pool.snapshots.length, 0)
+  t.strictSame(snapshotsIn(pool.snapshots).map(snapshotName), pool.snapshots)
+  const texts = { 'live/items.json': JSON.stringify(pool.index) }
+  const files = { readText: async (path: string) => texts[path] ?? null }
+  t.strictSame(await readIndex({ files }, 'live', signal), {
+    'folder:files': 'folders/files',
+    'volume:db': 'volumes/db',
+  })
+})
