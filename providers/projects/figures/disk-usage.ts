@@ -32,7 +32,12 @@ export async function measurePath(
     Env: [...env],
     // With a terminal, the log is plain text.
     Tty: true,
-    Labels: { 'constellation.enable': 'false', 'traefik.enable': 'false' },
+    // With the first label it does not count as a user of the data, which would refuse their move.
+    Labels: {
+      'io.constellation.disk-usage': node,
+      'constellation.enable': 'false',
+      'traefik.enable': 'false',
+    },
     HostConfig: {
       // Volumes are bound by their path too, so that they can be deleted meanwhile.
       Mounts: [...mounts, { Type: 'bind', Source: path, Target: '/data', ReadOnly: true }],

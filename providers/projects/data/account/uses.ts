@@ -28,7 +28,7 @@ export interface PlaceUse {
 type Container = Pick<Docker.ContainerInfo, 'Names' | 'Labels' | 'Mounts' | 'State'>
 
 /** The containers with these labels work on data for the agent, or only keep volumes from being pruned. */
-const HELPER_LABELS = ['anchor', 'data-access', 'load', 'pools', 'restic'].map(
+const HELPER_LABELS = ['anchor', 'data-access', 'disk-usage', 'load', 'pools', 'restic'].map(
   (name) => `io.constellation.${name}`,
 )
 

@@ -66,7 +66,11 @@ t.test('containers count if they mount a place, a folder below it, or write to o
       counts ? ['container other'] : [],
       mount,
     )
-  for (const labels of [{ 'io.constellation.anchor': 'x' }, { 'com.docker.compose.project': 'own' }])
+  for (const labels of [
+    { 'io.constellation.anchor': 'x' },
+    { 'io.constellation.disk-usage': 'n1' },
+    { 'com.docker.compose.project': 'own' },
+  ])
     t.same(await namesOf({ containers: [container('own_docs', 'running', labels)] }, DOCS), [])
 })
 
