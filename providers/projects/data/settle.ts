@@ -36,7 +36,7 @@ export async function updateMarks(
   const { marks, node } = host
   const { name } = project
   const home = homeOf(project, node)
-  if (home?.restoredBy !== undefined) await host.restores().complete(project, signal)
+  if ((home?.restoredBy ?? home?.undoneRestore) !== undefined) await host.restores().complete(project, signal)
   const before = await withNamesSettled(host, project, signal)
   const isHome = (places: DataLocations) =>
     home !== undefined &&

@@ -171,6 +171,22 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.equal(await keptWords(n1, project), 'saved saved saved saved')
   })
 
+  t.test('a restore that is undone in the middle of its switch leaves the former data in use', async (t) => {
+    withNames(t, n1)
+    const { project, places } = await adopted('halfway')
+    const after = await restored(n1, project, 'r2', 'saved')
+    const write = n1.marks.write.bind(n1.marks)
+    n1.marks.write = (...args) => write(...args).then(() => Promise.reject(new Error('killed')))
+    await t.rejects(
+      n1.open(after).finally(() => delete n1.marks.write),
+      /killed/,
+    )
+    const home = { node: 'n1', places, acceptedAt: new Date().toISOString(), undoneRestore: 'r2' }
+    await n1.open({ ...project, homes: [home] })
+    t.equal(await n1.restores().find('r2', NEVER), undefined, safety('no switch is left to happen later'))
+    t.equal(words(n1, places), 'one one one')
+  })
+
   t.test('a renaming survives the death of the agent at each of its changes', async (t) => {
     withNames(t, n1)
     const { project, places } = await adopted('dying')

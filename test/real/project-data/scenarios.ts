@@ -1,16 +1,12 @@
 import t from 'tap'
-import { accountScenarios } from './account.ts'
-import { anchorScenarios } from './anchors.ts'
 import { dataFolderScenarios } from './data-folder.ts'
 import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
-import { nameScenarios } from './names.ts'
 import { nestedLinkScenarios } from './nested-links.ts'
 import { oddFileScenarios } from './odd-files.ts'
 import { openingScenarios } from './opening.ts'
 import { passScenarios } from './passes.ts'
-import { witnessScenarios } from './witnesses.ts'
 
 t.setTimeout(600_000)
 const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
@@ -21,12 +17,7 @@ await n2.start()
 openingScenarios(t, n1, n2)
 findingScenarios(t, n1)
 dataFolderScenarios(t, n1)
-accountScenarios(t, n1)
 passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
 nestedLinkScenarios(t, n1, n2)
 oddFileScenarios(t, n1, n2)
-nameScenarios(t, n1, n2)
-witnessScenarios(t, n2)
-// These prune what the others have left.
-anchorScenarios(t, n2)

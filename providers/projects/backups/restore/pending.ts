@@ -77,8 +77,11 @@ export class PendingRestores {
 
   /** Puts the data in place if the record has switched to them, and marks the replaced data as outdated. Call it within `DataMarks.alone`. */
   async complete(project: Project, signal: AbortSignal): Promise<void> {
-    const mark = await this.find(homeOf(project, this.#host.node)?.restoredBy ?? '', signal)
-    if (mark !== undefined) await this.#switchTo(mark, project, signal)
+    const { restoredBy, undoneRestore } = homeOf(project, this.#host.node) ?? {}
+    const mark = await this.find(restoredBy ?? undoneRestore ?? '', signal)
+    // A switch that has begun must end before it is undone. Otherwise it would end later, under the running project.
+    if (mark !== undefined && (restoredBy !== undefined || mark.state === 'switched'))
+      await this.#switchTo(mark, project, signal)
   }
 
   /** @param project undefined if it was removed meanwhile; a later deploy then finds the restored data by the marks */

@@ -1,0 +1,18 @@
+// @long: run by `npm run test:long`
+
+import { BUSYBOX } from './docker/image.ts'
+import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+
+const reason = unavailable(['dockerd', 'containerd', 'runc', BUSYBOX])
+if (reason !== null) {
+  const { default: t } = await import('tap')
+  t.test(
+    'the names, the account and the protection of data in real Docker engines',
+    { skip: reason },
+    () => {},
+  )
+} else if (isInOwnNamespace()) {
+  await import('./project-data/keeping.ts')
+} else {
+  process.exitCode = await enterOwnNamespace()
+}

@@ -1,0 +1,18 @@
+import t from 'tap'
+import { accountScenarios } from './account.ts'
+import { anchorScenarios } from './anchors.ts'
+import { TestHost } from './hosts.ts'
+import { nameScenarios } from './names.ts'
+import { witnessScenarios } from './witnesses.ts'
+
+t.setTimeout(600_000)
+const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
+t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
+await n1.start()
+await n2.start()
+
+accountScenarios(t, n1)
+nameScenarios(t, n1, n2)
+witnessScenarios(t, n2)
+// These prune what the others have left.
+anchorScenarios(t, n2)
