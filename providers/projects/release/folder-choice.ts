@@ -40,6 +40,8 @@ export interface FolderChoice {
   readonly files?: NewFiles
 }
 
+/** The key of a project that binds its own folder as data. */
+const WHOLE_FOLDER = 'folder:.'
 const WORKING_DIR_LABEL = 'com.docker.compose.project.working_dir'
 
 /** Returns the first of these that has the project: the given folder, that of its deploy, that of its data, the current one. Else a new one. */
@@ -112,9 +114,8 @@ async function withoutFiles(
   if (content === 'file') throw refuse('is a file')
   if (content === 'filled' && !mayBeFilled)
     throw refuse(`is not empty, and has no ${posix.basename(bundle.composeFiles[0] ?? '')}`)
-  const isData = (key: string): boolean => key === 'folder:.' || /^folder:(\.\.\/)*\.\.$/.test(key)
   const isInData = Object.entries(places).some(
-    ([key, place]) => 'path' in place && !isData(key) && pathBelow(place.path, folder) !== null,
+    ([key, place]) => 'path' in place && key !== WHOLE_FOLDER && pathBelow(place.path, folder) !== null,
   )
   if (isInData || (folder !== own && pathBelow(dataDir(), folder) !== null))
     throw refuse('lies among the data of projects')
@@ -123,7 +124,7 @@ async function withoutFiles(
   const existing = await existingFiles(storage, bundle, folder, isBare, signal)
   const { uid = 0, gid = 0 } =
     (await readHostFile(storage, await nearestExisting(storage, folder, signal), signal)) ?? {}
-  const isPrivate = (isBare || folder === own) && !Object.keys(places).some(isData)
+  const isPrivate = (isBare || folder === own) && !(WHOLE_FOLDER in places)
   const [ofVersion, ofFolder] = [readerOf(bundle), readerAt(storage, folder, signal)]
   const kept = existing.map((path) => pathInFolder(bundle, path))
   const read = async (path: string) =>
@@ -148,14 +149,10 @@ async function existingFiles(
   return paths.filter((path) => found.has(onHost(path)))
 }
 
-/** Returns the folder in `projects.data_dir`. Paths that begin with `..` must not lead into the folders of other projects. */
-function ownFolderOf({ dataDir }: DataHost, { project: { name }, bundle, places }: FolderQuestion): string {
-  const climbs = Object.keys(places).map((key) => key.split(/[:/]/).filter((part) => part === '..').length)
+/** Returns the folder in `projects.data_dir`. Files above that of the project must not land among the folders of other projects. */
+function ownFolderOf({ dataDir }: DataHost, { project: { name }, bundle }: FolderQuestion): string {
   const inBundle = posix.dirname(bundle.composeFiles[0] ?? '')
-  const height = inBundle === '.' ? 0 : inBundle.split('/').length
-  const depth = Math.max(height, ...climbs)
-  if (depth === 0) return posix.join(dataDir(), name)
-  return posix.join(dataDir(), `${name}.compose`, ...Array<string>(depth - height).fill(name), inBundle)
+  return posix.join(dataDir(), inBundle === '.' ? name : `${name}.compose`, inBundle)
 }
 
 /** Returns the name of another project that is run from a folder, by the cluster or by plain Compose; null if there is none. */

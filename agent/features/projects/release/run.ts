@@ -37,7 +37,7 @@ export async function runRelease(
     if (response.status === 200) return api.parse(response.body) as ReleaseAnswer
     const error = hostRefusalOf(api, response)
     if (fieldsOf(error.cause).code !== 'PRJ_NOT_FOUND') throw error
-    throw new CliError('CLI_FAILED', `${error.message}. A release that was interrupted has ended by itself`)
+    throw new CliError('CLI_FAILED', `${error.message}. If you had begun its release, that has ended`)
   }
   const { plan } = await post({
     ...(given === undefined ? cwd && { currentFolder: cwd } : { folder: posix.resolve(cwd ?? '/', given) }),
