@@ -39,7 +39,10 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
   const continues = (old: DataItem, item: DataItem): boolean =>
     goesOn(old, item, origins.get(item.key) as DataOrigin, places)
   const dropped = had.filter((old) => !after.data.some((item) => continues(old, item)))
-  const shared = before.data.filter(({ scope }) => scope === 'shared')
+  // Whoever stops calling data disposable wants to keep them. An unnamed volume has no name by which a new key could do that.
+  const declared = before.data.filter(
+    ({ key, scope }) => scope === 'shared' || (scope === 'disposable' && serviceOf(key) === ''),
+  )
   const entering = after.data.filter(
     (item) => item.scope === 'local' && !before.data.some((old) => continues(old, item)),
   )
@@ -57,7 +60,7 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
     const isInstead = (old: DataItem) =>
       usesOf(before, old).some((was) => usesOf(after, item).some((use) => use.at === was.at))
     const isNew = added.includes(item)
-    const old = [...had, ...shared].find(isInstead) ?? (isNew ? dropped.find(isNear) : undefined)
+    const old = [...had, ...declared].find(isInstead) ?? (isNew ? dropped.find(isNear) : undefined)
     if (isNew && nestedPlace(item.key, places) === 'scattered')
       refuse(
         `${itemText(item.key)} would lack the data of the folders within it`,

@@ -125,6 +125,13 @@ t.test('a service does not go back to the data of an earlier version', async (t)
   )
 })
 
+t.test('a disposable volume is not replaced by an empty one that is kept', async (t) => {
+  const before: File = [{ db: ['queue:/data'] }, { 'x-constellation': { disposable: ['queue'] } }]
+  t.match(await planAfter([before, named('db')], {}), [
+    /^no: .*take the place of the volume "queue".*name: shop_queue/,
+  ])
+})
+
 t.test('shared data are not replaced by an empty volume', async (t) => {
   const before: File = [{ db: ['/mnt/nfs:/data'] }, { 'x-constellation': { shared: ['/mnt/nfs'] } }]
   t.match(await planAfter([before, named('db')], {}), [/^no: .*take the place of the path "\/mnt\/nfs"/])
