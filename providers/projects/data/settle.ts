@@ -7,8 +7,8 @@ import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
 import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark, usedMark } from './marks.ts'
 import { discardStaged, takeBack } from './names/arrival.ts'
-import { leaving, vacateLeft } from './names/departure.ts'
-import { forgetPool } from './names/hiding.ts'
+import { leaving, vacate, vacateLeft } from './names/departure.ts'
+import { forgetPool, hidePool } from './names/hiding.ts'
 import { placesAfter } from './names/planning.ts'
 import { finishRenamings, rename } from './names/renaming.ts'
 import { type DataLocations, holds, leftBehindText, placeText, shortHash } from './places.ts'
@@ -104,8 +104,23 @@ async function withNamesSettled(
   }
   if (await finishRenamings(host, name, marks, signal)) await readAgain()
   // A project that has no record of its own yet, as at its first deploy after a removal, may still find that pool.
-  if (marks.shown !== null && marks.shown.pool !== standby?.pool && project.homes.length > 0)
-    await forgetPool(host, name, marks.shown, signal).then(readAgain)
+  const { shown } = marks
+  const [heir] = project.homes
+  if (shown !== null && shown.pool !== standby?.pool && heir !== undefined) {
+    const order = {
+      id: `x${shortHash(`${shown.pool} ${heir.node}`)}`,
+      places: shown.places,
+      movedTo: heir.node,
+    }
+    if (home !== undefined) await forgetPool(host, name, shown, signal)
+    else {
+      // The links and volumes of a former holder would go with its pool, and plain Compose would then start empty here.
+      await hidePool(host, shown, signal)
+      await vacate(host, name, order, marks, signal)
+      await host.marks.erase(name, 'shown', signal)
+    }
+    await readAgain()
+  }
   if (home !== undefined && (await takeBack(host, name, home, marks, signal))) await readAgain()
   return marks
 }

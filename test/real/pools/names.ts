@@ -4,6 +4,7 @@ import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
+import { settle } from '../../../providers/projects/data/settle.ts'
 import { Standbys } from '../../../providers/projects/data/standby/standbys.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
@@ -89,4 +90,13 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
   await keeper.pool.alone(signal, () => keeper.pool.delete(signal))
   t.equal(await byNames('cat word'), 'last last', 'they have the data when the pool is gone')
   t.has(await survey(), { places: names })
+
+  const shown = { pool: 'wiki.main.x', places: { 'volume:db': { volume: 'wiki_db' } }, targets: {} }
+  await host.marks.write('wiki', 'shown', shown, signal)
+  await settle(host, projectOf('wiki', shape, { homes: [{ node: 'other', places: {} }] }), signal)
+  await t.rejects(
+    site.run('former', 'true', ['wiki_db:/db']),
+    /wiki-has-its-data-on-other/,
+    'a former holder blocks them',
+  )
 }
