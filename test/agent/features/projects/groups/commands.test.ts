@@ -112,12 +112,32 @@ t.test('commands find the group that is meant', async (t) => {
 })
 
 t.test('secrets and remove cover all groups', async (t) => {
-  const { cli, root, deploy } = await user(t)
+  const { cli, root, deploy, world } = await user(t)
   await root('PUT /api/v1/secrets/key', 'one')
   const compose = `${SHOP.replace('    labels', '    volumes: [files:/files]\n    secrets: [key]\n    labels')}secrets: { key: { external: true } }`
   await deploy(compose, { services: { web: copies(1) } })
   t.same((await root('PUT /api/v1/secrets/key', 'two')).json().rolls, ['shop'])
-  t.match((await cli('projects remove shop --volumes --yes -d')).out, /volume:db\n.*volume:files\n/)
+  const inventories = [
+    ['shop', 'db'],
+    ['shop--web', 'files'],
+  ].map(([record, key]) => ({
+    ...{ node: 'n1', record, hasMarks: true, replacedPools: [], exclusions: [] },
+    places: [
+      {
+        place: { volume: `${record}_${key}` },
+        keys: [`volume:${key}`],
+        role: 'current',
+        at: null,
+        bytes: null,
+        usedBy: [],
+      },
+    ],
+  }))
+  world.account = { inventories, silent: [] }
+  t.match(
+    (await cli('projects remove shop --volumes --yes -d')).out,
+    /Deletes.* shop_db .*\n.* shop--web_files /,
+  )
 })
 
 t.test('a finding names the dependency in place of the symptom', async (t) => {
