@@ -3,6 +3,7 @@ import { accountScenarios } from './account.ts'
 import { anchorScenarios } from './anchors.ts'
 import { TestHost } from './hosts.ts'
 import { nameScenarios } from './names.ts'
+import { releaseScenarios } from './releases.ts'
 import { witnessScenarios } from './witnesses.ts'
 
 t.setTimeout(600_000)
@@ -13,6 +14,7 @@ await n2.start()
 
 accountScenarios(t, n1)
 nameScenarios(t, n1, n2)
+releaseScenarios(t, n1)
 witnessScenarios(t, n2)
 // These prune what the others have left.
 anchorScenarios(t, n2)

@@ -7,8 +7,6 @@ import { nestedLinkScenarios } from './nested-links.ts'
 import { oddFileScenarios } from './odd-files.ts'
 import { openingScenarios } from './opening.ts'
 import { passScenarios } from './passes.ts'
-import { releaseScenarios } from './releases.ts'
-import { witnessScenarios } from './witnesses.ts'
 
 t.setTimeout(600_000)
 const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
@@ -23,8 +21,3 @@ passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
 nestedLinkScenarios(t, n1, n2)
 oddFileScenarios(t, n1, n2)
-nameScenarios(t, n1, n2)
-releaseScenarios(t, n1)
-witnessScenarios(t, n2)
-// These prune what the others have left.
-anchorScenarios(t, n2)
