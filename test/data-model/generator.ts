@@ -21,14 +21,14 @@ export function sequenceOf(seed: number, count: number): Step[] {
   const enabled = Object.entries(PROJECT_OPERATIONS).filter(
     ([, { isBasic }]) => isBasic || dice.chance(ENABLED),
   )
-  const sketches = (dice.chance(0.25) ? ['a', 'b', 'c'] : ['a', 'b']).map(newSketch)
+  const sketches = (dice.chance(0.15) ? ['a', 'b', 'c'] : ['a', 'b']).map(newSketch)
   const othersOf = (sketch: Sketch): Sketch[] => sketches.filter((other) => other !== sketch)
   const steps: Step[] = []
   const home = dice.pick(HOST_NAMES)
   for (const sketch of sketches) {
     const shares = sketch.letter !== 'a' && dice.chance(0.5)
     steps.push(['new', sketch.letter, shares || sketch.letter === 'a' ? home : dice.pick(HOST_NAMES)])
-    for (let mounts = dice.pick(sketch.letter === 'a' ? [2, 3, 4] : [1, 2]); mounts > 0; mounts--)
+    for (let mounts = dice.pick(sketch.letter === 'a' ? [3, 4, 5] : [1, 1, 2]); mounts > 0; mounts--)
       steps.push(['add', sketch.letter, ...EDITS.add.draw(sketch, dice)])
     if (shares) steps.push(['share', sketch.letter, ...drawShare(sketch, dice, othersOf(sketch))])
   }
@@ -44,8 +44,8 @@ export function sequenceOf(seed: number, count: number): Step[] {
       continue
     }
     // Faults need several steps on one project, so the user stays with it for a while, and mostly with the first.
-    if (at <= sketches.length) sketch = sketches[at - 1] as Sketch
-    else if (dice.chance(sketch.letter === 'a' ? 0.12 : 0.4)) sketch = dice.pick(othersOf(sketch))
+    if (at <= sketches.length + 1) sketch = sketches[(at - 1) % sketches.length] as Sketch
+    else if (dice.chance(sketch.letter === 'a' ? 0.1 : 0.5)) sketch = dice.pick(othersOf(sketch))
     const weightOf = ([, operation]: [string, ProjectOperation]): number => operation.weight(sketch)
     const first = enabled.filter(([name]) => ['deploy', 'standby', 'up'].includes(name))
     const [name, operation] = weighted(dice, at <= sketches.length ? first : enabled, weightOf)

@@ -12,7 +12,7 @@ import {
   type Project,
 } from './model.ts'
 
-export const RULES = ['1', '2', '3', '4', '5', 'advice', 'refusal', 'what-if'] as const
+export const RULES = ['1', '2', '3', '4', '5', 'compose', 'advice', 'refusal', 'what-if'] as const
 export type Rule = (typeof RULES)[number]
 
 export interface Violation {
@@ -74,7 +74,7 @@ export function judge(model: Model, seen: Observation, before: Contents): Violat
 export function judgeByHand(model: Model, sightings: readonly Sighting[]): Violation[] {
   return sightings
     .filter(({ store, markers }) => markers !== '' && !fits(model.store(store).possible, markers))
-    .map((each) => violation('3', 'compose-stale', `under plain Compose, ${told(model, each, 'runs')}`))
+    .map((each) => violation('compose', 'stale', `under plain Compose, ${told(model, each, 'runs')}`))
 }
 
 /** No output may tell the user to delete data by hand. `projects stop` may warn of a prune. */

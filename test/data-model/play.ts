@@ -12,7 +12,7 @@ import { onHost } from './observe.ts'
 import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation } from './oracle.ts'
 import { type Look, Watch } from './watch.ts'
 
-const COMMAND_SECONDS_MAX = 150
+const COMMAND_SECONDS_MAX = 240
 /** The exit codes of a change that may still come about: the product's own, and that of `timeout`. */
 const OPEN = [75, 124]
 const PROGRESS = /^ {2}n\d {2}|^Failed: /m

@@ -28,7 +28,7 @@ export const EDITS = {
   /** `add a a1 db volume`. An `adopted` folder and a `path` exist before the deploy, and have a marker. */
   add: {
     isEdit: true,
-    weight: ({ mounts, backups }) => when(mounts.size < 6, backups > 0 ? 8 : 3),
+    weight: ({ mounts, backups }) => when(mounts.size < 7, backups > 0 ? 8 : 3),
     draw(sketch, dice) {
       const [id, kind] = [`${sketch.letter}${sketch.mounts.size + 1}`, dice.pick(KINDS)]
       const services = kind === 'volume' ? ['db', 'db', 'db', 'web', 'job'] : ['db', 'db', 'web']

@@ -13,7 +13,7 @@ export const PROJECTS = {
   /** `deploy a [failing]` */
   deploy: {
     isBasic: true,
-    weight: ({ isDeployed, isEdited }) => (isDeployed ? (isEdited ? 30 : 0.5) : 25),
+    weight: ({ isDeployed, isEdited }) => (isDeployed ? (isEdited ? 22 : 0.5) : 25),
     draw: (sketch, dice) => (deployed(sketch).versions > 1 ? maybeFailing(dice, 0.08) : []),
     run: (play, project, how) => failingIf(play, project, how, () => deploy(play, project, '')),
   },
