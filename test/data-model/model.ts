@@ -91,11 +91,14 @@ export class Model {
     return [...this.stores.values()].filter(({ users }) => users.includes(name))
   }
 
-  /** Whether another project than this one works on the store, also if it is stopped. */
-  isUsedByOther(store: Store, project: Project): boolean {
-    return [...this.projects.values()].some(
-      (other) => other !== project && store.users.includes(other.name) && mounts(other, store.id),
+  /** Whether another project than this one mounts the store for at least that, also if it is stopped. */
+  isUsedByOther(store: Store, project: Project, how: 'reading' | 'writing' = 'reading'): boolean {
+    const others = [...this.projects.values()].filter(
+      (other) => other !== project && store.users.includes(other.name),
     )
+    return others
+      .flatMap(mountsOf)
+      .some((mount) => mount.store === store.id && (how === 'reading' || !mount.isReadOnly))
   }
 
   /** What a backup or a snapshot of the project would hold now. */
@@ -105,11 +108,11 @@ export class Model {
     return new Map(own.map(({ id, possible }) => [id, possible]))
   }
 
-  /** The user has asked for older data. Stores that these lack, and those of other projects, must stay as they are. */
+  /** The user has asked for older data. Stores that these lack, and those that other projects write to, must stay as they are. */
   setBack(project: Project, contents: Contents): void {
     for (const [id, possible] of contents) {
       const store = this.store(id)
-      if (!this.isUsedByOther(store, project)) store.possible = possible
+      if (!this.isUsedByOther(store, project, 'writing')) store.possible = possible
     }
   }
 

@@ -21,6 +21,7 @@ import type { RunningService, Sighting } from './oracle.ts'
 /** A running container of a project, with the folder of this machine through which its files can be reached. */
 export interface Container extends RunningService {
   readonly root: string
+  readonly isInGroup: boolean
 }
 
 interface Volume {
@@ -52,19 +53,32 @@ export async function containersOn(host: Host, projects: readonly string[]): Pro
       const pid = (await docker<{ State: { Pid: number } }>(host, `/containers/${Id}/json`))?.State.Pid
       const root = onHost(host, `/proc/${pid}/root`)
       const [project = '', service] = [Labels[PROJECT_LABEL], Labels[SERVICE_LABEL] as Service]
-      return existsSync(`${root}/log`) ? [{ id: Id, project, host: host.name, service, root }] : []
+      const isInGroup = Labels['com.docker.compose.project'] !== project
+      return existsSync(`${root}/log`) ? [{ id: Id, project, host: host.name, service, root, isInGroup }] : []
     }),
   )
   return found.flat()
 }
 
 /** What a container sees in each of its mounts, and the folder of this machine that leads there. */
-export function mountedIn({ project, host, root }: Container): (Sighting & { readonly dir: string })[] {
+export function mountedIn({
+  project,
+  host,
+  root,
+  isInGroup,
+}: Container): (Sighting & { readonly dir: string })[] {
   const dirs = [
     ...list(`${root}/data`).map((store) => ({ store, dir: `${root}/data/${store}` })),
     ...list(`${root}/above`).map((store) => ({ store, dir: `${root}/above/${store}/${INNER}` })),
   ]
-  const seen = dirs.map(({ store, dir }) => ({ project, host, store, dir, markers: markersOf(list(dir)) }))
+  const seen = dirs.map(({ store, dir }) => ({
+    project,
+    host,
+    store,
+    dir,
+    isInGroup,
+    markers: markersOf(list(dir)),
+  }))
   // A container that has ended meanwhile must not look as if it had no data.
   return existsSync(`${root}/log`) ? seen : []
 }

@@ -20,6 +20,8 @@ export interface Violation {
   /** One word for the way in which the rule is broken. Shrinking keeps it. */
   readonly kind: string
   readonly text: string
+  /** Names a wrong state that lasts, so that it is reported once. */
+  readonly lasting?: string
 }
 
 /** The markers that a project finds in one store on one host. */
@@ -28,6 +30,8 @@ export interface Sighting {
   readonly host: string
   readonly store: string
   readonly markers: Markers
+  /** The service is in another group than the main one, whose volumes have names of their own. */
+  readonly isInGroup?: boolean
 }
 
 export interface RunningService {
@@ -119,14 +123,17 @@ function judgeName(model: Model, seen: Sighting, { mounted }: Observation): Viol
   const store = model.store(seen.store)
   if (isDisposable(model, seen) || !isUser(store, seen.project)) return []
   const live = mounted.find((each) => each.store === seen.store && each.project === seen.project)
-  const text = `on ${seen.host}, the name that the file of ${seen.project} gives ${seen.store} has [${seen.markers}]`
-  if (live?.host === seen.host)
+  const lasting = `on ${seen.host}, the name that the file of ${seen.project} gives ${seen.store} has [${seen.markers}]`
+  const wrong = (kind: string, rest: string): Violation[] => [
+    { ...violation('3', kind, `${lasting}${rest}`), lasting },
+  ]
+  if (live?.host === seen.host && !live.isInGroup)
     return live.markers === seen.markers
       ? []
-      : [violation('3', 'not-live', `${text}, but the service there has [${live.markers}]`)]
+      : wrong('not-live', `, but the service there has [${live.markers}]`)
   const isStale =
     seen.markers !== '' && !fits(either(store.possible, live ? [live.markers] : []), seen.markers)
-  return isStale ? [violation('3', 'stale', `${text} instead of ${listed(store.possible)} or nothing`)] : []
+  return isStale ? wrong('stale', ` instead of ${listed(store.possible)} or nothing`) : []
 }
 
 function judgeRunning(project: Project, running: readonly RunningService[]): Violation[] {

@@ -34,6 +34,7 @@ export class Watch {
   readonly #prefix: string
   /** How many lines of starts have been taken, by project and host. */
   readonly #taken = new Map<string, number>()
+  readonly #reported = new Set<string>()
 
   constructor(cluster: Cluster, model: Model, prefix: string) {
     this.#cluster = cluster
@@ -99,12 +100,16 @@ export class Watch {
         named,
         vanished: await this.#vanished([...services.mounted, ...named]),
       }
-      const violations = judge(this.#model, look, before).filter(({ rule }) => rules.includes(rule))
+      const violations = judge(this.#model, look, before).filter(
+        ({ rule, lasting }) => rules.includes(rule) && !this.#reported.has(lasting ?? ''),
+      )
       const mayPass =
         violations.some(({ kind }) => kind === 'twice') ||
         (violations.some(({ kind }) => kind === 'down') && (await this.#isStarting(look)))
       const patienceMs = mayPass ? REST_MS_MAX : WRONG_MS_MAX
-      if (violations.length === 0 || Date.now() - startMs > patienceMs) return { look, violations }
+      if (violations.length > 0 && Date.now() - startMs <= patienceMs) continue
+      for (const { lasting } of violations) if (lasting !== undefined) this.#reported.add(lasting)
+      return { look, violations }
     }
   }
 

@@ -1,10 +1,9 @@
 /* Backups, restores, and the snapshots of a standby. */
 
-import { mkdirSync } from 'node:fs'
 import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
 import type { DataSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
 import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
-import { onHost } from '../observe.ts'
+
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
 import { violation } from '../oracle.ts'
 import type { Play, Result } from '../play.ts'
@@ -101,7 +100,7 @@ export async function backUp(play: Play, project: Project, how: string): Promise
       source.kind === 'path' ? `${source.path}/backups` : [],
     )
     const isInside = how === 'inside' && path !== undefined
-    if (isInside) mkdirSync(onHost(play.cluster.host(holder), path), { recursive: true })
+    if (isInside) await play.shell(play.cluster.host(holder), `mkdir -p ${path}`)
     flags = `--to ${isInside ? path : await otherHost(play, project, '2')} --every never`
   }
   const ofDb = mountsOf(project).filter(({ service }) => service === 'db')
