@@ -31,6 +31,8 @@ export interface Project extends Identity {
   /** It has run, and nothing has happened since that may keep it down. */
   mustRun: boolean
   hadPool: boolean
+  /** Plain Compose has touched its containers, so the agent may replace them at any time. */
+  isDisturbed: boolean
   /** The result of `projects stop` has said that `docker system prune` would delete its data. */
   isWarnedOfPrune: boolean
   /** Its versions by number, oldest first, with the data as each has left them. */
@@ -63,6 +65,7 @@ export class Model {
       plain: null,
       mustRun: false,
       hadPool: false,
+      isDisturbed: false,
       isWarnedOfPrune: false,
       versions: new Map(),
       backups: [],

@@ -192,7 +192,9 @@ export class Play {
   async #state(project: Project): Promise<string> {
     const detail = await this.watch.detail(project)
     const { running } = await this.watch.services()
-    const ids = running.filter((each) => each.project === project.name).map(({ id }) => id.slice(0, 8))
+    const ids = running
+      .filter((each) => each.project === project.name && !project.isDisturbed)
+      .map(({ id }) => id.slice(0, 8))
     const { version, wanted, placement } = detail?.summary ?? {}
     const targets = detail?.backups?.targets.map(({ address }) => address)
     return JSON.stringify([

@@ -32,6 +32,7 @@ export const BY_HAND = {
         ),
       )
       watch.takeStarts()
+      project.isDisturbed = true
       if (isHolder) return
       const isLive = seen.every(({ store, markers }) => fits(model.store(store).possible, markers))
       const isAtHome = file.mounts.every(({ store }) => (model.store(store).host ?? desk) === desk)
