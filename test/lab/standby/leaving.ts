@@ -16,6 +16,9 @@ import { Gitea, ON_THE_PAIR } from './gitea.ts'
 
 const PAGE = 'docs/reference/projects/leaving.md'
 const PURGE = 'dpkg --purge constellation 2>&1'
+/** A host of the lab is a container, in whose /dev the kernel creates no nodes. */
+const CREATE_LOOP_NODES = `[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237; losetup --find >/dev/null || :
+  for name in $(ls /sys/block | grep ^loop); do [ -e /dev/$name ] || mknod /dev/$name b $(tr : ' ' </sys/block/$name/dev); done`
 const START_MS = 240_000
 
 /** Set by the first scene. */
@@ -69,7 +72,7 @@ export const LEAVING: readonly Scene<ProjectSite>[] = [
   {
     what: '`release` hands Gitea over on a host that never had its folder, with the writes up to its stop',
     async play(site) {
-      const [n1, n2, n3] = site.lab.hosts
+      const [n1, , n3] = site.lab.hosts
       const { writer, name } = gitea
       let isReleased = false
       const releasing = asAdmin(
@@ -87,9 +90,6 @@ export const LEAVING: readonly Scene<ProjectSite>[] = [
       folder = result.folder
       demand(JSON.stringify(await site.running(name)), /^\{\}$/)
       demand(await n3.must('ls /var/lib/constellation-projects/.pools'), /^$/)
-      if ((await n2.run(`cd /home/admin/${name}; docker compose up -d`)).code === 0)
-        throw new Error('plain Compose starts on the former host')
-      await n2.must(`cd /home/admin/${name}; docker compose down`)
     },
   },
   {
@@ -114,12 +114,30 @@ export const LEAVING: readonly Scene<ProjectSite>[] = [
     },
   },
   {
+    what: 'on the former host, the names of the Compose file lead to no stale data',
+    async play({ lab, options }) {
+      const [, n2] = lab.hosts
+      const { name } = gitea
+      const look = async (source: string): Promise<string> => {
+        const { code, out } = await n2.run(
+          `docker run --rm --entrypoint sh -v ${source}:/x gitea/gitea:1.25 -c 'ls -A /x'`,
+        )
+        options.tell(
+          `${source} on n2: ${code === 0 ? `has ${out.trim() || 'nothing'}` : 'cannot be mounted'}`,
+        )
+        return out.trim()
+      }
+      demand((await look(`${name}_database`)) + (await look(`/home/admin/${name}/gitea`)), /^$/)
+    },
+  },
+  {
     what: 'a purge names the pool with unsent writes, and the commands of the manual open it after a reboot',
     async play({ lab }) {
       const [, n2] = lab.hosts
       gitea.watch.stop()
       demand(await n2.must(PURGE), new RegExp(`/\\.pools/${gitea.name}\\.main\\.[^]*${PAGE}`))
       await reboot(n2)
+      await n2.must(CREATE_LOOP_NODES)
       const [, lines = ''] = /```sh\n(cd \/var[^`]*)cat /.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? []
       demand(
         await n2.must(`${lines.replace('shop', gitea.name)}cat btrfs/snapshots/*-unsent/items.json`),
