@@ -19,8 +19,10 @@ export async function editsInPool(t: Test, site: PoolSite, { host, standbys, kee
   const open = (number: number): Promise<DataLocations> =>
     data.open(world.record, world.record.versions[number - 1], signal, false, async (services, work) => {
       stopped.push(...services)
-      await site.remove('writer')
+      // As in an update, the stopped writer still exists while its data are copied.
+      await site.real.ask('POST /containers/writer/stop?t=0')
       await work()
+      await site.remove('writer')
     })
   const begin = async (...file: File): Promise<DataLocations> => {
     const { versions, current } = world.record

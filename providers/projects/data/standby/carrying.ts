@@ -4,11 +4,13 @@
  */
 
 import { posix } from 'node:path'
+import { ProjectError } from '../../errors.ts'
 import type { PooledProject } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
 import type { WriterReplacement } from '../../runner/collaborators.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataItem } from '../../version.ts'
+import { allUsersOf, refusalFor } from '../account/users.ts'
 import { canContinue } from '../declared.ts'
 import { demandRest } from '../move/parts.ts'
 import { type DataHistory, historyOf, originsOf } from '../origins.ts'
@@ -71,7 +73,7 @@ export async function carryIn(pool: ProjectPool, opening: ScopeChanges): Promise
   await copyAll(false)
   const services = due.flatMap(({ item }) => item.services)
   await replaceWriters(services, async () => {
-    await requireUnwritten(pool, copies, signal)
+    await requireUnwritten(pool, project.name, copies, signal)
     await copyAll(true)
     await pool.alone(signal, async () => {
       const added = Object.fromEntries(copies.map(({ key }) => [key, pathOf(key)]))
@@ -115,11 +117,25 @@ function writeContinued(pool: ProjectPool, keys: readonly string[], signal: Abor
   return pool.files.writeText(`live/${CONTINUED_FILE}`, `${JSON.stringify(keys)}\n`, signal)
 }
 
-/** The other services of the project go on running, so only a container that mounts one of these places is in the way. */
-function requireUnwritten(
+/**
+ * The other services of the project go on running, so of its own containers only a running one that mounts one of these places is in
+ * the way. Its stopped writers and its record still name the places.
+ */
+async function requireUnwritten(
   { host }: ProjectPool,
+  project: string,
   copies: readonly { readonly place: DataPlace }[],
   signal: AbortSignal,
 ): Promise<void> {
-  return demandRest(host, '', copies, true, signal)
+  const users = await allUsersOf(
+    host,
+    project,
+    copies.map(({ place }) => place),
+    signal,
+  )
+  const others = users.filter(
+    (user) => user.project !== project || (user.kind === 'container' && user.isRunning),
+  )
+  const refusal = refusalFor(others, 'take-away', host.node)
+  if (refusal !== null) throw new ProjectError('PRJ_REFUSED', refusal)
 }
