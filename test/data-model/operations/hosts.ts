@@ -9,13 +9,15 @@ import { until } from '../../until.ts'
 import { type Cluster, FAKETIME } from '../cluster.ts'
 import type { Project } from '../model.ts'
 import type { HostOperation } from '../operation.ts'
-import type { Play } from '../play.ts'
+import type { Play, Result } from '../play.ts'
 import { restore } from './backups.ts'
 
 /** By then a standby must have noticed that it lacks an image or a port. */
 const NOTICE_MS = 75_000
 /** The cut comes a moment after the forecast, and so it meets another phase of the copying. */
 const LOSS_SLACK_MS = 6_000
+const RECOVERIES_MAX = 8
+const RECOVERY_PAUSE_MS = 10_000
 const FILLER = '/srv/filler'
 const DROP_IN = '/run/systemd/system/constellation.service.d/clock.conf'
 
@@ -63,7 +65,7 @@ export const HOSTS = {
           await play.check(play.projects, { 4: 'what-if' })
           if (then !== 'recover') return
           for (const project of play.projects)
-            if (!project.mustRun && ran.includes(project)) await recover(play, project, host)
+            if (!project.mustRun && ran.includes(project)) await recoverPatiently(play, project, host)
           await play.check(play.projects)
         }),
       )
@@ -183,13 +185,13 @@ async function restartAgent(
   await forEach(plays, (play, project) => play.watch.atRest(project))
 }
 
-/** Takes over from the lost host, or else restores the newest backup on another one. */
-async function recover(play: Play, project: Project, lost: Host): Promise<void> {
+/** Takes over from the lost host, or else restores the newest backup on another one. Null if neither is possible. */
+async function recover(play: Play, project: Project, lost: Host): Promise<Result | null> {
   const standby = (await play.watch.detail(project))?.standby
   const backup = project.backups.at(-1)
   if (standby?.holder === lost.name && standby.node !== null) {
     if (!project.blocked.has(standby.node))
-      await play.change(project, `projects takeover ${project.name} --yes`)
+      return play.change(project, `projects takeover ${project.name} --yes`)
   } else if (backup !== undefined && project.blocked.size === 0) {
     // What the backup lacks is on the lost host, and cannot be carried over.
     const others = play.model
@@ -199,6 +201,15 @@ async function recover(play: Play, project: Project, lost: Host): Promise<void> 
       ...backup.contents,
       ...others.map(({ id, possible }) => [id, possible && [...possible, '']] as const),
     ])
-    await restore(play, project, { ...backup, contents }, '')
+    return restore(play, project, { ...backup, contents }, '')
+  }
+  return null
+}
+
+/** In the first half minute the product expects the host back, and asks the user to try again. */
+async function recoverPatiently(play: Play, project: Project, lost: Host): Promise<void> {
+  for (let tries = 0; tries < RECOVERIES_MAX; tries++) {
+    if (!(await recover(play, project, lost))?.text.includes('try again')) return
+    await sleep(RECOVERY_PAUSE_MS)
   }
 }
