@@ -3,6 +3,8 @@ import { accountScenarios } from './account.ts'
 import { anchorScenarios } from './anchors.ts'
 import { TestHost } from './hosts.ts'
 import { nameScenarios } from './names.ts'
+import { nestedLinkScenarios } from './nested-links.ts'
+import { oddFileScenarios } from './odd-files.ts'
 import { releaseScenarios } from './releases.ts'
 import { witnessScenarios } from './witnesses.ts'
 
@@ -13,6 +15,8 @@ await n1.start()
 await n2.start()
 
 accountScenarios(t, n1)
+nestedLinkScenarios(t, n1, n2)
+oddFileScenarios(t, n1, n2)
 nameScenarios(t, n1, n2)
 releaseScenarios(t, n1)
 witnessScenarios(t, n2)

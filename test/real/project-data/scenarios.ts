@@ -3,8 +3,6 @@ import { dataFolderScenarios } from './data-folder.ts'
 import { findingScenarios } from './finding.ts'
 import { TestHost } from './hosts.ts'
 import { movingScenarios } from './moving.ts'
-import { nestedLinkScenarios } from './nested-links.ts'
-import { oddFileScenarios } from './odd-files.ts'
 import { openingScenarios } from './opening.ts'
 import { passScenarios } from './passes.ts'
 
@@ -19,5 +17,3 @@ findingScenarios(t, n1)
 dataFolderScenarios(t, n1)
 passScenarios(t, n1, n2)
 movingScenarios(t, n1, n2)
-nestedLinkScenarios(t, n1, n2)
-oddFileScenarios(t, n1, n2)

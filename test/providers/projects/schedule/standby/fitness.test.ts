@@ -1,5 +1,6 @@
 import t from 'tap'
 import { started } from '../../../../../providers/projects/schedule/commands.ts'
+import { verdictOnTarget } from '../../../../../providers/projects/schedule/fitness.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { takenOver } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import {
@@ -97,4 +98,14 @@ t.test('a start that has failed on the standby counts against it', async (t) => 
   t.match(lineOf(model.pass(600)), /^alone: the last switchover has failed, because it does not run on n2/)
   t.same([model.running, model.host('n2').starts], ['n1:1', 1], 'the cordon does not try again')
   t.equal(mended(model).command(started).pass(40).running, 'n2:1')
+})
+
+t.test('a check from before a move neither allows nor fails it', async (t) => {
+  const project = { name: 'shop', current: 1, wanted: 'running' }
+  const move = { id: 'm2', from: 'n1', to: 'n2', step: 'preparing', kind: 'switchover' }
+  const verdictOn = (fitness) =>
+    verdictOnTarget(project, move, { reportsOf: () => new Map([['n2', { fitness }]]) })
+  for (const obstacle of [null, 'port 80/tcp is in use'])
+    t.same(verdictOn({ version: 1, obstacle, move: 'm1' }), { isFit: false, failure: null })
+  t.same(verdictOn({ version: 1, obstacle: null, move: 'm2' }), { isFit: true, failure: null })
 })
