@@ -27,7 +27,7 @@ async function deploy(site: ProjectSite, name: string, compose: string, flags = 
 
 /** Runs a command that must exit with 1, and print what the pattern says. */
 async function fails(site: ProjectSite, words: string, pattern: RegExp): Promise<void> {
-  const { out, err } = await site.lab.hosts[0].run(`constellation ${words} 2>&1; echo "exit $?"`)
+  const { out, err } = await site.lab.hosts[0].run(`constellation ${words} 2>&1 || echo "exit $?"`)
   site.options.tell(`$ constellation ${words}\n${out}${err}`)
   if (!pattern.test(out) || !/exit 1\s*$/.test(out)) throw new Error(`"${words}" has printed: ${out}${err}`)
 }
