@@ -5,12 +5,15 @@ import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { Application } from './application.ts'
 
-/** It logs each start in its data, and ends if the host has the file /run/fragile/NAME, or if its data have the file `bad`. */
+/**
+ * It logs each start in its data, and ends if the host has the file /run/fragile/NAME, if its data have the file `bad`, or if the host
+ * has /run/fragile/strict and that log lacks the word `later`.
+ */
 const composeOf = (name: string, port: number, release = 1): string => `services:
   app:
     image: own:1
     environment: { RELEASE: "${release}" }
-    command: [ sh, -c, "cat /host/id >>/data/starts; test ! -e /host/${name} -a ! -e /data/bad || exit 1; trap exit TERM; sleep 1d & wait" ]
+    command: [ sh, -c, "cat /host/id >>/data/starts; test ! -e /host/${name} -a ! -e /data/bad || exit 1; test ! -e /host/strict || grep -q later /data/starts || exit 1; trap exit TERM; sleep 1d & wait" ]
     restart: "no"
     cap_add: [ NET_ADMIN ]
     ports: [ "${port}:80" ]
@@ -99,9 +102,10 @@ export const RETURNS: Scene<ProjectSite> = {
     await deploy(site, plain.name, composeOf(plain.name, 8072), '--on n1')
     await fails(site, 'projects move plain n2', /it runs on n1 again/)
     await requireStarts(plain, n1, /^n1 n2 n1$/)
-    await plain.exec('app', 'touch /data/bad')
+    // This backup restarts the project, so its data must become unfit only afterwards.
     await site.command('projects backup plain --to n3 --yes')
-    await plain.exec('app', 'rm /data/bad; echo later >>/data/starts')
+    await plain.exec('app', 'echo later >>/data/starts')
+    await n1.must('touch /run/fragile/strict')
     await fails(site, 'projects restore plain --yes', /version 1 runs on n1 again/)
     await requireStarts(plain, n1, /later n1$/)
   },
