@@ -227,16 +227,16 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     async (t) => {
       withNames(t, n1)
       const shape = await shapeOf({ web: ['./inbox:/inbox'] })
-      const folder = n1.folder('linked')
+      const folder = n1.folder('nearby')
       // Another file system, so that the hand-over has to copy.
       execFileSync('mount', ['--make-shared', '-t', 'tmpfs', 'tmpfs', folder])
       t.teardown(() => void execFileSync('umount', ['--lazy', folder]))
-      const project = await n1.deploy(projectOf('linked', shape, { folders: { n1: folder } }))
+      const project = await n1.deploy(projectOf('nearby', shape, { folders: { n1: folder } }))
       const { places } = project.homes[0]
       const beside = { 'folder:inbox': { path: join(folder, 'inbox') } }
       fs.writeFileSync(join(folder, 'inbox/word'), 'dropped')
       t.equal(words(n1, places), 'dropped')
-      t.has(await n1.survey('linked', shape, folder), { places, unused: [] })
+      t.has(await n1.survey('nearby', shape, folder), { places, unused: [] })
       for (const _ of [1, 2]) t.same(await bringUnderNames(n1, project, { id: 'h', folder }, NEVER), beside)
       t.ok(fs.lstatSync(join(folder, 'inbox')).isDirectory())
       t.same([words(n1, beside), words(n1, places)], ['dropped', '-'])
