@@ -9,6 +9,7 @@ import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark, usedMark }
 import { discardStaged, takeBack } from './names/arrival.ts'
 import { leaving, vacate, vacateLeft } from './names/departure.ts'
 import { forgetPool, hidePool } from './names/hiding.ts'
+import { leftoverMark } from './names/leftovers.ts'
 import { placesAfter } from './names/planning.ts'
 import { finishRenamings, rename } from './names/renaming.ts'
 import { type DataLocations, holds, leftBehindText, placeText, shortHash } from './places.ts'
@@ -82,10 +83,12 @@ export async function updateMarks(
     const mark = { id: shortHash(heir.acceptedAt), at: heir.acceptedAt, to: heir.node, places, isFinal: true }
     steps.push(async () => marks.write(name, `left-${mark.id}`, await leaving(host, mark, signal), signal))
   }
+  const leftover = steps.length === 0 ? await leftoverMark(host, project, before, signal) : null
+  if (leftover !== null) steps.push(() => marks.write(name, `left-${leftover.id}`, leftover, signal))
   if (steps.length === 0) return (await vacateLeft(host, name, before, signal)) ? null : before
   for (const step of steps) await step()
   await syncDisks(signal)
-  if (host.names !== undefined && (before.left.length > 0 || heir !== undefined))
+  if (host.names !== undefined && (before.left.length > 0 || heir !== undefined || leftover !== null))
     await vacateLeft(host, name, await marks.read(name, signal), signal)
   return null
 }

@@ -133,6 +133,29 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.equal(await keptWords(n2, moves.project), 'two two two')
   })
 
+  t.test('disposable data on a former host leave their names once the project keeps them', async (t) => {
+    withNames(t, n1)
+    const services = { web: ['queue:/queue', 'cache:/cache', './spool:/spool'] }
+    const shapeWith = (disposable) => shapeOf(services, { 'x-constellation': { disposable } })
+    const first = await n1.deploy(projectOf('later', await shapeWith(['queue', 'cache', './spool'])))
+    const places = {
+      ...first.homes[0].places,
+      queue: { volume: 'later_queue' },
+      cache: { volume: 'later_cache' },
+    }
+    for (const place of Object.values(places))
+      await n1.storage.create(place, { 'com.docker.compose.project': 'later' }, NEVER)
+    put(n1, places, 'old')
+    const second = { ...versionOf(await shapeWith(['cache']), 2), at: '2026-01-02T00:00:00.000Z' }
+    const homes = [{ node: 'n2', places: {} }]
+    const kept = { ...first, versions: [...first.versions, second], current: 2, homes }
+    await settled(n1, { ...kept, assignments: [{ node: 'n1' }] })
+    t.equal(words(n1, places), 'old old old', safety('a host that runs a copy goes on with its data'))
+    t.equal(await keptWords(n1, kept), 'old old')
+    t.equal(words(n1, places), '- - old')
+    await t.rejects(use(n1, 'later_queue'), /later-has-its-data-on-n2/)
+  })
+
   t.test('a name that has the data of somebody else stays as it is', async (t) => {
     withNames(t, n1, n2)
     const { project } = await adopted('taken')

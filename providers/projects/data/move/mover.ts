@@ -7,6 +7,7 @@ import type { PooledProject } from '../../pooled.ts'
 import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
+import { keptElsewhere } from '../names/leftovers.ts'
 import { updateMarks } from '../settle.ts'
 import type { Standbys } from '../standby/standbys.ts'
 import { ATTEMPTS_MIN, Patience } from './patience.ts'
@@ -98,7 +99,8 @@ export class Mover {
     if (move !== null && this.#stepOf(move) !== null) return `${move.step} ${move.id}`
     const ended = outcomes.flatMap(({ of }) => (typeof of === 'string' ? [of] : []))
     const starting = move?.step === 'starting' ? [`starting ${move.id}`] : []
-    return [...ended, ...starting, ...homes.flatMap(({ acceptedAt }) => acceptedAt ?? [])].join()
+    const kept = keptElsewhere(project, this.#host.node).map(({ key }) => key)
+    return [...ended, ...starting, ...kept, ...homes.flatMap(({ acceptedAt }) => acceptedAt ?? [])].join()
   }
 
   #stepOf({ to, step }: Move): keyof MoverTimes['patienceMs'] | null {
