@@ -104,7 +104,7 @@ interface ProjectViews {
   projectSecrets?: SecretsOf
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
   leavingProjects?: (node: string) => readonly string[]
-  /** The projects that a drained node keeps because their standby could not start them, each with the reason. */
+  /** The projects that a drained node keeps because their standby is unfit or their switchover has failed, each with the reason. */
   keptProjects?: (node: string) => readonly string[]
   /** Where each project, or each group of a split project, serves. */
   hostsOfProjects?: () => readonly ProjectHosts[]

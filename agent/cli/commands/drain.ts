@@ -43,22 +43,21 @@ async function drain(
     const rows = records(await api.expectJson('/api/v1/nodes'))
     const row = rows.find((each) => each.id === id) ?? {}
     const held = heldBy(row)
+    const kept = Array.isArray(row.keptProjects) ? row.keptProjects.map(cell).join('; ') : null
     if (held === '') {
-      if (Array.isArray(row.keptProjects))
+      if (kept !== null)
         throw new CliError(
           'CLI_FAILED',
-          `${who} keeps running ${row.keptProjects.map(cell).join('; ')}. Mend that on the standby, and the project switches over; if you stop ${who} now, the project is down until ${who} is back`,
+          `${who} keeps running ${kept}. Mend that on the standby, and the project switches over; if you stop ${who} now, the project is down until ${who} is back`,
         )
       if (options.json === true) return printBody(io, await api.expect(path, order))
-      const kept = leasesOf(row).join(', ')
-      io.print(`drained: ${who} holds no lease${kept && ` but ${kept}`} and does not lead; it can be stopped`)
+      const rest = leasesOf(row).join(', ')
+      io.print(`drained: ${who} holds no lease${rest && ` but ${rest}`} and does not lead; it can be stopped`)
       return
     }
     if (performance.now() >= deadline) {
-      throw new CliError(
-        'CLI_FAILED',
-        `${who} still ${held} after ${options.timeout} s: is there another node that can take over?`,
-      )
+      const why = kept ?? 'is there another node that can take over?'
+      throw new CliError('CLI_FAILED', `${who} still ${held} after ${options.timeout} s: ${why}`)
     }
     if (held !== told && options.json !== true) io.print(`waiting: ${who} ${held}`)
     told = held

@@ -40,7 +40,7 @@ export const NodesSchema = Type.Array(
     keptProjects: Type.Optional(
       Type.Array(Type.String(), {
         description:
-          'While it is drained: the projects whose standby could not start them, each with the reason',
+          'While it is drained: the projects whose standby could not start them or whose switchover has failed, each with the reason',
       }),
     ),
     id: Type.String(),

@@ -258,8 +258,11 @@ export function isSwitchingFrom(project: Project, node: string, cluster: Cluster
   return seeksStandby || successorOfCordoned(project, cluster) !== null
 }
 
-/** Returns why a cordoned holder keeps a project although it has a standby; null unless the reason is that the standby is unfit. */
+/** Returns why a cordoned holder still has a project: the standby is unfit, or the last switchover has failed. Null for other reasons. */
 export function whyCordonedStays(project: Project, cluster: Cluster): string | null {
   if (!isPooled(project) || nodeOf(cluster, dataHolderOf(project))?.isCordoned !== true) return null
-  return whyUnfitStandby(project, project.standby.node, cluster)
+  if (successorOfCordoned(project, cluster) === null)
+    return whyUnfitStandby(project, project.standby.node, cluster)
+  const last = project.outcomes.at(-1)
+  return last?.kind === 'switchover' && last.result === 'failed' ? last.text : null
 }

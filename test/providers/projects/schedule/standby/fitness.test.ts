@@ -89,6 +89,10 @@ t.test('a drain goes to another standby, or says why the project stays', async (
   const pinned = drained(blocked(running('n2'), 'n2').pass(12)).pass(200)
   t.notOk(isSwitchingFrom(pinned.record, 'n1', pinned.cluster))
   t.same([whyCordonedStays(pinned.record, pinned.cluster), pinned.holder.starts], [UNFIT, 1])
+  const refusing = running('n2')
+  refusing.host('n2').keeper.step = (_, { id }) => ({ id, state: 'failed', text: 'others use the data' })
+  drained(refusing).pass(30)
+  t.match(whyCordonedStays(refusing.record, refusing.cluster), /^the switchover failed: others use the data/)
 })
 
 t.test('a start that has failed on the standby counts against it', async (t) => {

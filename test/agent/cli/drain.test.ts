@@ -1,0 +1,20 @@
+import t from 'tap'
+import { installedHost } from './doctor-host.ts'
+import { inProcess } from './run.ts'
+
+t.test('a drain that cannot end names the projects that stay, and why', async (t) => {
+  const { agent, answers } = await installedHost(t)
+  const drainWith = (row: object): ReturnType<typeof inProcess> => {
+    answers['GET /api/v1/nodes'] = { body: JSON.stringify([{ id: 'a', name: 'n1', leases: [], ...row }]) }
+    return inProcess('drain', 'n1', '--timeout', '0', '--http-addr', agent.address)
+  }
+  answers['PUT /api/v1/nodes/n1/drain'] = { body: JSON.stringify({ id: 'a', name: 'n1' }) }
+  t.match(await drainWith({}), { code: 0, out: /drained: n1/ })
+  t.match(await drainWith({ leavingProjects: 1 }), { code: 1, err: /is there another node/ })
+  const keptProjects = ['"shop": the reason']
+  t.match(await drainWith({ keptProjects }), { code: 1, err: /n1 keeps running "shop": the reason/ })
+  t.match(await drainWith({ keptProjects, leavingProjects: 1 }), {
+    code: 1,
+    err: /after 0 s: "shop": the reason/,
+  })
+})
