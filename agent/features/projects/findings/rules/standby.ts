@@ -54,8 +54,9 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   const subject = project.name
   const unfit = statusOf(cluster, node ?? '') === 'up' ? whyUnfitStandby(project, node, cluster) : null
   if (unfit !== null) {
-    const what = `the project "${subject}" would not survive the loss of ${holder}, because its standby ${node} cannot start it`
-    return [finding('project-standby-unfit', { node, subject, ...explained(what, unfit) })]
+    const what = `the project "${subject}" would not survive the loss of ${holder}`
+    const summary = `${what}, because its standby ${node} cannot start it`
+    return [finding('project-standby-unfit', { node, subject, ...explained(what, unfit), summary })]
   }
   const last = project.outcomes.findLast(({ kind }) => kind !== undefined)
   if (last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS) {
