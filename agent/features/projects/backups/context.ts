@@ -19,5 +19,5 @@ export type RepositoryAnswer =
 /** What the operations on backups work with. */
 export interface BackupsContext
   extends ProjectRecords,
-    Pick<ProjectsContext, 'clusterOf' | 'accounts' | 'pools' | 'levels'>,
+    Pick<ProjectsContext, 'clusterOf' | 'accounts' | 'survey' | 'pools' | 'levels'>,
     Pick<Host, 'node' | 'membership' | 'reports'> {}

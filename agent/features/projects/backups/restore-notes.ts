@@ -102,9 +102,9 @@ function notesOfRecord(
     ),
     ...shape.data.map(
       ({ key, volume }) =>
-        (volume?.hasDriver || volume?.name) &&
+        volume?.hasDriver &&
         saved.some((item) => item.key === key) &&
-        `The data of ${itemText(key)} go to a new local volume, whatever name or driver the file gives it.`,
+        `The data of ${itemText(key)} go to a new local volume, whatever driver the file gives it.`,
     ),
     ...exclusionNotes(old, to, manifest),
     ...(old === null ? [] : lackNotes(old, { from, to }, manifest)),

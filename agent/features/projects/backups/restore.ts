@@ -19,6 +19,7 @@ import {
 } from '../../../../providers/projects/schedule/restore-command.ts'
 import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
 import { isolated } from '../../../../providers/projects/spec/isolation.ts'
+import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { formerDataOf, requireUnusedFor } from '../account/refusals.ts'
@@ -147,6 +148,7 @@ export async function restoreBackup(
     }
   }
   const { project, groups } = decide().answer
+  if (order.as === undefined) await requireNoPlainComposeElsewhere(context, project, saved, signal)
   for (const record of [project, ...groups]) {
     const items =
       sources.find((each) => each.name === record.name && !each.isOfOtherGroup)?.manifest.items ?? []
@@ -158,6 +160,23 @@ export async function restoreBackup(
   }
   if (!order.dryRun) await allowWayBack(context, [project, ...groups], call)
   return commit(context, newName, decide, call)
+}
+
+/** Only the target of a restore replaces the containers of plain Compose, as after `projects release`. @throws ProjectError `PRJ_REFUSED` */
+async function requireNoPlainComposeElsewhere(
+  context: BackupsContext,
+  project: Project,
+  shape: ProjectShape,
+  signal: AbortSignal,
+): Promise<void> {
+  const name = projectOf(project)
+  if (context.store.projects.values.get(name)?.current != null) return
+  const { plain } = await context.survey(name, shape, { signal })
+  const other = plain.find(({ node, running }) => running > 0 && node !== project.move?.to)
+  if (other !== undefined)
+    throw refused(
+      `plain Compose runs "${name}" on ${other.node}, so it would run twice; run \`docker compose down\` there, choose that host with --on, or restore a copy with --as`,
+    )
 }
 
 async function manifestOf(

@@ -87,6 +87,17 @@ t.test('a copy takes the place of no project, and of no backups', async (t) => {
   await t.rejects(restore('shop', { by, as: 'blog' }, {}), /another name/)
 })
 
+t.test('a project that plain Compose runs is restored only in its place, or as a copy', async (t) => {
+  const { restore, world } = await clusterWithTargets(t, (await setUp(t)).repositories)
+  const preview = (order) => restore('shop', { by, from, dryRun: true, ...order }, {})
+  world.survey = { plain: [{ node: 'n2', containers: 1, running: 1 }] }
+  await t.rejects(preview({ on: 'n1' }), /plain Compose runs "shop" on n2, so it would run twice/)
+  await t.resolves(preview({ on: 'n2' }))
+  await t.resolves(preview({ on: 'n1', as: 'trial' }))
+  world.survey = { plain: [{ node: 'n2', containers: 1, running: 0 }] }
+  await t.resolves(preview({ on: 'n1' }))
+})
+
 t.test('a project stays on its host, though that has the backups', async (t) => {
   const { restore, change, record } = await setUp(t)
   await change({ assignments: [{ ...record().assignments[0], node: 'n3' }] })
