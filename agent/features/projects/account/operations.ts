@@ -1,4 +1,8 @@
-import { type AccountEntry, accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
+import {
+  type AccountEntry,
+  accountPlaceText,
+  PLACE_STATES,
+} from '../../../../providers/projects/data/account/account.ts'
 import { accountOf, type Evidence } from '../../../../providers/projects/data/account/verdicts.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { groupsOf } from '../../../../providers/projects/groups/records.ts'
@@ -37,7 +41,16 @@ export async function takeAccount(
       ),
     }),
   )
-  return { places: evidence.flatMap(accountOf), silent, evidence }
+  return { places: onceEach(evidence.flatMap(accountOf)), silent, evidence }
+}
+
+/** The versions of two groups can name the same volume after a service has changed its group. The group that needs it most counts. */
+function onceEach(entries: readonly AccountEntry[]): readonly AccountEntry[] {
+  const rank = ({ state, sparedBecause }: AccountEntry): number =>
+    2 * PLACE_STATES.indexOf(state) + Number(sparedBecause !== null)
+  return [...Map.groupBy(entries, ({ id }) => id).values()].map((same) =>
+    same.reduce((best, each) => (rank(each) < rank(best) ? each : best)),
+  )
 }
 
 /** Has its host delete one place, and returns what that was. @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED` */

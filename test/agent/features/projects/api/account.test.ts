@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import { Check } from 'typebox/value'
 import { DataAccount } from '../../../../../agent/features/projects/account/answers.ts'
+import { takeAccount } from '../../../../../agent/features/projects/account/operations.ts'
 import type { FoundPlace } from '../../../../../providers/projects/data/account/account.ts'
 import { safety } from '../../../../safety.ts'
 import { clusterWithTargets } from '../backups/cluster-with-targets.ts'
@@ -31,6 +32,28 @@ t.test('only a replaced place is deleted', async (t) => {
   for (const id of [live, 'other', stale])
     codes.push((await root(`DELETE /api/v1/projects/shop/data/${id}`)).statusCode)
   t.same([codes, world.deleted], [[422, 404, 200], [stale]], safety('the live data stay'))
+})
+
+t.test('a volume that two groups name is listed once, for the group that needs it most', async (t) => {
+  const on = (record: string, role: FoundPlace['role']) => ({
+    ...{ node: 'n1', record, hasMarks: true, replacedPools: [], exclusions: [] },
+    places: [{ place: DB, keys: ['volume:db'], role, at: null, bytes: 1, usedBy: [] }],
+  })
+  const formerGroups = { values: new Map([['shop--web', { name: 'shop--web', project: 'shop' }]]) }
+  const context = {
+    store: { projects: { values: new Map() }, formerGroups, reportsOf: () => new Map() },
+    accounts: {
+      inventories: async () => ({
+        inventories: [on('shop', 'stale'), on('shop--web', 'current')],
+        silent: [],
+      }),
+    },
+  }
+  const { places } = await takeAccount(context, 'shop', {})
+  t.same(
+    places.map(({ group, state }) => [group, state]),
+    [['shop--web', 'live']],
+  )
 })
 
 t.test('a removal reaches former hosts, and deletes no more than was confirmed', async (t) => {
