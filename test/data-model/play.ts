@@ -29,6 +29,8 @@ export interface Effect {
   readonly spec?: Spec
   /** The older data that the user has asked for. */
   readonly contents?: Contents
+  /** Is awaited after a command with `--detach` has been accepted. The change may then come about or not. */
+  readonly interruption?: () => Promise<void>
 }
 
 export interface Result extends Finished {
@@ -104,11 +106,14 @@ export class Play {
   }
 
   /** Runs a command that changes a project, waits for the end of the change, and tells the model. */
-  async change(project: Project, words: string, { spec, contents }: Effect = {}): Promise<Result> {
-    const { model, watch } = this
+  async change(project: Project, words: string, effect: Effect = {}): Promise<Result> {
+    const [{ model, watch }, { spec, contents, interruption }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
-    const result = await this.command(project, words)
-    const isOpen = OPEN.includes(result.code ?? 0)
+    const ended = await this.command(project, words)
+    const isInterrupted = ended.isDone && interruption !== undefined
+    if (isInterrupted) await interruption()
+    const result = { ...ended, isDone: ended.isDone && !isInterrupted }
+    const isOpen = isInterrupted || OPEN.includes(result.code ?? 0)
     const isRefused = !result.isDone && !isOpen && !PROGRESS.test(result.text)
     this.outcomes.push(result.isDone ? 'done' : isOpen ? 'open' : isRefused ? 'refused' : 'failed')
     if (isRefused && project.mustRun)

@@ -53,6 +53,8 @@ export const ADVICE = {
       if (!isDone) return
       const { places, silent }: { places: { id: string; node: string; state: string }[]; silent: unknown[] } =
         JSON.parse(out)
+      if (new Set(places.map(({ id }) => id)).size < places.length)
+        play.report(violation('2', 'listed-twice', `"${words}" lists a place twice`))
       const kept = project.mustRun && silent.length === 0 ? play.model.contentsOf(project).keys() : []
       for (const { id, host } of [...kept].map((each) => play.model.store(each)))
         if (

@@ -2,6 +2,7 @@ import type { HostOperation, ProjectOperation } from '../operation.ts'
 import { ADVICE } from './advice.ts'
 import { BACKUPS } from './backups.ts'
 import { BY_HAND } from './by-hand.ts'
+import { CRASHES } from './crashes.ts'
 import { EDITS } from './edits.ts'
 import { HOSTS } from './hosts.ts'
 import { PROJECTS } from './projects.ts'
@@ -14,4 +15,4 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...ADVICE,
 }
 
-export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = HOSTS
+export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = { ...HOSTS, ...CRASHES }

@@ -155,7 +155,7 @@ export const HOSTS = {
   },
 } satisfies Record<string, HostOperation>
 
-async function forEach(
+export async function forEach(
   plays: readonly Play[],
   action: (play: Play, project: Project) => Promise<unknown>,
 ): Promise<void> {
@@ -163,7 +163,12 @@ async function forEach(
 }
 
 /** If the host holds the pool of the project, a takeover may lose as much as was claimed, or else what the standby lacks. */
-async function allowTakeover(play: Play, project: Project, host: Host, claimedMs?: number): Promise<void> {
+export async function allowTakeover(
+  play: Play,
+  project: Project,
+  host: Host,
+  claimedMs?: number,
+): Promise<void> {
   const detail = await play.watch.detail(project)
   for (const { standby } of detail === null ? [] : (detail.groups ?? [detail])) {
     if (standby?.holder !== host.name) continue

@@ -24,12 +24,7 @@ export const PROJECTS = {
       deployed(sketch).hasStandby = true
       return [dice.pick(['auto', 'auto', 'manual'])]
     },
-    run(play, project, takeover) {
-      const paths = project.file.mounts.flatMap(({ source }) =>
-        source.kind === 'path' ? ` --standby-include ${source.path}` : [],
-      )
-      return deploy(play, project, `--standby --takeover ${takeover}${paths.join('')}`)
-    },
+    run: (play, project, takeover) => deploy(play, project, standbyFlags(project, takeover)),
   },
   'no-standby': {
     weight: ({ isDeployed, hasStandby }) => when(isDeployed && hasStandby, 2),
@@ -143,6 +138,13 @@ export async function deploy(play: Play, project: Project, flags: string): Promi
   if (!result.isDone && project.deployed !== null) play.edit(project, project.deployed)
   if (isFirst && project.deployed !== null) await runJob(play, project)
   return result
+}
+
+export function standbyFlags({ file }: Project, takeover: string): string {
+  const paths = file.mounts.flatMap(({ source }) =>
+    source.kind === 'path' ? ` --standby-include ${source.path}` : [],
+  )
+  return `--standby --takeover ${takeover}${paths.join('')}`
 }
 
 /** Makes the project's image unless the host has it. No registry has it, so a prune takes it for good. */
