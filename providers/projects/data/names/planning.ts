@@ -9,7 +9,7 @@ import type { ProjectShape } from '../../version.ts'
 import { usersOf } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
-import { type DataLocations, holds } from '../places.ts'
+import { type DataLocations, holds, isPlainVolume } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { entriesOf } from '../tar.ts'
 import { adoptedFolders, userNameOf } from './user-names.ts'
@@ -104,7 +104,7 @@ export async function planSwaps(
     } else {
       const found = await host.storage.volume(name.volume, signal)
       const hasData = found !== null && !isBound(found)
-      if (hasData && (found.Driver !== 'local' || Object.keys(found.Options ?? {}).length > 0)) continue
+      if (hasData && !isPlainVolume(found)) continue
       swap = {
         key,
         name,

@@ -5,6 +5,7 @@ import { pathBelow } from '../../spec/mounts.ts'
 import type { DataItem } from '../../version.ts'
 import { requireUnused } from '../account/users.ts'
 import { itemText } from '../changes.ts'
+import { createBound } from '../names/volumes.ts'
 import { requireMovableLinks } from '../nested-links.ts'
 import { historyOf, originsOf } from '../origins.ts'
 import { type DataLocations, placeText, splitKey, usualPlace, volumeLabels } from '../places.ts'
@@ -159,12 +160,7 @@ async function bindVolume(
     throw noData(
       `${placeText({ volume: Name })} on ${host.node} is not bound to the pool; save what it holds, and remove it`,
     )
-  const volume = {
-    Name,
-    DriverOpts: { type: 'none', o: 'bind', device },
-    Labels: { ...labels, [POOL_LABEL]: name },
-  }
-  await host.storage.call(signal, (docker, abortSignal) => docker.createVolume({ ...volume, abortSignal }))
+  await createBound(host.storage, { name: Name, device, labels: { ...labels, [POOL_LABEL]: name } }, signal)
 }
 
 function onHost({ files }: ProjectPool, path: string): string {
