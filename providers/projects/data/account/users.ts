@@ -49,10 +49,17 @@ export async function allUsersOf(
 ): Promise<readonly PlaceUser[]> {
   const aliases = aliasesOf(host, project, places)
   const overlaps = await overlapsWith(host, [...places, ...aliases.keys()], signal)
+  // A link in a mounted folder leads nowhere within the container, but a mount of the pool's folder shows the data there.
+  const mayPassAlias = overlaps.some(
+    ({ overlap, isWriter, place }) => overlap === 'above' && isWriter && aliases.has(place),
+  )
+  const mounted = Object.values(
+    (mayPassAlias && (await host.marks.read(project, signal)).shown?.places) || {},
+  )
   const users = overlaps.flatMap((user) => {
     const place = aliases.get(user.place)
-    // A link in a mounted folder leads nowhere within the container.
-    if (user.overlap === 'above' && (!user.isWriter || place !== undefined)) return []
+    const isLink = place !== undefined && !mounted.some((each) => holds(each, user.place))
+    if (user.overlap === 'above' && (!user.isWriter || isLink)) return []
     return { ...user, place: place ?? user.place }
   })
   const folderOf = ({ kind, mount }: PlaceUse) =>

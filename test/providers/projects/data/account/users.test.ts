@@ -21,6 +21,7 @@ function hostWith({
   containers = [] as object[],
   projects = [] as Project[],
   targets = [] as string[],
+  shown = null as object | null,
 }): DataHost {
   const Volumes = [
     { Name: 'own_docs', Mountpoint: '/disk/docker/volumes/own_docs/_data' },
@@ -35,6 +36,7 @@ function hostWith({
       call: (_: unknown, call: (client: object) => unknown) => call(docker),
       existing: async (paths: string[]) => new Set(paths.filter((path) => !path.includes('missing'))),
     },
+    marks: { read: async () => ({ shown }) },
     records: {
       projects: { values: new Map(projects.map((each) => [each.name, each])) },
       backups: { values: new Map([['own', policy]]) },
@@ -73,6 +75,23 @@ t.test('containers count if they mount a place, a folder below it, or write to o
   ])
     t.same(await namesOf({ containers: [container('own_docs', 'running', labels)] }, DOCS), [])
 })
+
+t.test(
+  'a writer of the folder above a name counts if the pool is mounted there, and not for a link',
+  async (t) => {
+    const inPool = { path: '/data/.pools/own.main.1/btrfs/live/folders/inbox' }
+    const homes = [{ node: 'n1', places: { 'folder:inbox': inPool } }]
+    const projects = [
+      projectOf('own', await shapeOf({ web: ['./inbox:/in'] }), { homes, folders: { n1: '/home/ann/own' } }),
+    ]
+    const shown = { places: { 'folder:inbox': { path: '/home/ann/own/inbox' } } }
+    t.same(await namesOf({ containers: [container('/home/ann')], projects, shown }, inPool), [
+      'container other',
+    ])
+    t.same(await namesOf({ containers: [container('/home/ann:ro')], projects, shown }, inPool), [])
+    t.same(await namesOf({ containers: [container('/home/ann')], projects }, inPool), [])
+  },
+)
 
 t.test('symbolic links and bind mounts lead to the same files', async (t) => {
   const folder = realpathSync(t.testdir())
