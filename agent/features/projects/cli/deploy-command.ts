@@ -102,7 +102,7 @@ export function deployCommand(io: CliIo): Command {
     )
     .option(
       '--standby-include <path>',
-      'also copy this absolute bind mount, whose path on the host is then no longer written; repeatable',
+      'also keep this absolute bind mount in the pool; repeatable',
       absolutePaths,
     )
     .addOption(

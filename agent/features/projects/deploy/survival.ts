@@ -103,9 +103,10 @@ function withStandby(
       ? `${subjectOf(version)} stops while its host has no quorum; --takeover manual avoids that`
       : `${subjectOf(version)} keeps running without a quorum`,
     !isPooled(next) &&
-      `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the old volumes and folders stay, and are no longer written`,
+      `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the old data are kept, and \`constellation projects data\` lists them`,
     ...included.map(
-      (path) => `${JSON.stringify(path)} is kept in the pool, and that path of the host is no longer written`,
+      (path) =>
+        `${JSON.stringify(path)} is kept in the pool, which the host that runs the project shows at that path`,
     ),
   ]
   return { takeover: isAuto ? 'auto' : 'manual', lines: lines.filter((line) => line !== false) }

@@ -124,13 +124,12 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
     [move.from, homeOf(project, move.from)?.places ?? {}],
     [host.node, kept],
   ])
-  const remarks = [...left].flatMap(([node, places]) =>
-    Object.keys(places).length > 0
-      ? backup.hasExclusions
-        ? excludedText(projectOf(project), node, places)
-        : leftBehindText(project, node, places)
-      : [],
-  )
+  const filled = [...left].filter(([, places]) => Object.keys(places).length > 0)
+  const remarks = backup.hasExclusions
+    ? filled.map(([node, places]) => excludedText(projectOf(project), node, places))
+    : filled
+        .slice(0, 1)
+        .map(([, places]) => leftBehindText(project, filled.map(([node]) => node).join(' and '), places))
   const taken = mark.renames
     ? namesRemark(host, project, mark.places, versionOf(project, backup.version)?.shape)
     : ''
