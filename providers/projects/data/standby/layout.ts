@@ -109,13 +109,7 @@ export async function openItems(
   const places = Object.fromEntries(Object.entries(wanted).map(([key, path]) => [key, placeOf(key, path)]))
   for (const [key, place] of Object.entries(places))
     if ('volume' in place)
-      await bindVolume(
-        pool,
-        place.volume,
-        onHost(pool, wanted[key] ?? ''),
-        volumeLabels(project, key),
-        signal,
-      )
+      await bindVolume(pool, place.volume, onHost(pool, wanted[key] ?? ''), project, signal)
   return places
 }
 
@@ -151,7 +145,7 @@ async function bindVolume(
   { host, name }: ProjectPool,
   Name: string,
   device: string,
-  labels: Record<string, string>,
+  project: string,
   signal: AbortSignal,
 ): Promise<void> {
   const found = await host.storage.volume(Name, signal)
@@ -160,7 +154,9 @@ async function bindVolume(
     throw noData(
       `${placeText({ volume: Name })} on ${host.node} is not bound to the pool; save what it holds, and remove it`,
     )
-  await createBound(host.storage, { name: Name, device, labels: { ...labels, [POOL_LABEL]: name } }, signal)
+  // With the label of its key, plain Compose would advise the user to remove this volume, since the file names another one.
+  const labels = { ...volumeLabels(project, ''), [POOL_LABEL]: name }
+  await createBound(host.storage, { name: Name, device, labels }, signal)
 }
 
 function onHost({ files }: ProjectPool, path: string): string {
