@@ -285,13 +285,14 @@ export class ProjectStore {
       dataOfGroup(record),
       this.formerGroups.values.get(record.name),
     ]
-    // The data of a released group have the names of the whole project.
-    if (record.wanted === 'removed-with-data' || record.release)
+    if (record.wanted === 'removed-with-data' || (record.release && record.partOf === undefined))
       return earlier === undefined ? [] : [{ verb: 'delete', key }]
-    if (!isSplit(record) || data.keys.length === 0) return []
-    const [keys, nodes] = (['keys', 'nodes'] as const).map((field) => [
+    const all = (field: 'keys' | 'nodes'): string[] => [
       ...new Set([...data[field], ...(earlier?.[field] ?? [])]),
-    ])
+    ]
+    if (!isSplit(record) || all('keys').length === 0) return []
+    // The data of a released group have the names of the whole project, so only its replaced data are found by its name.
+    const [keys, nodes] = [record.release ? [] : all('keys'), all('nodes')]
     return [{ verb: 'set', key, value: Buffer.from(JSON.stringify({ ...data, keys, nodes })), flags: 0n }]
   }
 

@@ -82,6 +82,8 @@ export interface KeptMark {
   readonly swaps?: readonly NameSwap[]
   /** The host that has the current data, if the names are blocked. */
   readonly movedTo?: string
+  /** The Compose project whose labels the names get, if the record is one of its groups. */
+  readonly composeProject?: string
 }
 
 /** A renaming that has ended. It outlasts the data that it has kept, since it must never happen again. */

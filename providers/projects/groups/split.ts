@@ -51,6 +51,7 @@ export interface SplitShape {
 export interface GroupData {
   readonly name: string
   readonly project: string
+  /** Empty after a release. */
   readonly keys: readonly string[]
   /** The hosts that have them. */
   readonly nodes: readonly string[]

@@ -22,14 +22,15 @@ export async function bringUnderNames(
   { id, folder }: { readonly id: string; readonly folder: string },
   signal: AbortSignal,
 ): Promise<DataLocations> {
-  const { name, versions, current } = project
+  const { name, partOf, versions, current } = project
   let marks = await host.marks.read(name, signal)
   if (marks.shown !== null) await forgetPool(host, name, marks.shown, signal)
   const before = project.homes.find(({ node }) => node === host.node)?.places ?? {}
   const swaps =
     marks.kept.find((mark) => mark.id === id)?.swaps ??
     (hasBegun(marks, id) ? [] : await planBeside(host, project, { id, folder, before, marks }, signal))
-  if (swaps.length > 0) await rename(host, name, { id, swaps }, marks, signal)
+  if (swaps.length > 0)
+    await rename(host, name, { id, swaps, ...(partOf && { composeProject: partOf }) }, marks, signal)
   const places = placesAfter(before, swaps)
   marks = await host.marks.read(name, signal)
   await host.marks.reuse(name, marks.left, Object.values(places), signal)

@@ -69,4 +69,15 @@ export function releaseScenarios(t: Test, n1: TestHost): void {
       await n1.engine.ask('DELETE /containers/leaves-db-1')
     },
   )
+
+  t.test("the volume of a released group has the name and the label of the whole project's", async (t) => {
+    Object.assign(n1, namingOf(t, n1.node, n1.engine))
+    t.teardown(() => void Object.assign(n1, { names: undefined, mayName: undefined }))
+    const shape = await shapeOf({ web: ['up:/up'] })
+    const group = await n1.deploy(projectOf('split--web', shape, { partOf: 'split' }))
+    const release = { node: 'n1', folder: n1.folder('split'), id: 'r1', poolHosts: [] }
+    await handOver(n1, { ...group, release }, { version: group.versions[0], bundle: {} }, NEVER)
+    t.same(await n1.volumes('split'), ['split_up'])
+    t.has((await n1.storage.volume('split_up', NEVER))?.Labels, { 'com.docker.compose.project': 'split' })
+  })
 }

@@ -103,7 +103,9 @@ export async function restoreBackup(
       }
     })
     const keepsVersion = kept !== null
-    const former = [...store.formerGroups.values.values()].filter(({ project }) => project === newName)
+    const former = [...store.formerGroups.values.values()].filter(
+      ({ project, keys }) => project === newName && keys.length > 0,
+    )
     const hasGroups = chosen.manifest.split || former.length > 0 || (old && isSplit(old))
     const begun =
       hasGroups && !isOneCopy

@@ -14,7 +14,7 @@ import { isEmpty } from './planning.ts'
 import { createBound, dropVolume, isBound, nowhereOf } from './volumes.ts'
 
 /** Swaps that happen together, and once. */
-export type Renaming = Required<Pick<KeptMark, 'id' | 'swaps'>> & Pick<KeptMark, 'movedTo'>
+export type Renaming = Required<Pick<KeptMark, 'id' | 'swaps'>> & Pick<KeptMark, 'movedTo' | 'composeProject'>
 
 /** Tells whether a renaming has begun on this host, or has ended. */
 export function hasBegun({ kept, renamed }: ProjectMarks, id: string): boolean {
@@ -71,12 +71,14 @@ export function helperOf({ names, node }: DataHost): NameHelper {
 
 async function finish(host: DataHost, project: string, mark: KeptMark, signal: AbortSignal): Promise<void> {
   const { storage, marks } = host
-  const { id, at, names, swaps = [], movedTo } = mark
+  const { id, at, names, swaps = [], movedTo, composeProject = project } = mark
   const link = movedTo === undefined ? undefined : nowhereOf(project, movedTo)
   const changes: NameChange[] = []
   for (const swap of swaps) {
     const change =
-      'path' in swap.name ? pathChange(swap, link) : await volumeChange(host, project, swap, signal)
+      'path' in swap.name
+        ? pathChange(swap, link)
+        : await volumeChange(host, { project, composeProject }, swap, signal)
     if (change !== null) changes.push(change)
   }
   // The mark and the engine's new volumes must be on the disk before any data are renamed.
@@ -124,7 +126,7 @@ function pathChange(
 /** Docker cannot rename a volume, so the folders of the volumes change places. This creates the volumes; null if nothing is to move. */
 async function volumeChange(
   host: DataHost,
-  project: string,
+  { project, composeProject }: { readonly project: string; readonly composeProject: string },
   { key, name, staged, kept }: NameSwap,
   signal: AbortSignal,
 ): Promise<NameChange | null> {
@@ -140,7 +142,7 @@ async function volumeChange(
     )
   // The empty folder of a new volume is not worth a volume of its own, so it goes away with the staged volume.
   const keptVolume = hasData ? kept : null
-  if (!hasData) await storage.create(name, volumeLabels(project, key), signal)
+  if (!hasData) await storage.create(name, volumeLabels(composeProject, key), signal)
   if (keptVolume) await storage.create(keptVolume, { [COMPOSE_LABELS.project]: project }, signal)
   const [to, aside] = [await inspect(name), keptVolume && (await inspect(keptVolume))]
   if (to === null) throw gone(host, name)

@@ -156,8 +156,23 @@ t.test('a split project is released if its data are on one host', async (t) => {
   await settle()
   t.same([groups(), context.store.formerGroups.values.size], [[], 0])
 
-  await deploy(SHOP.replace('image: nginx\n', 'image: nginx\n    volumes: [files:/files]\n'), {
+  const withFiles = SHOP.replace('image: nginx\n', 'image: nginx\n    volumes: [files:/files]\n')
+  await deploy(withFiles, {
     services: { db: on('n1'), web: on('n2') },
   })
   t.match((await root(RELEASE, {})).json().error.message, /data on n1, n2.*projects move shop\/web n1/)
 })
+
+t.test(
+  'the account still covers the groups of a released project, whose data no longer tie a service',
+  async (t) => {
+    const { deploy, root, settle, context } = await splitSite(t)
+    const withFiles = SHOP.replace('image: nginx\n', 'image: nginx\n    volumes: [files:/files]\n')
+    await deploy(withFiles, { services: { db: on('n1'), web: copies(1) } })
+    await root(RELEASE, {})
+    await settle()
+    t.match([...context.store.formerGroups.values.values()], [{ name: 'shop--db', keys: { length: 0 } }])
+    await deploy(withFiles, {})
+    t.same([...context.store.projects.values.keys()], ['shop'])
+  },
+)

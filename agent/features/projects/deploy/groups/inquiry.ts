@@ -37,7 +37,7 @@ export function mayBeSplit(
   return (
     Object.keys({ ...relations.wishes, ...request.services }).length > 0 ||
     groupsOf(name, store.projects.values.values()).some(isSplit) ||
-    store.formerGroups.values.values().some(({ project }) => project === name)
+    store.formerGroups.values.values().some(({ project, keys }) => project === name && keys.length > 0)
   )
 }
 
