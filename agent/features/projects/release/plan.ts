@@ -8,13 +8,14 @@ import type { ReleasePlan } from './answers.ts'
 
 /** Returns what a release will do. @param groups all records of the project, the main one first */
 export function releasePlan(
-  { store }: Pick<ProjectsContext, 'store'>,
+  { store, clusterOf }: Pick<ProjectsContext, 'store' | 'clusterOf'>,
   groups: readonly Project[],
   { target: { node, folder, files }, variables, places, notes }: ReleaseInspection,
 ): ReleasePlan {
   const [{ name, folders = {} }] = groups as readonly [Project]
   const [elsewhere] = files === undefined ? [] : Object.entries(folders).filter(([host]) => host !== node)
   const hasUnnamed = Object.keys(places).some((key) => key.startsWith('anonymous:'))
+  const unsent = [...clusterOf().poolsOf(name).values()].filter((pool) => pool.unsent.length > 0)
   return {
     ...{
       node,
@@ -30,6 +31,10 @@ export function releasePlan(
     lacks: lacksOf(groups, node, (store.backups.values.get(name)?.targets.length ?? 0) > 0),
     notes: [
       ...notes,
+      ...unsent.map(
+        (pool) =>
+          `${pool.node} keeps its pool, which has writes that were not sent before a takeover; \`constellation projects data ${name}\` lists and deletes them`,
+      ),
       ...(elsewhere
         ? [
             `to go on in ${elsewhere[1]} on ${elsewhere[0]} instead, first run \`constellation projects move ${name} ${elsewhere[0]}\``,

@@ -5,9 +5,10 @@ import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { saysNoLeader } from '../../../cli/no-leader.ts'
 import { section } from '../../../cli/table.ts'
 import type { ProjectDetail } from '../api/answers.ts'
-import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from '../cli/calls.ts'
+import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf, refusalOf } from '../cli/calls.ts'
 import { type AskingOptions, warnAndConfirm } from '../cli/changes.ts'
 import { goalAfter, type WatchGoal } from '../cli/goals.ts'
 import { watchChange } from '../cli/watch.ts'
@@ -35,7 +36,7 @@ export async function runRelease(
       timeoutMs: CHANGE_TIMEOUT_MS,
     })
     if (response.status === 200) return api.parse(response.body) as ReleaseAnswer
-    const error = hostRefusalOf(api, response)
+    const error = saysNoLeader(response) ? refusalOf(api, response) : hostRefusalOf(api, response)
     if (fieldsOf(error.cause).code !== 'PRJ_NOT_FOUND') throw error
     throw new CliError('CLI_FAILED', `${error.message}. If you had begun its release, that has ended`)
   }

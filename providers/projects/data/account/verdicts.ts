@@ -158,7 +158,7 @@ function whyNeeded(
   if (twin) return `it may be the same storage as the live data on ${twin.node}`
   const hasUnsent =
     epochs && all.some((each) => each !== found && each.node === node && poolOf(each) === poolOf(found))
-  return hasUnsent ? 'it has unsent writes; delete their snapshots first' : null
+  return hasUnsent ? 'it has unsent writes; first delete those, by their id in this list' : null
 }
 
 function poolOf({ place }: FoundPlace): string | undefined {

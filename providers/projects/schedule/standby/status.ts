@@ -34,7 +34,12 @@ export function standbyStatusOf(project: Project, cluster: Cluster): StandbyStat
   if (standby === undefined) return null
   const holder = dataHolderOf(project)
   const [state, text]: StandbyLine = !isPooled(project)
-    ? ['converting', 'the data are being copied into the pool']
+    ? [
+        'converting',
+        project.current === null
+          ? 'the data are copied into the pool once a version runs'
+          : 'the data are being copied into the pool',
+      ]
     : statusOf(cluster, holder) === 'up'
       ? withHolder(project, cluster)
       : withoutHolder(project, cluster)
