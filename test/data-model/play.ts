@@ -130,7 +130,9 @@ export class Play {
     this.#follow(project, detail, hasTakenEffect ? spec : undefined, left, result.isDone)
     if (result.isDone)
       project.mustRun =
-        detail?.summary.wanted === 'running' && (project.mustRun || !this.#mayLackData(project))
+        detail?.summary.wanted === 'running' &&
+        detail.summary.version !== null &&
+        (project.mustRun || !this.#mayLackData(project))
     return result
   }
 
