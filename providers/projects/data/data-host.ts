@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Project, RestoredBackup } from '../project.ts'
+import type { DataPlace, Project, RestoredBackup } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
 import type { DataMarks } from './marks.ts'
 import type { MoveHelpers } from './move/helpers.ts'
@@ -26,9 +26,16 @@ export interface DataHost {
   readonly records?: Pick<ProjectStore, 'projects' | 'backups'>
   /** Loads the helper that renames data. A host without it must not have `mayName`. */
   readonly names?: () => NameHelper
+  readonly takenNames?: TakenNames
   readonly restores: () => HostRestores
   /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
   readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }
+}
+
+/** The user's names that could not be made to lead to the live data, by project. An entry may outlast the project's stay on this host. */
+export interface TakenNames {
+  readonly byFolders: Map<string, readonly DataPlace[]>
+  readonly byPool: Map<string, readonly DataPlace[]>
 }
 
 /** This host's part in the restores of backups. */

@@ -45,10 +45,10 @@ export class LocalData implements RunnerData {
   readonly #standbys: () => Standbys
   readonly #links: FolderLinks
 
-  constructor(host: DataHost, standbys: () => Standbys) {
+  constructor(host: DataHost, standbys: () => Standbys, links = new FolderLinks(host)) {
     this.#standbys = standbys
     this.#host = host
-    this.#links = new FolderLinks(host)
+    this.#links = links
   }
 
   itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]> {

@@ -53,19 +53,32 @@ export async function changeNames(changes: readonly NameChange[]): Promise<void>
   }
 }
 
-/** Creates links within a folder, if that exists. A name that has anything but a link of the agent stays as it is. */
-export async function linkNames(links: readonly NameLink[], folder: string): Promise<void> {
-  if (!(await statIfThere(await resolveOnHost(folder)))?.isDirectory()) return
+/** Creates links within a folder, if that exists. Returns the names that stay as they are, because they lead to other files. */
+export async function linkNames(links: readonly NameLink[], folder: string): Promise<string[]> {
+  if (!(await statIfThere(await resolveOnHost(folder)))?.isDirectory()) return []
+  const taken: string[] = []
   for (const { name, target } of links) {
     const entry = await entryAt(name)
     if (isPlaceholderTarget(hostPathOf(entry)) || mountsByKind().ofPools.includes(entry)) continue
     const present = await readlink(entry).catch(() => '')
     if (present !== target && isOwnLink(present)) await rm(entry)
-    if ((await statIfThere(entry)) !== null) continue
-    await mkdir(dirname(entry), { recursive: true })
-    await symlink(target, entry)
-    await syncFolder(dirname(entry))
+    if ((await statIfThere(entry)) === null) {
+      await mkdir(dirname(entry), { recursive: true })
+      await symlink(target, entry)
+      await syncFolder(dirname(entry))
+    } else if (present !== target && !(await standsFor(name, target))) taken.push(name)
   }
+  return taken
+}
+
+/** Tells whether a name shows a pool, waits for that, or is a user's own link to the target. */
+async function standsFor(name: string, target: string): Promise<boolean> {
+  const entry = await resolveName(name)
+  return (
+    mountsByKind().ofPools.includes(entry) ||
+    (await isPlaceholder(entry)) ||
+    entry === (await resolveName(target))
+  )
 }
 
 /** Deletes the links that lead to exactly these targets, and returns them. It also deletes placeholders under these names. */

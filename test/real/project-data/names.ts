@@ -2,9 +2,11 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { takenNameFindings } from '../../../agent/features/projects/findings/taken-names.ts'
 import { layoutOf } from '../../../providers/projects/backups/restore/layout.ts'
 import { PendingRestores } from '../../../providers/projects/backups/restore/pending.ts'
 import { localKeysOf, selectionOf } from '../../../providers/projects/backups/selection.ts'
+import { FolderLinks } from '../../../providers/projects/data/names/folder-links.ts'
 import { settle } from '../../../providers/projects/data/settle.ts'
 import type { DataPlace, Project } from '../../../providers/projects/project.ts'
 import { bringUnderNames } from '../../../providers/projects/release/data-names.ts'
@@ -243,6 +245,29 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       (await n1.volumes('dying')).join(),
       'dying-state,dying-state_replaced_r1,dying_db,dying_db_replaced_r1',
     )
+  })
+
+  t.test('a folder in the way of such a link is reported until the user has moved it', async (t) => {
+    withNames(t, n1)
+    const folder = n1.folder('stray')
+    n1.folder('stray/inbox')
+    const shape = await shapeOf({ web: ['./inbox:/inbox', './out:/out'] })
+    const project = await n1.deploy(projectOf('stray', shape))
+    const records = { projects: { values: new Map([['stray', project]]) } }
+    const takenNames = { byFolders: new Map(), byPool: new Map() }
+    const links = new FolderLinks({ ...n1, records, takenNames })
+    const found = () => takenNameFindings('n1', [project], takenNames).map(({ seen }) => seen)
+    await links.link(
+      { ...project, folders: { n1: folder } },
+      project.versions[0],
+      project.homes[0].places,
+      NEVER,
+    )
+    t.match(found().join(), /does not use "[^"]+stray\/inbox" on n1/)
+    t.same(takenNameFindings('n1', [{ ...project, homes: [] }], takenNames), [], 'not on a former host')
+    fs.renameSync(join(folder, 'inbox'), join(folder, 'mine'))
+    await links.retry(NEVER)
+    t.same([found(), fs.lstatSync(join(folder, 'inbox')).isSymbolicLink()], [[], true])
   })
 
   t.test(

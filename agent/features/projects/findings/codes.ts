@@ -266,6 +266,15 @@ export const PROJECT_CODES = {
     remedy:
       'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead, or hand the project back to Compose with `constellation projects release NAME`. Remove leftover containers with `docker rm -f`.',
   },
+  'project-name-taken': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 90_000,
+    meaning:
+      "A folder or volume that the Compose file names has other data than the project's, or something else uses it. The project does not see what you write there, and a backup of it lacks the project's data.",
+    remedy:
+      'Rename that folder, or remove that volume once nothing needs it. Within a minute, the name then leads to the live data, which `constellation projects data NAME` lists.',
+  },
   'project-update-failed': {
     check: 'projects',
     severity: 'warn',

@@ -9,6 +9,7 @@ import { DataMarks } from '../../../../providers/projects/data/marks.ts'
 import { Mover } from '../../../../providers/projects/data/move/mover.ts'
 import { MoveSource } from '../../../../providers/projects/data/move/source.ts'
 import { PURPOSE } from '../../../../providers/projects/data/move/wire.ts'
+import { FolderLinks } from '../../../../providers/projects/data/names/folder-links.ts'
 import type { HostDialer } from '../../../../providers/projects/data/standby/receiver.ts'
 import type { Standbys } from '../../../../providers/projects/data/standby/standbys.ts'
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
@@ -24,6 +25,7 @@ import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import { ACCOUNT_REPORT, type AccountQuestion } from '../account/hosts.ts'
+import { takenNameFindings } from '../findings/taken-names.ts'
 import { DEFAULT_DATA_DIR, type ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
@@ -41,7 +43,7 @@ const namesModule = onFirstUse<typeof import('../../../../providers/projects/dat
 
 /** Names the protocol of the standby's rounds. An incompatible one gets another name. */
 const ROUNDS_PURPOSE = 'project-pool/1'
-const CLOSE_RETRY_MS = 60_000
+const RETRY_MS = 60_000
 
 export interface OwnProjectData {
   readonly local: RunnerData
@@ -65,7 +67,7 @@ export function setUpOwnData(
   const storage: Storage = new Storage(engine, node, (path, signal) => dataFolder.prepareFor(path, signal))
   const dataFolder = new DataFolder({ path: dataDir, defaultPath: DEFAULT_DATA_DIR }, { storage, log })
   const closing = new Loop(
-    { retryMs: CLOSE_RETRY_MS },
+    { retryMs: RETRY_MS },
     {
       step: (signal) => dataFolder.closeExisting(signal).then(() => Infinity),
       failed: (err) => log.debug({ err }, 'the folder of projects cannot be closed yet'),
@@ -99,8 +101,10 @@ export function setUpOwnData(
     await host.levels.require(LEVEL.dataNames, { signal })
     return true
   }
+  const takenNames = { byFolders: new Map(), byPool: new Map() }
+  host.findings.add({ find: () => takenNameFindings(node, store.projects.values.values(), takenNames) })
   const own: DataHost = {
-    ...{ names, mayName },
+    ...{ names, mayName, takenNames },
     moveHelpers,
     node,
     log,
@@ -151,9 +155,21 @@ export function setUpOwnData(
     (from, socket) => void standbys().serve(nameOf(from) ?? '', socket),
   )
   host.run('moves of data', new Mover(own, { store, standbys, connect: dialerOf(host, PURPOSE) }))
+  const links = new FolderLinks(own)
+  const linking = new Loop(
+    { retryMs: RETRY_MS },
+    {
+      step: (signal) => links.retry(signal).then(() => RETRY_MS),
+      failed: (err) => log.warn({ err }, 'the folders beside Compose files cannot be linked'),
+    },
+  )
+  host.run('the links beside Compose files', {
+    start: async () => linking.start(),
+    stop: () => linking.stop(),
+  })
   return {
     ...{ host: own, engine, standbys },
-    local: new LocalData(own, standbys),
+    local: new LocalData(own, standbys, links),
     ownPools: () =>
       new Map(
         peek()

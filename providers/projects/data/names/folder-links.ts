@@ -1,10 +1,18 @@
 import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { type NameLink, ownLinkTo } from '../../../restic/name-changes.ts'
 import type { PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import type { Version } from '../../version.ts'
 import type { DataHost } from '../data-host.ts'
 import { type DataLocations, groupsOf, holds, splitKey, usualPlace } from '../places.ts'
+
+interface LinkOrder {
+  /** Where the Compose file lies. */
+  readonly folder: string
+  readonly links: readonly NameLink[]
+  readonly versionAt: string
+}
 
 /**
  * Links folders such as `./inbox` beside the Compose file to their data. The data stay in `projects.data_dir`, so that deleting or
@@ -13,7 +21,7 @@ import { type DataLocations, groupsOf, holds, splitKey, usualPlace } from '../pl
 export class FolderLinks {
   readonly #host: DataHost
   /** What this run of the agent has linked last, by project. */
-  readonly #linked = new Map<string, string>()
+  readonly #linked = new Map<string, LinkOrder>()
 
   constructor(host: DataHost) {
     this.#host = host
@@ -21,21 +29,36 @@ export class FolderLinks {
 
   /** Creates the links that are missing, once for each version. Never rejects, since the project can run without them. */
   async link(project: Project, version: Version, places: DataLocations, signal: AbortSignal): Promise<void> {
-    const { node, log, names } = this.#host
-    const folder = project.folders?.[node]
-    if (folder === undefined || names === undefined || version.shape.isolation) return
-    const links = folderLinksOf(folder, places)
-    const state = JSON.stringify([version.at, links])
-    if (links.length === 0 || this.#linked.get(project.name) === state) return
+    const folder = project.folders?.[this.#host.node]
+    if (folder === undefined || version.shape.isolation) return
+    const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at }
+    if (!isDeepStrictEqual(order, this.#linked.get(project.name)))
+      await this.#create(project.name, order, signal)
+  }
+
+  /** Tries again where a name had other files, since the user may have moved them away. Never rejects. */
+  async retry(signal: AbortSignal): Promise<void> {
+    const { node, records, takenNames } = this.#host
+    for (const [name, order] of this.#linked) {
+      const isHere = records?.projects.values.get(name)?.homes.some((home) => home.node === node)
+      if (isHere && takenNames?.byFolders.get(name)?.length) await this.#create(name, order, signal)
+    }
+  }
+
+  async #create(project: string, order: LinkOrder, signal: AbortSignal): Promise<void> {
+    const { log, names, takenNames } = this.#host
+    const { links, folder } = order
     try {
-      if (await names().isAvailable(signal)) await names().run('linkNames', [links, folder], signal)
-      this.#linked.set(project.name, state)
+      const mayLink = links.length > 0 && (await names?.().isAvailable(signal))
+      const taken = (mayLink && (await names?.().run('linkNames', [links, folder], signal))) || []
+      takenNames?.byFolders.set(
+        project,
+        taken.map((path) => ({ path })),
+      )
+      this.#linked.set(project, order)
     } catch (err) {
       if (!signal.aborted)
-        log.warn(
-          { err, project: project.name },
-          'the folders beside the Compose file were not linked to their data',
-        )
+        log.warn({ err, project }, 'the folders beside the Compose file were not linked to their data')
     }
   }
 }

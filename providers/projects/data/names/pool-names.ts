@@ -7,7 +7,7 @@ import type { PooledProject } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
 import type { ProjectShape } from '../../version.ts'
 import type { ProjectMarks } from '../marks.ts'
-import { type DataLocations, groupsOf, holds, placeText, volumeLabels } from '../places.ts'
+import { type DataLocations, groupsOf, holds, volumeLabels } from '../places.ts'
 import { settle } from '../settle.ts'
 import { placesIn, readIndex } from '../standby/layout.ts'
 import type { ProjectPool } from '../standby/project-pool.ts'
@@ -87,20 +87,18 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
       ('volume' in name &&
         (await host.storage.volume(name.volume, signal))?.Labels?.[POOL_LABEL] === pool.name)
     const names: Record<string, DataPlace> = {}
+    const taken: DataPlace[] = []
     for (const entry of Object.entries(wanted))
       if (await isOurs(entry)) names[entry[0]] = entry[1]
-      else
-        host.log.warn(
-          { project: project.name },
-          `${placeText(entry[1])} belongs to something else, and does not lead to the data of "${project.name}"`,
-        )
+      else taken.push(entry[1])
+    host.takenNames?.byPool.set(project.name, taken)
     await markShown(data, names, index, marks, signal)
     const links = []
     for (const [key, name] of Object.entries(names))
       if ('volume' in name) await bind(data, key, name.volume, index[key] ?? '', signal)
       else links.push({ name: name.path, target: posix.join('live', index[key] ?? '') })
     if (links.length > 0) await helperOf(host).run('showNames', [links, pool.files.path], signal)
-    return Object.keys(names).length === Object.keys(wanted).length
+    return taken.length === 0
   })
 }
 
