@@ -7,9 +7,9 @@ import { epochOf, isPooled } from '../../pooled.ts'
 import type { DataPlace, Project } from '../../project.ts'
 import { isRemoved } from '../../record.ts'
 import type { DataHost } from '../data-host.ts'
-import { holds, placeText, splitKey } from '../places.ts'
+import { holds, placeText } from '../places.ts'
 import { hostNamesOf, type Overlap, overlapsIn } from './spellings.ts'
-import { type PlaceUse, usesOfContainers, usesOfPolicy, usesOfRecord } from './uses.ts'
+import { nameOnHost, type PlaceUse, usesOfContainers, usesOfPolicy, usesOfRecord } from './uses.ts'
 
 /** Somebody else who uses a place of a project, a folder above it or one below it. */
 export interface PlaceUser extends PlaceUse {
@@ -58,6 +58,8 @@ export async function allUsersOf(
   )
   const users = overlaps.flatMap((user) => {
     const place = aliases.get(user.place)
+    // Two projects that were deployed from one folder have the same names, and each has its own data.
+    if (user.isName && (place !== undefined || user.project === project)) return []
     const isLink = place !== undefined && !mounted.some((each) => holds(each, user.place))
     if (user.overlap === 'above' && (!user.isWriter || isLink)) return []
     return { ...user, place: place ?? user.place }
@@ -100,7 +102,7 @@ export async function overlapsWith(
   const seen = usesOfContainers(containers)
   const uses = [
     ...[...(records?.projects.values.values() ?? [])].flatMap((each) =>
-      isRemoved(each) ? [] : usesOfRecord(each, here, seen),
+      isRemoved(each) ? [] : usesOfRecord(each, here, seen).filter((use) => !isTakenName(host, use)),
     ),
     ...seen,
     ...[...(records?.backups.values.values() ?? [])].flatMap((policy) => usesOfPolicy(policy, here)),
@@ -169,6 +171,13 @@ export function userText({ kind, name }: Pick<PlaceUse, 'kind' | 'name'>): strin
   return `the backup repository of ${name === CLUSTER_POLICY ? 'the cluster' : JSON.stringify(name)}`
 }
 
+/** A name that has other data does not lead to those of its project. */
+function isTakenName({ takenNames }: DataHost, { isName, project, mount }: PlaceUse): boolean {
+  return (
+    isName === true && (takenNames?.byFolders.get(project ?? '') ?? []).some((each) => holds(each, mount))
+  )
+}
+
 /** The other groups of a split project are users like any other, unless they are being removed. */
 function ownNames(project: string, records: readonly Project[]): readonly string[] {
   const whole = projectOf(records.find(({ name }) => name === project) ?? { name: project })
@@ -178,25 +187,18 @@ function ownNames(project: string, records: readonly Project[]): readonly string
   ]
 }
 
-/** Maps the paths of the Compose file to those of the places that they lead to. The agent cannot see such a link or mount in /home. */
+/** Maps the paths of the Compose file to those of the places that they lead to. */
 function aliasesOf(
   { node, records }: DataHost,
   project: string,
   places: readonly DataPlace[],
 ): ReadonlyMap<DataPlace, DataPlace> {
   const record = records?.projects.values.get(project)
-  const folder = record?.folders?.[node]
   const known = Object.entries(record?.homes.find((home) => home.node === node)?.places ?? {})
   return new Map(
     known.flatMap(([key, own]) => {
-      const { kind, rest } = splitKey(key)
       const place = places.find((each) => holds(each, own))
-      const isIncluded = kind === 'path' && record !== undefined && isPooled(record)
-      const path = isIncluded
-        ? rest
-        : kind === 'folder' && folder !== undefined
-          ? posix.resolve(folder, rest)
-          : null
+      const path = nameOnHost(record as Project, node, key)
       return place === undefined || path === null ? [] : [[{ path }, place] as const]
     }),
   )

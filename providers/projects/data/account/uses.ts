@@ -9,7 +9,7 @@ import { projectOf } from '../../groups/records.ts'
 import { type DataPlace, LABELS, type Project } from '../../project.ts'
 import { liveVersions } from '../../record.ts'
 import type { ProjectShape } from '../../version.ts'
-import { holds, usualPlace } from '../places.ts'
+import { holds, splitKey, usualPlace } from '../places.ts'
 
 /** One volume or path that somebody uses. */
 export interface PlaceUse {
@@ -23,6 +23,8 @@ export interface PlaceUse {
   readonly isRunning: boolean
   /** Of a project: all hosts see the same there, so it never moves, restores or deletes that. */
   readonly isShared?: boolean
+  /** Of a project: the path is a name from its Compose file, which a link or a mount leads to its data. */
+  readonly isName?: true
 }
 
 type Container = Pick<Docker.ContainerInfo, 'Names' | 'Labels' | 'Mounts' | 'State'>
@@ -74,7 +76,11 @@ export function usesOfRecord(
       const mounts = seen.filter((use) => use.project === name && holds(mount, use.mount))
       const isReader =
         isOnlyRead(shape, item.key) || (mounts.length > 0 && !mounts.some((use) => use.isWriter))
-      return [{ mount, isWriter: !isReader, isShared: 'scope' in item && item.scope === 'shared' }]
+      const use = { mount, isWriter: !isReader, isShared: 'scope' in item && item.scope === 'shared' }
+      const path = home && !shape.isolation && nameOnHost(record, node, item.key)
+      return path && !holds(mount, { path })
+        ? [use, { ...use, mount: { path }, isName: true as const }]
+        : [use]
     })
   })
   return uses.map((use) => ({
@@ -84,6 +90,17 @@ export function usesOfRecord(
     isRunning: record.wanted === 'running',
     ...use,
   }))
+}
+
+/**
+ * Returns the path of the Compose file that may lead to a folder of a project through a link or a mount; null if there is none. The agent
+ * cannot follow those itself, because it may enter neither /home nor `projects.data_dir`.
+ */
+export function nameOnHost({ folders, standby }: Project, node: string, key: string): string | null {
+  const { kind, rest } = splitKey(key)
+  if (kind === 'path') return standby?.epochs.at(-1)?.isNamed ? rest : null
+  const folder = folders?.[node]
+  return kind === 'folder' && folder !== undefined ? posix.resolve(folder, rest) : null
 }
 
 /** Returns the folders in which a policy may have repositories on a host. A path without a host follows the data, so it counts on all. */

@@ -106,6 +106,29 @@ t.test('symbolic links and bind mounts lead to the same files', async (t) => {
   t.equal(overlapOf({ path: '/srv/other' }, { path: '/data/.pools/p/btrfs' }), null)
 })
 
+t.test('a project uses the names that lead to its data', async (t) => {
+  const shape = await shapeOf({ web: ['./inbox:/in', '/srv/media:/media'] })
+  const pooled = (name: string): Project => {
+    const live = `/data/.pools/${name}.main.1/btrfs/live`
+    const places = {
+      'folder:inbox': { path: `${live}/folders/inbox` },
+      'path:/srv/media': { path: `${live}/paths/srv/media` },
+    }
+    const standby = { pool: `${name}.main.1`, epochs: [{ number: 1, isNamed: true }] }
+    return projectOf(name, shape, {
+      current: 1,
+      homes: [{ node: 'n1', places }],
+      folders: { n1: '/home/ann/app' },
+      standby,
+    })
+  }
+  const [own, use] = [pooled('own'), pooled('use')]
+  for (const place of [MEDIA, { path: '/home/ann/app/inbox/new' }])
+    t.same(await namesOf({ projects: [use] }, place), ['project use'])
+  const inbox = own.homes[0].places['folder:inbox']
+  t.same(await namesOf({ projects: [own, use] }, inbox), [], 'both were deployed from one folder')
+})
+
 t.test('a stopped project counts on the host of its data', async (t) => {
   const shape = await shapeOf(
     { app: ['docs:/a', '/srv:/b:ro'] },
