@@ -42,6 +42,8 @@ export interface Project extends Identity {
   dumped: readonly string[]
   /** The hosts on which something else has its port. */
   readonly blocked: Set<string>
+  /** As `HOST VOLUME`: the names of which a result has said that they belong to something else. */
+  readonly takenNames: Set<string>
 }
 
 export interface Backup {
@@ -71,6 +73,7 @@ export class Model {
       backups: [],
       dumped: [],
       blocked: new Set(),
+      takenNames: new Set(),
     }
     this.projects.set(letter, project)
     return project

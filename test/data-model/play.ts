@@ -16,6 +16,7 @@ const COMMAND_SECONDS_MAX = 240
 /** The exit codes of a change that may still come about: the product's own, and that of `timeout`. */
 const OPEN = [75, 124]
 const PROGRESS = /^ {2}n\d {2}|^Failed: /m
+const TAKEN = /the volume "([^"]+)" on (n\d) is in use for something else/g
 
 export interface PlayOptions {
   readonly rules: readonly Rule[]
@@ -101,6 +102,7 @@ export class Play {
     const desk = this.cluster.host(project.desk)
     const result = await this.shell(desk.isOn ? desk : this.cluster.living[0], `constellation ${words}`)
     this.printed.set(project, [...(this.printed.get(project) ?? []), result.text])
+    for (const [, volume, host] of result.text.matchAll(TAKEN)) project.takenNames.add(`${host} ${volume}`)
     this.report(...judgeOutput(words, result.text))
     return result
   }

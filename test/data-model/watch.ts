@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
 import { api } from '../lab/contenders/constellation.ts'
+import type { Host } from '../real/hosts/host.ts'
 import type { Cluster } from './cluster.ts'
 import { nameOf } from './compose.ts'
 import { type Contents, isUser, type Model, mountsOf, type Project, type Store } from './model.ts'
@@ -179,12 +180,19 @@ export class Watch {
           (host) => mount.source.kind !== 'folder' || host.name === project.desk,
         )
         if (name === null) return []
-        return hosts.map(async (host) => ({
-          project: project.name,
-          host: host.name,
-          store: mount.store,
-          markers: await markersUnder(host, name),
-        }))
+        // Only a volume that the project has borrowed can belong to another one.
+        const isTaken = (host: Host): boolean =>
+          mount.source.kind === 'volume' &&
+          mount.source.isExternal === true &&
+          project.takenNames.has(`${host.name} ${mount.source.name}`)
+        return hosts
+          .filter((host) => !isTaken(host))
+          .map(async (host) => ({
+            project: project.name,
+            host: host.name,
+            store: mount.store,
+            markers: await markersUnder(host, name),
+          }))
       }),
     )
     return Promise.all(asked)

@@ -78,7 +78,11 @@ export const BY_HAND = {
       const backup = project.backups.at(-1)
       if (backup?.contents.has(id) && (await restore(play, project, backup, '')).isDone) return
       const contents = new Map([[id, ['']]])
-      await play.change(project, `projects move ${project.name} ${place.node} --existing --yes`, { contents })
+      const accept = () =>
+        play.change(project, `projects move ${project.name} ${place.node} --existing --yes`, { contents })
+      if (!(await accept()).text.includes('try again')) return
+      await untilStartedOrRefused(play, project)
+      await accept()
     },
   },
   /** `block a 1|2`: a plain container takes the project's port on another host, or gives it back. */
