@@ -161,12 +161,18 @@ function withoutCopying(
 ): Project {
   const { from, to } = move
   const isAbsent = isLost(cluster, from)
-  if (!isAbsent && !lacksData(project, source, cluster))
+  if (!isAbsent && !lacksData(project, source, cluster)) {
+    if (statusOf(cluster, from) !== 'up')
+      throw refused(`${from} may be back in a moment; try again in half a minute`)
+    // A host that lacks data is told again and again to try, and reports nothing about them meanwhile.
+    const isLooking =
+      source !== undefined && (currentReport(project, source, cluster)?.state ?? 'working') === 'working'
     throw refused(
-      statusOf(cluster, from) === 'up'
-        ? `${from} is up and misses no data of "${project.name}"; a plain move takes them along`
-        : `${from} may be back in a moment; try again in half a minute`,
+      isLooking
+        ? `${from} is up and has not said yet whether it misses data of "${project.name}"; try again in a moment`
+        : `${from} is up and misses no data of "${project.name}"; a plain move takes them along`,
     )
+  }
   const standby = project.standby?.node ?? ''
   if (isPooled(project) && !isLost(cluster, standby) && poolReportOf(project, standby, cluster)?.newestEpoch)
     throw refused(

@@ -30,6 +30,8 @@ export async function requireUnusedFor(
 ): Promise<void> {
   const { name: project, move } = next
   if (move === null || move.kind === 'takeover' || move.kind === 'forced-takeover') return
+  // `--existing` and `--empty` begin with the start, and take no data away.
+  if (move.step === 'starting') return
   const { from, to, kind, backup } = move
   const isInPlace = from === to && (backup !== undefined || kind === 'restore')
   const own = placesOn(next, from, isInPlace && !isPooled(next) ? keys : undefined)

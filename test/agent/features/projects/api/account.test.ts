@@ -95,6 +95,16 @@ t.test('another user of the data refuses a change before it begins', async (t) =
   ])
 })
 
+t.test('a user of the data does not refuse the way out of missing data', async (t) => {
+  const { root, world, report } = await setUp(t)
+  world.refusal = () => 'somebody uses them'
+  const accept = async () => (await root('POST /api/v1/projects/shop/move', { to: 'n1', empty: true })).json()
+  await report('n1', { state: 'working' })
+  t.match((await accept()).error.message, /has not said yet whether it misses data/)
+  await report('n1', { state: 'no-data' })
+  t.equal((await accept()).error, undefined)
+})
+
 t.test('the restore of a removed project names the pool that it replaces', async (t) => {
   const { world, record, backUp, restore, consensus, store } = await setUp(t)
   await backUp(record(), { items })
