@@ -180,6 +180,7 @@ type MarkName =
   | 'disks'
   | `left-${string}`
   | 'shown'
+  | 'probe'
   | `kept-${string}`
   | `renamed-${string}`
   | `copy-${string}`

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { posix } from 'node:path'
+import { messageOf } from '../../../../runtime/errors.ts'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { collecting } from '../../../../runtime/garbage.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
@@ -77,7 +78,10 @@ export class MoveSource {
     const parts = isKnown ? known.parts : await partsOf(this.#host, project, move, signal)
     if (request.kind === 'list') this.#listed.set(project.name, { id: move.id, parts })
     await demandRest(this.#host, project.name, parts, isLive(request), signal)
-    if (request.kind === 'measure') return this.#measured(parts, signal)
+    if (request.kind === 'measure') {
+      await this.#requireRoomForMark(project.name, signal)
+      return this.#measured(parts, signal)
+    }
     if (request.kind === 'list') return parts
     if (request.kind === 'leave') {
       const places = Object.fromEntries(parts.map(({ key, place }) => [key, place]))
@@ -107,6 +111,22 @@ export class MoveSource {
     return storage.read(part.place, topOf(part), signal, async (tar) => {
       for await (const chunk of tar) await wire.write(FRAMES.data, chunk)
       return null
+    })
+  }
+
+  /** The last step of a move writes a mark here. On a full disk it would fail only after the project has been down for the whole copy. */
+  async #requireRoomForMark(project: string, signal: AbortSignal): Promise<void> {
+    const { marks, node, dataDir } = this.#host
+    await marks.alone(project, async () => {
+      const written = marks.write(project, 'probe', { disks: {} }, signal)
+      await written
+        .finally(() => marks.erase(project, 'probe', signal))
+        .catch((error) => {
+          if (!/no space left|quota exceeded/i.test(messageOf(error))) throw error
+          throw refusal(
+            `the disk with ${JSON.stringify(dataDir())} on ${node} is full, and a move must write a note there; free a megabyte, and move again`,
+          )
+        })
     })
   }
 
