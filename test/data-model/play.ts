@@ -1,6 +1,6 @@
 /* One sequence while it is played: its model, and what operations need to act on the hosts. */
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { constants, mkdirSync, writeFileSync } from 'node:fs'
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
 import { quoted } from '../lab/lab.ts'
 import type { Finished } from '../real/command.ts'
@@ -12,6 +12,7 @@ import { onHost } from './observe.ts'
 import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation } from './oracle.ts'
 import { type Look, Watch } from './watch.ts'
 
+const FILE_BYTES = 8192
 const COMMAND_SECONDS_MAX = 240
 /** The exit codes of a change that may still come about: the product's own, and that of `timeout`. */
 const OPEN = [75, 124]
@@ -83,7 +84,12 @@ export class Play {
     project.file = { ...project.file, ...change }
     const folder = onHost(this.cluster.host(project.desk), folderOf(project))
     mkdirSync(folder, { recursive: true })
-    writeFileSync(`${folder}/compose.yaml`, composeFile(project, project.file), { flush: true })
+    // A file that keeps its size can be overwritten on a full disk too.
+    const flag = constants.O_WRONLY | constants.O_CREAT
+    writeFileSync(`${folder}/compose.yaml`, composeFile(project, project.file).padEnd(FILE_BYTES), {
+      flag,
+      flush: true,
+    })
   }
 
   /** Runs a shell command on a host, and writes it into the log. */

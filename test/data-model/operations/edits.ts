@@ -36,12 +36,13 @@ export const EDITS = {
       return edited(sketch, id, service === 'job' ? service : kind, service, kind)
     },
     async run(play, project, id, service, kind) {
-      if (play.model.stores.has(id)) return false
+      const isMade = kind === 'adopted' || kind === 'path'
+      if (play.model.stores.has(id) || (isMade && play.cluster.hasFullDisk)) return false
       const source = sourceOf(project, id, kind)
       const store = play.model.addStore(id)
       const mount = { store: id, service: service as Service, source, isDisposable: kind === 'disposable' }
       play.edit(project, { mounts: [...project.file.mounts, mount] })
-      if (kind !== 'adopted' && kind !== 'path') return
+      if (!isMade) return
       const holder = play.cluster.host((await holderOf(play, project, service)) ?? project.desk)
       // Files beside the Compose file of a project that runs elsewhere would only be refused.
       if (kind === 'adopted' && holder.name !== project.desk) return
