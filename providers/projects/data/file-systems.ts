@@ -76,3 +76,16 @@ export async function syncDisks(signal: AbortSignal): Promise<void> {
     throw new ProjectError('PRJ_FAILED', 'the program "sync" has failed, or has not ended in time', { cause })
   })
 }
+
+const LOCAL_FILE_SYSTEMS = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|overlay)$/
+
+/** Tells whether no other host can see a path. A folder that the agent's sandbox hides counts as unknown. */
+export function isOnLocalDisk(path: string): boolean {
+  const rows = mountRows(readOrEmpty('/proc/self/mountinfo'))
+  const point = mountPointOf(
+    path,
+    rows.map((row) => row[4] ?? ''),
+  )
+  const row = rows.findLast((each) => each[4] === point) ?? []
+  return LOCAL_FILE_SYSTEMS.test(row[row.indexOf('-') + 1] ?? '')
+}

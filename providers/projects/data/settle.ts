@@ -5,11 +5,18 @@ import { pathBelow } from '../spec/mounts.ts'
 import { usersOf, userText } from './account/users.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
-import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark, usedMark } from './marks.ts'
+import {
+  type CopyMark,
+  type LeftMark,
+  leftMarkOf,
+  type ProjectMarks,
+  type UsedMark,
+  usedMark,
+} from './marks.ts'
 import { discardStaged, takeBack } from './names/arrival.ts'
 import { leaving, vacate, vacateLeft } from './names/departure.ts'
 import { forgetPool, hidePool } from './names/hiding.ts'
-import { leftoverMark } from './names/leftovers.ts'
+import { givenUpMark, leftoverMark } from './names/leftovers.ts'
 import { placesAfter } from './names/planning.ts'
 import { finishRenamings, rename } from './names/renaming.ts'
 import { type DataLocations, holds, leftBehindText, placeText, shortHash } from './places.ts'
@@ -46,6 +53,11 @@ export async function updateMarks(
   const hasMoved = (id: string) =>
     outcomeOf(id) === 'done' || (project.move?.id === id && project.move.step === 'starting')
   const steps: (() => Promise<void>)[] = []
+  let hasLeft = before.left.length > 0
+  const markLeft = (mark: LeftMark): Promise<void> => {
+    hasLeft = true
+    return marks.write(name, `left-${mark.id}`, mark, signal)
+  }
 
   for (const mark of before.left) {
     const isOver = outcomeOf(mark.id) !== undefined
@@ -71,6 +83,8 @@ export async function updateMarks(
     else if (outcomeOf(copy.id) !== undefined && !namesAny(copy.places, home))
       steps.push(async () => {
         await deleteCopy(host, name, copy, signal)
+        const mark = await givenUpMark(host, project, copy, signal)
+        if (mark !== null) await markLeft(mark)
         await marks.erase(name, `copy-${copy.id}`, signal)
       })
   }
@@ -81,14 +95,14 @@ export async function updateMarks(
   const places = ownPlaces(before)
   if (home === undefined && heir?.acceptedAt !== undefined && Object.keys(places).length > 0) {
     const mark = { id: shortHash(heir.acceptedAt), at: heir.acceptedAt, to: heir.node, places, isFinal: true }
-    steps.push(async () => marks.write(name, `left-${mark.id}`, await leaving(host, mark, signal), signal))
+    steps.push(async () => markLeft(await leaving(host, mark, signal)))
   }
   const leftover = steps.length === 0 ? await leftoverMark(host, project, before, signal) : null
-  if (leftover !== null) steps.push(() => marks.write(name, `left-${leftover.id}`, leftover, signal))
+  if (leftover !== null) steps.push(() => markLeft(leftover))
   if (steps.length === 0) return (await vacateLeft(host, name, before, signal)) ? null : before
   for (const step of steps) await step()
   await syncDisks(signal)
-  if (host.names !== undefined && (before.left.length > 0 || heir !== undefined || leftover !== null))
+  if (host.names !== undefined && hasLeft)
     await vacateLeft(host, name, await marks.read(name, signal), signal)
   return null
 }

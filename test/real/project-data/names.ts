@@ -158,6 +158,29 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     await t.rejects(use(n1, 'later_queue'), /later-has-its-data-on-n2/)
   })
 
+  t.test('a move that was given up leaves no stale copy at an absolute path', async (t) => {
+    withNames(t, n1)
+    // Only a path on a local disk is set aside, and the temporary folder may be in memory.
+    const path = join(t.testdir(), 'media')
+    const places = { [`path:${path}`]: { path } }
+    put(n1, places, 'copy')
+    await n1.marks.write('halted', 'copy-m1', { id: 'm1', places, isEqual: true }, NEVER)
+    const fields = { current: 1, homes: [{ node: 'n2', places }], outcomes: [{ of: 'm1', result: 'failed' }] }
+    const project = projectOf('halted', await shapeOf({ web: [`${path}:/media`] }), fields)
+    t.equal(await keptWords(n1, project), 'copy')
+    t.equal(words(n1, places), '-')
+  })
+
+  t.test('a move off a full disk is refused while the project runs', async (t) => {
+    const { project } = await adopted('full')
+    const marks = join(n1.dataDir(), '.marks/full')
+    execFileSync('mount', ['--make-shared', '-t', 'tmpfs', '-o', 'size=4k', 'tmpfs', marks])
+    t.teardown(() => void execFileSync('umount', ['--lazy', marks]))
+    fs.writeFileSync(join(marks, 'filler'), 'x')
+    const moves = await Moves.start(t, [n1, n2], project)
+    t.match(await moves.step('m1', n2, 'preparing'), { state: 'failed', text: /on n1 is full/ })
+  })
+
   t.test('a name that has the data of somebody else stays as it is', async (t) => {
     withNames(t, n1, n2)
     const { project } = await adopted('taken')

@@ -1,12 +1,10 @@
 import { posix } from 'node:path'
-import { mountRows } from '../../../../runtime/mount-table.ts'
-import { readOrEmpty } from '../../../../runtime/read.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
 import { isSystemPath, pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
-import { mountPointOf, mountPoints } from '../file-systems.ts'
+import { isOnLocalDisk, mountPoints } from '../file-systems.ts'
 import { type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
 import { isBound } from '../names/volumes.ts'
 import { holds, splitKey, usualPlace } from '../places.ts'
@@ -17,7 +15,6 @@ import type { FoundPlace, Inventory } from './account.ts'
 import { type Subject, type Trace, tracesOf } from './traces.ts'
 import { allUsersOf, type PlaceUser, userText } from './users.ts'
 
-const LOCAL_FILE_SYSTEMS = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|overlay)$/
 /** A project may bind one of these as its data, but they are more than that. */
 const NEVER_DELETED = /^\/([^/]*|(home|var)\/[^/]+|(etc|usr)\/.*)$/
 
@@ -177,17 +174,6 @@ async function poolPlaces(pool: ProjectPool, signal: AbortSignal): Promise<reado
       kind === 'unsent' ? found({ pool: pool.name, snapshot: name }, atMs) : [],
     ),
   ]
-}
-
-/** A folder that the agent's sandbox hides counts as unknown. */
-function isOnLocalDisk(path: string): boolean {
-  const rows = mountRows(readOrEmpty('/proc/self/mountinfo'))
-  const point = mountPointOf(
-    path,
-    rows.map((row) => row[4] ?? ''),
-  )
-  const row = rows.findLast((each) => each[4] === point) ?? []
-  return LOCAL_FILE_SYSTEMS.test(row[row.indexOf('-') + 1] ?? '')
 }
 
 function partOf({ records }: DataHost, name: string): string | undefined {

@@ -1,4 +1,7 @@
-/* Disposable data stay on each host that has run a project. Once the project keeps them on another host, they are stale. */
+/*
+ * Stale data under the user's names that no finished move has left: disposable data on a former host once the project keeps them
+ * elsewhere, and the absolute paths of a move that was given up.
+ */
 
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import type { DataPlace, Project } from '../../project.ts'
@@ -6,7 +9,8 @@ import { versionOf } from '../../record.ts'
 import type { DataItem } from '../../version.ts'
 import type { DataHost } from '../data-host.ts'
 import { canContinue } from '../declared.ts'
-import { type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
+import { isOnLocalDisk } from '../file-systems.ts'
+import { type CopyMark, type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
 import { composeNamesOf } from '../origins.ts'
 import { shortHash, usualPlace } from '../places.ts'
 import { hasBegun } from './renaming.ts'
@@ -45,8 +49,35 @@ export async function leftoverMark(
     if (place && !leftMarkOf(left, place) && (await hasOwnData(host, project.name, place, signal)))
       places[item.key] = place
   }
-  if (Object.keys(places).length === 0 || !(await host.mayName?.(signal))) return null
-  return { id, at: new Date().toISOString(), to: home.node, places, isFinal: true, vacates: true }
+  return markOf(host, { id, to: home.node, places }, signal)
+}
+
+/**
+ * Returns a mark that sets aside the absolute paths which a move has written here before it was given up; null if there are none.
+ * A path on a file server stays, because the former host may have its live data there. @throws DockerError
+ */
+export async function givenUpMark(
+  host: DataHost,
+  { homes }: Project,
+  copy: CopyMark,
+  signal: AbortSignal,
+): Promise<LeftMark | null> {
+  const places: Record<string, DataPlace> = {}
+  for (const [key, place] of Object.entries(copy.places)) {
+    if (!key.startsWith('path:') || !('path' in place) || !isOnLocalDisk(place.path)) continue
+    if (['filled', 'file'].includes(await host.storage.look(place.path, signal))) places[key] = place
+  }
+  const home = homes.find(({ node }) => node !== host.node)
+  return home === undefined ? null : markOf(host, { id: copy.id, to: home.node, places }, signal)
+}
+
+async function markOf(
+  host: DataHost,
+  fields: Pick<LeftMark, 'id' | 'to' | 'places'>,
+  signal: AbortSignal,
+): Promise<LeftMark | null> {
+  if (Object.keys(fields.places).length === 0 || !(await host.mayName?.(signal))) return null
+  return { ...fields, at: new Date().toISOString(), isFinal: true, vacates: true }
 }
 
 async function hasOwnData(

@@ -12,7 +12,7 @@
  * - A name that has data of somebody else stays as it is, and the project's data keep a name of their own.
  *
  * Files: `planning.ts` decides which names may change, `renaming.ts` changes them, `arrival.ts` and `departure.ts` do so when data come
- * and go, `leftovers.ts` for data that stop being disposable, `pool-names.ts` for pools, and `folder-links.ts` beside the Compose file.
+ * and go, `leftovers.ts` for other stale data, `pool-names.ts` for pools, and `folder-links.ts` beside the Compose file.
  */
 
 import type { DataPlace, Project } from '../../project.ts'
