@@ -87,7 +87,7 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
     if (name && isKnown && !namesOf(item.key, history).includes(name))
       refuse(
         `${itemText(item.key)} gets another name in the engine, but its data do not`,
-        'keep its "name" as it was',
+        `keep its "name" as it was, ${JSON.stringify(namesOf(item.key, history)[0])}`,
       )
   }
   for (const old of had) {

@@ -28,18 +28,21 @@ import { type DataLocations, nestedPlace, splitKey, usualPlace } from '../places
  * @param shape the version that is about to start, if that is not the current one
  */
 export function userNameOf(
-  { name, versions, current }: Pick<Project, 'name' | 'versions' | 'current'>,
+  { name, versions, current, homes }: Pick<Project, 'name' | 'versions' | 'current' | 'homes'>,
   keys: readonly string[],
   { dataDir, adopted }: { readonly dataDir: string; readonly adopted: DataLocations },
   shape = versions.find(({ number }) => number === current)?.shape,
 ): DataPlace | null {
   const shapes: readonly ProjectShape[] = [shape ?? [], versions.map((each) => each.shape).reverse()].flat()
-  const item = shapes.flatMap(({ data }) => data).find(({ key }) => keys.includes(key)) ?? {
-    key: keys[0] ?? '',
-  }
+  const known = shapes.flatMap(({ data }) => data).find(({ key }) => keys.includes(key))
+  const item = known ?? { key: keys[0] ?? '' }
   if (splitKey(item.key).kind === 'anonymous' || shapes[0]?.isolation) return null
+  const [usual, recorded] = [usualPlace(name, item, dataDir), homes[0]?.places[item.key]]
+  // No version says what such a volume is called, so a name that is not derived from its key must be the user's.
+  if (known === undefined && recorded && 'volume' in recorded && 'volume' in usual)
+    return recorded.volume.startsWith(usual.volume) ? usual : recorded
   const nested = nestedPlace(item.key, adopted)
-  return nested === null || nested === 'scattered' ? usualPlace(name, item, dataDir) : nested
+  return nested === null || nested === 'scattered' ? usual : nested
 }
 
 /** Returns the folders of a project that this host has had beside a Compose file, and not in `projects.data_dir`. The latest counts. */

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { dataChanges } from '../../../../providers/projects/data/changes.ts'
+import { userNameOf } from '../../../../providers/projects/data/names/user-names.ts'
 import { historyOf } from '../../../../providers/projects/data/origins.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { projectOf, shapeOf, versionOf } from './records.ts'
@@ -105,6 +106,15 @@ t.test('a key is renamed with the name that Compose has given to its volume', as
   ])
   t.match((await planAfter([named('db', 'mine'), named('pg', 'shop_db')], moved))[0], /^no: .*"name: mine"/)
   t.match((await planAfter([named('db'), named('pg')], moved))[0], /^no: .*"name: shop_db"/)
+})
+
+t.test('a volume that no version of the record knows keeps its name through a move', async (t) => {
+  const shape = await shapeOf({ db: [] })
+  const nameOf = (volume: string) => {
+    const project = projectOf('shop', shape, { homes: [{ node: 'n1', places: { 'volume:db': { volume } } }] })
+    return userNameOf(project, ['volume:db'], { dataDir: '/data', adopted: {} })
+  }
+  t.same(['mine', 'shop_db_1a2b'].map(nameOf), [{ volume: 'mine' }, { volume: 'shop_db' }])
 })
 
 t.test('a service does not go back to the data of an earlier version', async (t) => {
