@@ -96,9 +96,10 @@ export async function updateMarks(
   if (home === undefined && heir?.acceptedAt !== undefined && Object.keys(places).length > 0) {
     const mark = { id: shortHash(heir.acceptedAt), at: heir.acceptedAt, to: heir.node, places, isFinal: true }
     steps.push(async () => markLeft(await leaving(host, mark, signal)))
+  } else {
+    const leftover = await leftoverMark(host, project, before, signal)
+    if (leftover !== null) steps.push(() => markLeft(leftover))
   }
-  const leftover = steps.length === 0 ? await leftoverMark(host, project, before, signal) : null
-  if (leftover !== null) steps.push(() => markLeft(leftover))
   if (steps.length === 0) return (await vacateLeft(host, name, before, signal)) ? null : before
   for (const step of steps) await step()
   await syncDisks(signal)
