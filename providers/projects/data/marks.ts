@@ -13,7 +13,7 @@ import { entriesOf, TYPES, tarOf } from './tar.ts'
 
 /** The places that a project has used on this host. With it a deploy after `remove` finds them. */
 export interface UsedMark {
-  /** When it last got another place. ISO 8601, as all times of marks. */
+  /** When it last got another place, or data by a move or a restore. ISO 8601, as all times of marks. */
   readonly at: string
   readonly places: DataLocations
   /** When the newest version was made that the project had at that time. */
@@ -102,7 +102,7 @@ export interface ShownMark {
   readonly targets: Readonly<Record<string, string>>
 }
 
-/** What a restore on this host means for the data that it has replaced, wherever those are. */
+/** What a restore on this host means for the data that it has replaced, wherever those are. On their host, it only says that it has begun. */
 export interface NoteMark {
   /** Of the restore, or `pools`. */
   readonly id: string
@@ -334,6 +334,11 @@ export function usedMark(
     names,
     foreign: [...foreign].sort(),
   }
+}
+
+/** As `usedMark` after a move or a restore. Data that come back get the names that they had, so the places do not show that they are new. */
+export function arrivedMark(...given: Parameters<typeof usedMark>): UsedMark {
+  return { ...usedMark(...given), at: new Date().toISOString() }
 }
 
 /** Tells a record from a later one of the same name, which a restore may have undone. */

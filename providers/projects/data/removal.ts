@@ -101,8 +101,8 @@ async function forget(
       ...copies.flatMap(({ id, places }) =>
         Object.values(places).some(stays) ? [] : (`copy-${id}` as const),
       ),
-      ...notes.flatMap(({ id, excludedOn }) =>
-        excludedOn && remaining.length === 0 ? (`note-${id}` as const) : [],
+      ...notes.flatMap(({ id, pools }) =>
+        pools === undefined && remaining.length === 0 ? (`note-${id}` as const) : [],
       ),
       'disks',
       'known',

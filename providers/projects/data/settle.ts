@@ -2,24 +2,27 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Home, Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
+import { noteRestoreElsewhere } from './account/notes.ts'
 import { usersOf, userText } from './account/users.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
 import {
+  arrivedMark,
   type CopyMark,
   type LeftMark,
   leftMarkOf,
   type ProjectMarks,
   type UsedMark,
-  usedMark,
 } from './marks.ts'
 import { discardStaged, takeBack } from './names/arrival.ts'
 import { leaving, vacate, vacateLeft } from './names/departure.ts'
 import { forgetPool, hidePool } from './names/hiding.ts'
 import { givenUpMark, leftoverMark } from './names/leftovers.ts'
 import { placesAfter } from './names/planning.ts'
-import { finishRenamings, rename } from './names/renaming.ts'
+import { finishRenamings, hasBegun, rename } from './names/renaming.ts'
 import { type DataLocations, holds, leftBehindText, placeText, shortHash } from './places.ts'
+
+const CLOCKS_APART_MS = 600_000
 
 /** What the record says about the data on a host; also about those that no copy uses now. */
 export function homeOf({ homes, formerHomes = [] }: Project, node: string): Home | undefined {
@@ -88,14 +91,15 @@ export async function updateMarks(
         await marks.erase(name, `copy-${copy.id}`, signal)
       })
   }
-  // The user has told another host to go on without these data, perhaps while this one was away.
-  const heir = project.homes.find(
-    ({ acceptedAt = '' }) => before.used !== null && acceptedAt > before.used.at,
-  )
+  await noteRestoreElsewhere(host, project, before, signal)
+  const heir = home === undefined ? heirOf(project, before) : undefined
   const places = ownPlaces(before)
-  if (home === undefined && heir?.acceptedAt !== undefined && Object.keys(places).length > 0) {
+  if (heir !== undefined && Object.keys(places).length > 0) {
     const mark = { id: shortHash(heir.acceptedAt), at: heir.acceptedAt, to: heir.node, places, isFinal: true }
-    steps.push(async () => markLeft(await leaving(host, mark, signal)))
+    steps.push(async () => {
+      await markLeft(await leaving(host, mark, signal))
+      if (heir.restoredBy !== undefined) await marks.erase(name, `note-${heir.restoredBy}`, signal)
+    })
   } else {
     const leftover = await leftoverMark(host, project, before, signal)
     if (leftover !== null) steps.push(() => markLeft(leftover))
@@ -202,12 +206,27 @@ async function keepCopy(
     await marks.reuse(name, present.left, Object.values(places), signal)
   }
   const items = versions.find(({ number }) => number === current)?.shape.data ?? []
-  const used = usedMark(project, before, places, items)
+  const used = arrivedMark(project, before, places, items)
   await marks.write(name, 'used', used, signal)
   // Without either mark nothing would find these data after `remove`.
   await syncDisks(signal)
   await marks.erase(name, `copy-${copy.id}`, signal)
   return used
+}
+
+/** Returns the home that a user has told to go on without the data of this host, perhaps while this host was away. */
+function heirOf(
+  { homes }: Project,
+  marks: ProjectMarks,
+): (Home & { readonly acceptedAt: string }) | undefined {
+  const { used, notes } = marks
+  return homes.find((home): home is Home & { readonly acceptedAt: string } => {
+    const { acceptedAt, restoredBy } = home
+    if (used === null || acceptedAt === undefined || hasBegun(marks, shortHash(acceptedAt))) return false
+    // A time in the future is from a clock that was wrong, and says nothing about the order.
+    const isMisdated = Date.parse(used.at) > Date.now() + CLOCKS_APART_MS
+    return acceptedAt > used.at || isMisdated || notes.some(({ id }) => id === restoredBy)
+  })
 }
 
 /** The used places that no mark calls outdated yet. */

@@ -171,6 +171,21 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.equal(words(n1, places), '-')
   })
 
+  t.test('a restore on another host blocks the names, whatever the clocks say', async (t) => {
+    withNames(t, n1)
+    const { project, places } = await adopted('skewed')
+    const heir = { node: 'n2', places, acceptedAt: '2020-01-01T00:00:00.000Z', restoredBy: 'r1' }
+    await settled(n1, { ...project, homes: [heir] })
+    t.equal(words(n1, places), 'one one one', safety('an old record does no harm'))
+    await settled(n1, { ...project, move: { id: 'r1', from: 'n1', to: 'n2', step: 'preparing', backup: {} } })
+    t.equal(await keptWords(n1, { ...project, homes: [heir] }), 'one one one')
+
+    const away = await adopted('misdated')
+    const { used } = await n1.marks.read('misdated', NEVER)
+    await n1.marks.write('misdated', 'used', { ...used, at: '2099-01-01T00:00:00.000Z' }, NEVER)
+    t.equal(await keptWords(n1, { ...away.project, homes: [heir] }), 'one one one')
+  })
+
   t.test('a move off a full disk is refused while the project runs', async (t) => {
     const { project } = await adopted('full')
     const marks = join(n1.dataDir(), '.marks/full')

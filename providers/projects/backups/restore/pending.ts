@@ -1,6 +1,6 @@
 import { Loop } from '../../../../runtime/loop.ts'
 import { syncDisks } from '../../data/file-systems.ts'
-import { RESTORE_MARKS, RESTORE_STATES, type RestoreMark, usedMark } from '../../data/marks.ts'
+import { arrivedMark, RESTORE_MARKS, RESTORE_STATES, type RestoreMark } from '../../data/marks.ts'
 import { discardStaged } from '../../data/names/arrival.ts'
 import { rename } from '../../data/names/renaming.ts'
 import { deletePlace, homeOf } from '../../data/settle.ts'
@@ -110,7 +110,7 @@ export class PendingRestores {
         renames ? { ...outdated, vacates: true } : outdated,
         signal,
       )
-    await marks.write(name, 'used', usedMark(project ?? { versions: [] }, used, places, items), signal)
+    await marks.write(name, 'used', arrivedMark(project ?? { versions: [] }, used, places, items), signal)
     await syncDisks(signal)
     await this.#erase(mark, signal)
   }

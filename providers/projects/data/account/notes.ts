@@ -2,6 +2,7 @@
 
 import type { Move, Project } from '../../project.ts'
 import type { DataHost } from '../data-host.ts'
+import type { ProjectMarks } from '../marks.ts'
 
 /** Notes that the replaced data may have the only copy of the files that the backup has excluded. */
 export function noteExclusions(
@@ -12,6 +13,40 @@ export function noteExclusions(
 ): Promise<void> {
   const others = [move.from === node ? [] : move.from, move.backup?.replaces?.nodes ?? []].flat()
   return marks.write(project.name, `note-${move.id}`, { id: move.id, places: {}, excludedOn: others }, signal)
+}
+
+/**
+ * Notes that a restore on another host has begun while this one had the data. Their order then does not depend on the clocks of the two.
+ * It never rejects for a full disk, from which a restore is a way out. Call it within `DataMarks.alone`.
+ */
+export async function noteRestoreElsewhere(
+  { marks, node, log }: DataHost,
+  project: Project,
+  { used, notes }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, move } = project
+  if (
+    move === null ||
+    used === null ||
+    !isRestoredAway(project, node) ||
+    notes.some(({ id }) => id === move.id)
+  )
+    return
+  await marks.write(name, `note-${move.id}`, { id: move.id, places: {} }, signal).catch((err) => {
+    signal.throwIfAborted()
+    log.warn({ err, project: name }, `cannot note the restore of "${name}" on ${move.to}`)
+  })
+}
+
+/** Tells whether a backup is being restored on another host in the place of the data that this one has. */
+export function isRestoredAway({ move, homes }: Project, node: string): boolean {
+  return (
+    move?.backup !== undefined &&
+    move.from === node &&
+    move.to !== node &&
+    homes.some((home) => home.node === node)
+  )
 }
 
 /** Notes, before the project first starts on restored data, which pools those replace. No later deploy continues with such a pool. */

@@ -6,6 +6,7 @@ import { pause } from '../../../../runtime/wait.ts'
 import type { PooledProject } from '../../pooled.ts'
 import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
+import { isRestoredAway } from '../account/notes.ts'
 import type { DataHost } from '../data-host.ts'
 import { keptElsewhere } from '../names/leftovers.ts'
 import { updateMarks } from '../settle.ts'
@@ -99,6 +100,7 @@ export class Mover {
     if (move !== null && this.#stepOf(move) !== null) return `${move.step} ${move.id}`
     const ended = outcomes.flatMap(({ of }) => (typeof of === 'string' ? [of] : []))
     const starting = move?.step === 'starting' ? [`starting ${move.id}`] : []
+    if (move !== null && isRestoredAway(project, this.#host.node)) return `away ${move.id}`
     const kept = keptElsewhere(project, this.#host.node).map(({ key }) => key)
     return [...ended, ...starting, ...kept, ...homes.flatMap(({ acceptedAt }) => acceptedAt ?? [])].join()
   }
