@@ -289,7 +289,9 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     withNames(t, n1)
     const folder = n1.folder('stray')
     n1.folder('stray/inbox')
-    const shape = await shapeOf({ web: ['./inbox:/inbox', './out:/out'] })
+    n1.folder('stray/cache')
+    const mounts = ['./inbox:/inbox', './out:/out', './cache:/cache']
+    const shape = await shapeOf({ web: mounts }, { 'x-constellation': { disposable: ['./cache'] } })
     const project = await n1.deploy(projectOf('stray', shape))
     const records = { projects: { values: new Map([['stray', project]]) } }
     const takenNames = { byFolders: new Map(), byPool: new Map() }

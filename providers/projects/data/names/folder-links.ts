@@ -12,6 +12,8 @@ interface LinkOrder {
   readonly folder: string
   readonly links: readonly NameLink[]
   readonly versionAt: string
+  /** The names of the folders that are disposable or shared. A checkout often has those, and their files do not matter. */
+  readonly declared: readonly string[]
 }
 
 /**
@@ -31,7 +33,10 @@ export class FolderLinks {
   async link(project: Project, version: Version, places: DataLocations, signal: AbortSignal): Promise<void> {
     const folder = project.folders?.[this.#host.node]
     if (folder === undefined || version.shape.isolation) return
-    const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at }
+    const declared = version.shape.data.flatMap(({ key, scope }) =>
+      scope === 'local' ? [] : posix.resolve(folder, splitKey(key).rest),
+    )
+    const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at, declared }
     if (!isDeepStrictEqual(order, this.#linked.get(project.name)))
       await this.#create(project.name, order, signal)
   }
@@ -47,13 +52,13 @@ export class FolderLinks {
 
   async #create(project: string, order: LinkOrder, signal: AbortSignal): Promise<void> {
     const { log, names, takenNames } = this.#host
-    const { links, folder } = order
+    const { links, folder, declared } = order
     try {
       const mayLink = links.length > 0 && (await names?.().isAvailable(signal))
       const taken = (mayLink && (await names?.().run('linkNames', [links, folder], signal))) || []
       takenNames?.byFolders.set(
         project,
-        taken.map((path) => ({ path })),
+        taken.flatMap((path) => (declared.includes(path) ? [] : { path })),
       )
       this.#linked.set(project, order)
     } catch (err) {
