@@ -93,7 +93,7 @@ export async function updateMarks(
   }
   await noteRestoreElsewhere(host, project, before, signal)
   const heir = home === undefined ? heirOf(project, before) : undefined
-  const places = ownPlaces(before)
+  const places = heir === undefined ? {} : replacedBy(heir, project, before)
   if (heir !== undefined && Object.keys(places).length > 0) {
     const mark = { id: shortHash(heir.acceptedAt), at: heir.acceptedAt, to: heir.node, places, isFinal: true }
     steps.push(async () => {
@@ -229,11 +229,14 @@ function heirOf(
   })
 }
 
-/** The used places that no mark calls outdated yet. */
-function ownPlaces({ used, left }: ProjectMarks): DataLocations {
+/** Returns the used places that no mark calls outdated yet. An external volume counts if the heir has a copy of its own, as after a move. */
+function replacedBy(heir: Home, { versions }: Project, { used, left }: ProjectMarks): DataLocations {
+  const items = versions.at(-1)?.shape.data ?? []
+  const isCopied = (key: string): boolean =>
+    key in heir.places && items.some((item) => item.key === key && item.scope === 'local')
   const all = Object.entries(used?.places ?? {})
   return Object.fromEntries(
-    all.filter(([key, place]) => !used?.foreign.includes(key) && !leftMarkOf(left, place)),
+    all.filter(([key, place]) => (!used?.foreign.includes(key) || isCopied(key)) && !leftMarkOf(left, place)),
   )
 }
 
