@@ -6,6 +6,7 @@ import { nameScenarios } from './names.ts'
 import { nestedLinkScenarios } from './nested-links.ts'
 import { oddFileScenarios } from './odd-files.ts'
 import { releaseScenarios } from './releases.ts'
+import { staleNameScenarios } from './stale-names.ts'
 import { witnessScenarios } from './witnesses.ts'
 
 t.setTimeout(600_000)
@@ -18,6 +19,7 @@ accountScenarios(t, n1)
 nestedLinkScenarios(t, n1, n2)
 oddFileScenarios(t, n1, n2)
 nameScenarios(t, n1, n2)
+staleNameScenarios(t, n1, n2)
 releaseScenarios(t, n1)
 witnessScenarios(t, n2)
 // These prune what the others have left.

@@ -2,63 +2,16 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { takenNameFindings } from '../../../agent/features/projects/findings/taken-names.ts'
 import { layoutOf } from '../../../providers/projects/backups/restore/layout.ts'
 import { PendingRestores } from '../../../providers/projects/backups/restore/pending.ts'
 import { localKeysOf, selectionOf } from '../../../providers/projects/backups/selection.ts'
-import { FolderLinks } from '../../../providers/projects/data/names/folder-links.ts'
-import { settle } from '../../../providers/projects/data/settle.ts'
-import type { DataPlace, Project } from '../../../providers/projects/project.ts'
+import type { Project } from '../../../providers/projects/project.ts'
 import { bringUnderNames } from '../../../providers/projects/release/data-names.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { NEVER, type TestHost } from './hosts.ts'
 import { Moves } from './moves.ts'
-import { namingOf } from './name-helper.ts'
-
-/** Lets hosts rename data, as in a cluster of 0.8.0, for one test. */
-function withNames(t: Test, ...hosts: TestHost[]): void {
-  for (const host of hosts) {
-    Object.assign(host, namingOf(t, host.node, host.engine))
-    t.teardown(() => void Object.assign(host, { names: undefined, mayName: undefined }))
-  }
-}
-
-function put(host: TestHost, places: Readonly<Record<string, DataPlace>>, word: string): void {
-  for (const place of Object.values(places)) {
-    fs.mkdirSync(host.pathOf(place), { recursive: true })
-    fs.writeFileSync(join(host.pathOf(place), 'word'), word)
-  }
-}
-
-/** The words in these places, and `-` for one that has none. */
-function words(host: TestHost, places: Readonly<Record<string, DataPlace>>): string {
-  const read = (path: string) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '-')
-  return Object.values(places)
-    .map((place) => read(join(host.pathOf(place), 'word')))
-    .join(' ')
-}
-
-const settled = (host: TestHost, project: Project) =>
-  host.marks.alone(project.name, () => settle(host, project, NEVER))
-
-/** The words in all data that a host has set aside, sorted. */
-async function keptWords(host: TestHost, project: Project): Promise<string> {
-  const { kept } = await settled(host, project)
-  const all = kept.flatMap(({ places }) => words(host, places).split(' '))
-  return all
-    .filter((word) => word.length > 1)
-    .sort()
-    .join(' ')
-}
-
-/** Starts a container of plain Docker on a volume or folder. */
-async function use(host: TestHost, source: string): Promise<void> {
-  const id = await host.container('other', 'reader', [`${source}:/x`])
-  await host.engine
-    .ask(`POST /containers/${id}/start`)
-    .finally(() => host.engine.ask(`DELETE /containers/${id}?force=true`))
-}
+import { adopted, keptWords, put, settled, use, withNames, words } from './named-data.ts'
 
 /** Writes a backup with this word as a restore does, and returns the record after its switch. */
 async function restored(host: TestHost, project: Project, id: string, word: string): Promise<Project> {
@@ -81,22 +34,9 @@ async function restored(host: TestHost, project: Project, id: string, word: stri
 
 /** Scenarios of the names that the Compose file gives. */
 export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
-  /** A project on n1 with a volume, a volume with a name of its own, and a folder beside its Compose file. */
-  const adopted = async (name: string, more: readonly string[] = []) => {
-    const volumes = { state: { name: `${name}-state` } }
-    const shape = await shapeOf({ web: ['db:/db', 'state:/state', './inbox:/inbox', ...more] }, { volumes })
-    const inbox = { path: n1.folder(`${name}/inbox`) }
-    const project = await n1.deploy(
-      projectOf(name, shape, { homes: [{ node: 'n1', places: { 'folder:inbox': inbox } }] }),
-    )
-    const { places } = project.homes[0]
-    put(n1, places, 'one')
-    return { shape, project, places, inbox }
-  }
-
   t.test('a move brings the data under their names, and blocks those on the former host', async (t) => {
     withNames(t, n1, n2)
-    const { shape, project, places, inbox } = await adopted('named')
+    const { shape, project, places, inbox } = await adopted(n1, 'named')
     const moves = await Moves.start(t, [n1, n2], project, [n1, n2])
     await moves.step('m1', n2, 'preparing')
     t.notOk(await n2.storage.has({ volume: 'named_db' }, NEVER), 'half a copy has no name')
@@ -135,70 +75,9 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.equal(await keptWords(n2, moves.project), 'two two two')
   })
 
-  t.test('disposable data on a former host leave their names once the project keeps them', async (t) => {
-    withNames(t, n1)
-    const services = { web: ['queue:/queue', 'cache:/cache', './spool:/spool'] }
-    const shapeWith = (disposable) => shapeOf(services, { 'x-constellation': { disposable } })
-    const first = await n1.deploy(projectOf('later', await shapeWith(['queue', 'cache', './spool'])))
-    const places = {
-      ...first.homes[0].places,
-      queue: { volume: 'later_queue' },
-      cache: { volume: 'later_cache' },
-    }
-    for (const place of Object.values(places))
-      await n1.storage.create(place, { 'com.docker.compose.project': 'later' }, NEVER)
-    put(n1, places, 'old')
-    const second = { ...versionOf(await shapeWith(['cache']), 2), at: '2026-01-02T00:00:00.000Z' }
-    const homes = [{ node: 'n2', places: {} }]
-    const kept = { ...first, versions: [...first.versions, second], current: 2, homes }
-    await settled(n1, { ...kept, assignments: [{ node: 'n1' }] })
-    t.equal(words(n1, places), 'old old old', safety('a host that runs a copy goes on with its data'))
-    t.equal(await keptWords(n1, kept), 'old old')
-    t.equal(words(n1, places), '- - old')
-    await t.rejects(use(n1, 'later_queue'), /later-has-its-data-on-n2/)
-  })
-
-  t.test('a move that was given up leaves no stale copy at an absolute path', async (t) => {
-    withNames(t, n1)
-    // Only a path on a local disk is set aside, and the temporary folder may be in memory.
-    const path = join(t.testdir(), 'media')
-    const places = { [`path:${path}`]: { path } }
-    put(n1, places, 'copy')
-    await n1.marks.write('halted', 'copy-m1', { id: 'm1', places, isEqual: true }, NEVER)
-    const fields = { current: 1, homes: [{ node: 'n2', places }], outcomes: [{ of: 'm1', result: 'failed' }] }
-    const project = projectOf('halted', await shapeOf({ web: [`${path}:/media`] }), fields)
-    t.equal(await keptWords(n1, project), 'copy')
-    t.equal(words(n1, places), '-')
-  })
-
-  t.test('a restore on another host blocks the names, whatever the clocks say', async (t) => {
-    withNames(t, n1)
-    const { project, places } = await adopted('skewed')
-    const heir = { node: 'n2', places, acceptedAt: '2020-01-01T00:00:00.000Z', restoredBy: 'r1' }
-    await settled(n1, { ...project, homes: [heir] })
-    t.equal(words(n1, places), 'one one one', safety('an old record does no harm'))
-    await settled(n1, { ...project, move: { id: 'r1', from: 'n1', to: 'n2', step: 'preparing', backup: {} } })
-    t.equal(await keptWords(n1, { ...project, homes: [heir] }), 'one one one')
-
-    const away = await adopted('misdated')
-    const { used } = await n1.marks.read('misdated', NEVER)
-    await n1.marks.write('misdated', 'used', { ...used, at: '2099-01-01T00:00:00.000Z' }, NEVER)
-    t.equal(await keptWords(n1, { ...away.project, homes: [heir] }), 'one one one')
-  })
-
-  t.test('a move off a full disk is refused while the project runs', async (t) => {
-    const { project } = await adopted('full')
-    const marks = join(n1.dataDir(), '.marks/full')
-    execFileSync('mount', ['--make-shared', '-t', 'tmpfs', '-o', 'size=4k', 'tmpfs', marks])
-    t.teardown(() => void execFileSync('umount', ['--lazy', marks]))
-    fs.writeFileSync(join(marks, 'filler'), 'x')
-    const moves = await Moves.start(t, [n1, n2], project)
-    t.match(await moves.step('m1', n2, 'preparing'), { state: 'failed', text: /on n1 is full/ })
-  })
-
   t.test('a name that has the data of somebody else stays as it is', async (t) => {
     withNames(t, n1, n2)
-    const { project } = await adopted('taken')
+    const { project } = await adopted(n1, 'taken')
     const theirs = { theirs: { volume: 'taken-state' } }
     await n2.storage.create(theirs.theirs, {}, NEVER)
     put(n2, theirs, 'theirs')
@@ -214,7 +93,7 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const disk = n1.folder('disk')
     execFileSync('mount', ['--make-shared', '-t', 'tmpfs', 'tmpfs', disk])
     t.teardown(() => void execFileSync('umount', ['--lazy', disk]))
-    const { shape, project, places } = await adopted('back', [`${disk}:/disk`])
+    const { shape, project, places } = await adopted(n1, 'back', [`${disk}:/disk`])
     const after = await restored(n1, project, 'r1', 'saved')
     t.equal(words(n1, places), 'one one one one', 'nothing changes before the switch')
     t.same(await n1.open(after), places)
@@ -236,7 +115,7 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
 
   t.test('a restore that is undone in the middle of its switch leaves the former data in use', async (t) => {
     withNames(t, n1)
-    const { project, places } = await adopted('halfway')
+    const { project, places } = await adopted(n1, 'halfway')
     const after = await restored(n1, project, 'r2', 'saved')
     const write = n1.marks.write.bind(n1.marks)
     n1.marks.write = (...args) => write(...args).then(() => Promise.reject(new Error('killed')))
@@ -252,7 +131,7 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
 
   t.test('a renaming survives the death of the agent at each of its changes', async (t) => {
     withNames(t, n1)
-    const { project, places } = await adopted('dying')
+    const { project, places } = await adopted(n1, 'dying')
     const after = await restored(n1, project, 'r1', 'saved')
     // The agent dies after each change that no earlier attempt has made.
     const deaths = new Set<string>()
@@ -283,31 +162,6 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       (await n1.volumes('dying')).join(),
       'dying-state,dying-state_replaced_r1,dying_db,dying_db_replaced_r1',
     )
-  })
-
-  t.test('a folder in the way of such a link is reported until the user has moved it', async (t) => {
-    withNames(t, n1)
-    const folder = n1.folder('stray')
-    n1.folder('stray/inbox')
-    n1.folder('stray/cache')
-    const mounts = ['./inbox:/inbox', './out:/out', './cache:/cache']
-    const shape = await shapeOf({ web: mounts }, { 'x-constellation': { disposable: ['./cache'] } })
-    const project = await n1.deploy(projectOf('stray', shape))
-    const records = { projects: { values: new Map([['stray', project]]) } }
-    const takenNames = { byFolders: new Map(), byPool: new Map() }
-    const links = new FolderLinks({ ...n1, records, takenNames })
-    const found = () => takenNameFindings('n1', [project], takenNames).map(({ seen }) => seen)
-    await links.link(
-      { ...project, folders: { n1: folder } },
-      project.versions[0],
-      project.homes[0].places,
-      NEVER,
-    )
-    t.match(found().join(), /does not use "[^"]+stray\/inbox" on n1/)
-    t.same(takenNameFindings('n1', [{ ...project, homes: [] }], takenNames), [], 'not on a former host')
-    fs.renameSync(join(folder, 'inbox'), join(folder, 'mine'))
-    await links.retry(NEVER)
-    t.same([found(), fs.lstatSync(join(folder, 'inbox')).isSymbolicLink()], [[], true])
   })
 
   t.test(

@@ -1,0 +1,112 @@
+import { execFileSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { takenNameFindings } from '../../../agent/features/projects/findings/taken-names.ts'
+import { FolderLinks } from '../../../providers/projects/data/names/folder-links.ts'
+import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
+import { safety } from '../../safety.ts'
+import { NEVER, type TestHost } from './hosts.ts'
+import { Moves } from './moves.ts'
+import { adopted, keptWords, put, settled, use, withNames, words } from './named-data.ts'
+
+/** Scenarios in which a name would keep stale data without a finished move. */
+export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+  t.test('disposable data on a former host leave their names once the project keeps them', async (t) => {
+    withNames(t, n1)
+    const services = { web: ['queue:/queue', 'cache:/cache', './spool:/spool'] }
+    const shapeWith = (disposable) => shapeOf(services, { 'x-constellation': { disposable } })
+    const first = await n1.deploy(projectOf('later', await shapeWith(['queue', 'cache', './spool'])))
+    const places = {
+      ...first.homes[0].places,
+      queue: { volume: 'later_queue' },
+      cache: { volume: 'later_cache' },
+    }
+    for (const place of Object.values(places))
+      await n1.storage.create(place, { 'com.docker.compose.project': 'later' }, NEVER)
+    put(n1, places, 'old')
+    const second = { ...versionOf(await shapeWith(['cache']), 2), at: '2026-01-02T00:00:00.000Z' }
+    const homes = [{ node: 'n2', places: {} }]
+    const kept = { ...first, versions: [...first.versions, second], current: 2, homes }
+    await settled(n1, { ...kept, assignments: [{ node: 'n1' }] })
+    t.equal(words(n1, places), 'old old old', safety('a host that runs a copy goes on with its data'))
+    t.equal(await keptWords(n1, kept), 'old old')
+    t.equal(words(n1, places), '- - old')
+    await t.rejects(use(n1, 'later_queue'), /later-has-its-data-on-n2/)
+  })
+
+  t.test('a move that was given up leaves no stale copy at an absolute path', async (t) => {
+    withNames(t, n1)
+    // Only a path on a local disk is set aside, and the temporary folder may be in memory.
+    const path = join(t.testdir(), 'media')
+    const places = { [`path:${path}`]: { path } }
+    put(n1, places, 'copy')
+    await n1.marks.write('halted', 'copy-m1', { id: 'm1', places, isEqual: true }, NEVER)
+    const fields = { current: 1, homes: [{ node: 'n2', places }], outcomes: [{ of: 'm1', result: 'failed' }] }
+    const project = projectOf('halted', await shapeOf({ web: [`${path}:/media`] }), fields)
+    t.equal(await keptWords(n1, project), 'copy')
+    t.equal(words(n1, places), '-')
+  })
+
+  t.test('a restore on another host blocks the names, whatever the clocks say', async (t) => {
+    withNames(t, n1)
+    const { project, places } = await adopted(n1, 'skewed')
+    const heir = { node: 'n2', places, acceptedAt: '2020-01-01T00:00:00.000Z', restoredBy: 'r1' }
+    await settled(n1, { ...project, homes: [heir] })
+    t.equal(words(n1, places), 'one one one', safety('an old record does no harm'))
+    await settled(n1, { ...project, move: { id: 'r1', from: 'n1', to: 'n2', step: 'preparing', backup: {} } })
+    t.equal(await keptWords(n1, { ...project, homes: [heir] }), 'one one one')
+
+    const away = await adopted(n1, 'misdated')
+    const { used } = await n1.marks.read('misdated', NEVER)
+    await n1.marks.write('misdated', 'used', { ...used, at: '2099-01-01T00:00:00.000Z' }, NEVER)
+    t.equal(await keptWords(n1, { ...away.project, homes: [heir] }), 'one one one')
+  })
+
+  t.test('a restore on another host blocks the name of an external volume that it has copied', async (t) => {
+    withNames(t, n1)
+    const places = { 'volume:docs': { volume: 'lent_docs' } }
+    await n1.storage.create(places['volume:docs'], {}, NEVER)
+    put(n1, places, 'old')
+    const volumes = { docs: { external: true, name: 'lent_docs' } }
+    const project = await n1.deploy(projectOf('borrows', await shapeOf({ web: ['docs:/d'] }, { volumes })))
+    const heir = { node: 'n2', places, acceptedAt: new Date().toISOString() }
+    t.equal(await keptWords(n1, { ...project, homes: [{ ...heir, places: {} }] }), '', 'not after --empty')
+    t.equal(await keptWords(n1, { ...project, homes: [heir] }), 'old')
+  })
+
+  t.test('a move off a full disk is refused while the project runs', async (t) => {
+    const { project } = await adopted(n1, 'full')
+    const marks = join(n1.dataDir(), '.marks/full')
+    execFileSync('mount', ['--make-shared', '-t', 'tmpfs', '-o', 'size=4k', 'tmpfs', marks])
+    t.teardown(() => void execFileSync('umount', ['--lazy', marks]))
+    fs.writeFileSync(join(marks, 'filler'), 'x')
+    const moves = await Moves.start(t, [n1, n2], project)
+    t.match(await moves.step('m1', n2, 'preparing'), { state: 'failed', text: /on n1 is full/ })
+  })
+
+  t.test('a folder in the way of such a link is reported until the user has moved it', async (t) => {
+    withNames(t, n1)
+    const folder = n1.folder('stray')
+    n1.folder('stray/inbox')
+    n1.folder('stray/cache')
+    const mounts = ['./inbox:/inbox', './out:/out', './cache:/cache']
+    const shape = await shapeOf({ web: mounts }, { 'x-constellation': { disposable: ['./cache'] } })
+    const project = await n1.deploy(projectOf('stray', shape))
+    const records = { projects: { values: new Map([['stray', project]]) } }
+    const takenNames = { byFolders: new Map(), byPool: new Map() }
+    const links = new FolderLinks({ ...n1, records, takenNames })
+    const found = () => takenNameFindings('n1', [project], takenNames).map(({ seen }) => seen)
+    await links.link(
+      { ...project, folders: { n1: folder } },
+      project.versions[0],
+      project.homes[0].places,
+      NEVER,
+    )
+    t.match(found().join(), /does not use "[^"]+stray\/inbox" on n1/)
+    t.same(takenNameFindings('n1', [{ ...project, homes: [] }], takenNames), [], 'not on a former host')
+    fs.renameSync(join(folder, 'inbox'), join(folder, 'mine'))
+    await links.retry(NEVER)
+    t.same([found(), fs.lstatSync(join(folder, 'inbox')).isSymbolicLink()], [[], true])
+  })
+}
