@@ -102,6 +102,14 @@ t.test('data leave their pool, and the project does not start again', async (t) 
   t.equal(await round(), null)
 })
 
+t.test('the plan names a pool that stays for its unsent writes', async (t) => {
+  const { protect, reportPool, cli } = await scheduledSite(t)
+  await protect()
+  t.notMatch((await cli('projects release shop --dry-run')).out, /keeps its pool/)
+  reportPool('n2', { unsent: ['s1'] })
+  t.match((await cli('projects release shop --dry-run')).out, /n2 keeps its pool, which has writes/)
+})
+
 t.test('a project whose data cannot leave their pool goes on', async (t) => {
   const { protect, root, record, round, reportMove } = await scheduledSite(t)
   await protect()
