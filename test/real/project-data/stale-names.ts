@@ -90,8 +90,9 @@ export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const folder = n1.folder('stray')
     n1.folder('stray/inbox')
     n1.folder('stray/cache')
-    const mounts = ['./inbox:/inbox', './out:/out', './cache:/cache']
-    const shape = await shapeOf({ web: mounts }, { 'x-constellation': { disposable: ['./cache'] } })
+    const mounts = ['./inbox:/inbox', './out:/out', './cache:/cache', 'inbox:/scratch']
+    const disposable = ['./cache', 'inbox']
+    const shape = await shapeOf({ web: mounts }, { 'x-constellation': { disposable } })
     const project = await n1.deploy(projectOf('stray', shape))
     const records = { projects: { values: new Map([['stray', project]]) } }
     const takenNames = { byFolders: new Map(), byPool: new Map() }

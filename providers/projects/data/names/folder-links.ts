@@ -33,9 +33,9 @@ export class FolderLinks {
   async link(project: Project, version: Version, places: DataLocations, signal: AbortSignal): Promise<void> {
     const folder = project.folders?.[this.#host.node]
     if (folder === undefined || version.shape.isolation) return
-    const declared = version.shape.data.flatMap(({ key, scope }) =>
-      scope === 'local' ? [] : posix.resolve(folder, splitKey(key).rest),
-    )
+    const declared = version.shape.data
+      .filter(({ key, scope }) => scope !== 'local' && splitKey(key).kind === 'folder')
+      .map(({ key }) => posix.resolve(folder, splitKey(key).rest))
     const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at, declared }
     if (!isDeepStrictEqual(order, this.#linked.get(project.name)))
       await this.#create(project.name, order, signal)
