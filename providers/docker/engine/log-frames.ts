@@ -23,6 +23,7 @@ export async function* stampedLines(chunks: AsyncIterable<Buffer>): AsyncGenerat
   let header = Buffer.alloc(0)
   let lackingBytes = 0
   for await (const chunk of chunks) {
+    if (chunk.length === 0) continue
     isFramed ??= chunk.readUInt8(0) <= ENGINE_ERROR
     for (let at = 0; at < chunk.length; ) {
       if (isFramed && header.length < HEADER_BYTES) {

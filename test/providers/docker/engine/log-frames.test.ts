@@ -53,6 +53,10 @@ t.test("an error of the engine is no line of the container's", async (t) => {
   await t.rejects(read(logFrame('Error grabbing logs: invalid character\n', 3), 5), /Error grabbing logs/)
 })
 
+t.test('a container that has printed nothing has no lines', async (t) => {
+  t.same(await Array.fromAsync(stampedLines(Readable.from([Buffer.alloc(0)]))), [])
+})
+
 t.test('times get one form, which sorts as text', async (t) => {
   t.equal(timeOf('2026-01-31T13:30:00.5+01:30'), '2026-01-31T12:00:00.500000000Z')
   t.equal(timeOf('2026-01-31T12:00:00Z'), '2026-01-31T12:00:00.000000000Z')
