@@ -31,6 +31,8 @@ export interface RunContext {
 
 export interface ScheduledJob<Task extends JobTask = JobTask> {
   readonly name: string
+  /** Its runs are so frequent that only their failures are worth a line in the log. */
+  readonly isRoutine?: boolean
   tasks(state: JobState): readonly Task[]
   /** Returns the outcome of each task by its key. If it throws, all tasks have failed. */
   run(tasks: readonly Task[], context: RunContext): Promise<ReadonlyMap<string, TaskOutcome>>
@@ -168,8 +170,14 @@ export class JobRunner {
     const endedMs = clock.wall()
     await progress.stop()
     for (const { isOk, text: result } of outcomes.values())
-      log[isOk ? 'info' : 'warn']({ job: job.name, result }, `a run has ${isOk ? 'succeeded' : 'failed'}`)
-    const outcomeOf = (key: string): TaskOutcome => outcomes.get(key) ?? failureOf('it has not run')
+      log[!isOk ? 'warn' : job.isRoutine ? 'debug' : 'info'](
+        { job: job.name, result },
+        `a run has ${isOk ? 'succeeded' : 'failed'}`,
+      )
+    const outcomeOf = (key: string): TaskOutcome => {
+      const { input } = tasks.find((each) => each.key === key) ?? {}
+      return { ...(outcomes.get(key) ?? failureOf('it has not run')), ...(input !== undefined && { input }) }
+    }
     while (
       !stopping.aborted &&
       !(await this.#end(job.name, { id, endedMs }, outcomeOf, stopping).catch(() => false))

@@ -29,15 +29,19 @@ export interface JobTask {
   readonly node: string | null
   /** Why it cannot run now. */
   readonly obstacle: string | null
+  /** Names what a run would work on. A scheduled task is due at once if its last run had another input. */
+  readonly input?: string | undefined
 }
 
 export interface TaskOutcome {
   readonly isOk: boolean
   /** One line for people. */
   readonly text: string
+  /** What the job wants to remember about the run. */
+  readonly facts?: Readonly<Record<string, string>>
 }
 
-export interface TaskResult extends TaskOutcome {
+export interface TaskResult extends TaskOutcome, Pick<JobTask, 'input'> {
   readonly node: string
   readonly startedMs: number
   readonly endedMs: number
@@ -94,11 +98,12 @@ export function overdueMs(task: JobTask, job: JobState, nowMs: number): number |
 }
 
 /** Returns when a task should run next, which may be in the past; null if it waits for a request. */
-export function nextRunMs({ schedule, retryMs }: JobTask, state: TaskState, nowMs: number): number | null {
+export function nextRunMs(task: JobTask, state: TaskState, nowMs: number): number | null {
+  const { schedule, retryMs } = task
   const { isRequested, last, failures } = state
   if (isRequested) return nowMs
   if (schedule === null) return null
-  if (last === null || last.endedMs > nowMs + SKEW_MS_MAX) return nowMs
+  if (last === null || last.endedMs > nowMs + SKEW_MS_MAX || hasNewInput(task, last)) return nowMs
   // The times that pass during a long run are skipped. Otherwise such a task would run without a break.
   const scheduledMs = timeAfter(schedule, Math.max(last.startedMs, last.endedMs))
   if (last.isOk) return scheduledMs
@@ -106,6 +111,11 @@ export function nextRunMs({ schedule, retryMs }: JobTask, state: TaskState, nowM
     scheduledMs,
     last.endedMs + backoffMs({ firstMs: retryMs, maxMs: schedule.everyMs }, failures - 1),
   )
+}
+
+/** Tells whether a run has worked on something else than the task would now. An interrupted run has no input, and waits for its retry. */
+export function hasNewInput({ input }: JobTask, result: TaskResult): boolean {
+  return input !== undefined && result.input !== input && (result.input !== undefined || result.isOk)
 }
 
 /** Returns the state in which these tasks are requested. */
@@ -121,7 +131,7 @@ export function withRunBegun(state: JobState, running: JobRun): JobState {
 /** Returns the state in which the current run has ended. */
 export function withRunEnded(
   state: JobState,
-  outcomeOf: (key: string) => TaskOutcome,
+  outcomeOf: (key: string) => TaskOutcome & Pick<JobTask, 'input'>,
   endedMs: number,
 ): JobState {
   if (state.running === null) return state

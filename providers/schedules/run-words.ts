@@ -5,13 +5,24 @@ interface ShownTask {
   readonly next: string | null
   readonly last: { readonly isOk: boolean; readonly text: string; readonly at: string } | null
   readonly lastOk: { readonly at: string } | null
+  /** What is known about the result of the last good run, beyond its success. */
+  readonly standing?: { readonly state: string; readonly reason: string | null }
+  readonly warning?: string
 }
 
 /** Says how the last run of a task has ended. @param time formats an ISO 8601 time */
-export function lastRunText({ last, lastOk }: ShownTask, time: (iso: string) => string): string {
+export function lastRunText(
+  { last, lastOk, standing, warning }: ShownTask,
+  time: (iso: string) => string,
+): string {
   if (last === null) return 'none yet'
-  if (last.isOk) return `succeeded ${time(last.at)}`
-  return `failed ${time(last.at)}: ${last.text} (last success: ${lastOk ? time(lastOk.at) : 'never'})`
+  const doubt = standing?.reason ? standing.state.replace('-', ' ') : null
+  if (!last.isOk)
+    return `failed ${time(last.at)}: ${last.text} (last success: ${lastOk ? time(lastOk.at) : 'never'}${doubt ? `, ${doubt}` : ''})`
+  const result = doubt
+    ? `${doubt} (saved ${time(last.at)}): ${standing?.reason}`
+    : `succeeded ${time(last.at)}`
+  return warning === undefined ? result : `${result}; ${warning}`
 }
 
 /** Says what a task does now, or when it runs next. */

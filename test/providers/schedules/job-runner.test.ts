@@ -102,6 +102,16 @@ t.test('a task runs once for each time, though every host takes it for its own',
   t.has(state(), { running: null, tasks: { k: { failures: 0, lastOk: { text: 'saved' } } } })
 })
 
+t.test('a task is due at once when its input changes, unless it has no schedule', async (t) => {
+  const { world, start, pass, minutes } = await setUp(t)
+  start('n1')
+  for (const fields of [{ input: 'a' }, { input: 'a' }, { input: 'b' }, { input: 'c', schedule: null }]) {
+    world.tasksSeenBy = () => [fields]
+    await pass(2)
+  }
+  t.same(minutes(), [0, 4])
+})
+
 t.test('missed times are made up for with one run', async (t) => {
   const { start, pass, minutes } = await setUp(t)
   const runner = start('n1')
