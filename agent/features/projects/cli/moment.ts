@@ -1,17 +1,25 @@
 import { InvalidArgumentError } from 'commander'
 
-const SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 }
-const AMOUNT = /(\d{1,6}(?:\.\d+)?) ?(s(?:ec(?:ond)?s?)?|m(?:in(?:ute)?s?)?|h(?:ours?)?|d(?:ays?)?) ?/g
+const SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 }
+const AMOUNT =
+  /(\d{1,6}(?:\.\d+)?) ?(s(?:ec(?:ond)?s?)?|m(?:in(?:ute)?s?)?|h(?:ours?)?|d(?:ays?)?|w(?:eeks?)?) ?/g
 const AGE = new RegExp(`^(?:${AMOUNT.source})+(?:ago)?$`)
+const DAYS_AGO: Readonly<Record<string, number>> = { today: 0, yesterday: 1 }
+const DATE = /^\d{4}-\d\d-\d\d$/
 const TIME = /^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d?:\d\d)(:\d\d)?(\.\d+)? ?(Z|[+-]\d\d:?\d\d)?$/
 
 /**
- * Parses `10m`, `2 hours ago`, `14:30`, `2026-01-31 14:30` or ISO 8601 into milliseconds since 1970. A time without a zone is local,
- * and one without a date is its last occurrence.
+ * Parses `10m`, `2 hours ago`, `14:30`, `yesterday`, `2026-01-31 14:30 UTC` or ISO 8601 into milliseconds since 1970. A time without a
+ * zone is local, one without a date is its last occurrence, and a day without a time is its end, or now.
  * @throws InvalidArgumentError
  */
 export function pastMoment(value: string, nowMs: number): number {
-  const text = value.trim()
+  const text = value
+    .trim()
+    .replace(/^(today|yesterday)\b/i, (word) => localDate(nowMs, DAYS_AGO[word.toLowerCase()] ?? 0))
+    .replace(/ ?(UTC|GMT)$/i, 'Z')
+  if (text === localDate(nowMs, 0)) return nowMs
+  if (DATE.test(text)) return pastMoment(`${text} 23:59:59`, nowMs)
   if (AGE.test(text))
     return text
       .matchAll(AMOUNT)
@@ -33,11 +41,19 @@ export function pastMoment(value: string, nowMs: number): number {
     .filter(Number.isFinite)
   if (moments.length === 0)
     throw new InvalidArgumentError(
-      'It must be an age such as 10m, or a time such as 14:30, "2026-01-31 14:30" or 2026-01-31T14:30:00Z.',
+      'It must be an age such as 10m or 1w, a day such as yesterday or 2026-01-31, or a time such as 14:30, "2026-01-31 14:30" or 2026-01-31T14:30:00Z.',
     )
   const atMs = moments.find((each) => each <= nowMs)
   if (atMs === undefined)
     throw new InvalidArgumentError('That time is in the future. A time without a zone is local.')
   // The list of snapshots shows whole seconds, and a time copied from it must choose that snapshot.
   return second !== undefined && fraction === undefined ? atMs + 999 : atMs
+}
+
+/** Returns the local date of some days ago, such as `2026-01-31`. */
+function localDate(nowMs: number, daysAgo: number): string {
+  const now = new Date(nowMs)
+  return new Date(Date.UTC(now.getFullYear(), now.getMonth(), now.getDate() - daysAgo))
+    .toISOString()
+    .slice(0, 10)
 }

@@ -132,13 +132,20 @@ t.test('times are read as people type them', async (t) => {
     '10m ago': local(27, 14, 50),
     '1h30m': local(27, 13, 30),
     '2 days ago': local(25, 15, 0),
+    '1w': local(20, 15, 0),
+    yesterday: local(27, 0, 0) - 1,
+    'Yesterday 14:30': local(26, 14, 30),
+    today: nowMs,
+    '2026-12-27': nowMs,
+    '2026-12-20': local(21, 0, 0) - 1,
+    '2026-12-20 14:30 UTC': Date.UTC(2026, 11, 20, 14, 30),
     '9:05': local(27, 9, 5),
     '23:30': local(26, 23, 30),
     '2026-12-27 14:30': local(27, 14, 30),
     '2026-12-20T14:30:00.250+02:00': Date.UTC(2026, 11, 20, 12, 30, 0, 250),
   }
   for (const [text, atMs] of Object.entries(expected)) t.equal(pastMoment(text, nowMs), atMs, text)
-  for (const text of ['', '10', '10ms', '25:00', '2026-02-30 10:00', '2026-12-27', 'noon'])
+  for (const text of ['', '10', '10ms', '25:00', '2026-02-30 10:00', '2026-02-30', 'noon'])
     t.throws(() => pastMoment(text, nowMs), /It must be/, text)
   t.throws(() => pastMoment('2026-12-27 15:01', nowMs), /future/)
 })
