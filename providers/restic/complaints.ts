@@ -5,12 +5,27 @@ import { shorten } from '../../runtime/text.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 
 const HOLDER = /locked (?:exclusively )?by PID (\d+) on (\S*) by.*\s+lock was created at (.*)/
+const DAMAGED =
+  'the repository is damaged (%), and later backups may share those data; add a new target with --to, and check this one with `restic check --read-data`'
 /** The first match counts. `%` stands for the words that have matched. */
 const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   [
     /wrong password or no key found/,
     'RESTIC_WRONG_PASSWORD',
     'the password does not open the repository; give the right one with --password-file',
+  ],
+  [
+    /unsupported repository version/,
+    'RESTIC_UNSUPPORTED',
+    "this host's restic is too old for the repository; install restic 0.14 or later",
+  ],
+  [/ciphertext verification failed|wrong data returned|invalid data returned/, 'RESTIC_DAMAGED', DAMAGED],
+  // This also happens while another host prunes the repository, so it is worth another attempt.
+  [/<data\/\w+> does not exist|not found in (repository|index)/, 'RESTIC_FAILED', DAMAGED],
+  [
+    /download bandwidth or transaction \(Class .\) cap exceeded|transaction cap exceeded/i,
+    'RESTIC_DENIED',
+    "the provider refuses downloads or requests beyond a daily cap; raise that in the account's settings",
   ],
   [
     /Host key verification failed|no matching host key/,
@@ -59,7 +74,7 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
     'it cannot be reached (%); check the address, the server and the network',
   ],
   [
-    /repository does not exist|unable to open config file.*(does not exist|no such file)/,
+    /repository does not exist|specified bucket does not exist|unable to open config file.*(does not exist|no such file)/,
     'RESTIC_MISSING',
     'it has no repository of this name; check the address and the name',
   ],

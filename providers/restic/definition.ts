@@ -17,6 +17,8 @@ export interface RootCommand {
   readonly mounts?: readonly Docker.MountSettings[]
   readonly capabilities?: readonly string[]
   readonly hasNetwork?: boolean
+  /** Further lines for its `/etc/hosts`, as `NAME:ADDRESS`. */
+  readonly hosts?: readonly string[]
   /** The command mounts file systems, which Docker's AppArmor profile forbids. */
   readonly isMounting?: boolean
   readonly hostname?: string
@@ -95,6 +97,7 @@ export function commandDefinition(
       Mounts: [...programs.mounts, ...(order.mounts ?? [])],
       Tmpfs: { '/tmp': 'mode=0700' },
       NetworkMode: order.hasNetwork ? 'host' : 'none',
+      ExtraHosts: [...(order.hosts ?? [])],
       ReadonlyRootfs: true,
       AutoRemove: true,
       Init: false,

@@ -3,7 +3,7 @@ import { fieldsOf, parseJson } from '../../runtime/json.ts'
 
 /**
  * `RESTIC_INVALID`: a target or a credential is malformed. `RESTIC_UNSUPPORTED`: a host lacks a program. `RESTIC_MISSING`: the target
- * has no such repository. `RESTIC_DENIED`: the credential or the server's key was refused.
+ * has no such repository. `RESTIC_DENIED`: the credential or the server's key was refused. `RESTIC_DAMAGED`: stored data fail their checksum.
  */
 export type ResticErrorCode =
   | 'RESTIC_INVALID'
@@ -11,6 +11,7 @@ export type ResticErrorCode =
   | 'RESTIC_MISSING'
   | 'RESTIC_WRONG_PASSWORD'
   | 'RESTIC_DENIED'
+  | 'RESTIC_DAMAGED'
   | 'RESTIC_AWAY'
   | 'RESTIC_FULL'
   | 'RESTIC_LOCKED'

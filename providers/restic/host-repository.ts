@@ -5,8 +5,10 @@ import { parseJson } from '../../runtime/json.ts'
 import { abortable } from '../../runtime/wait.ts'
 import type { RootContainers } from './containers.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
+import type { FileLook } from './file-entry.ts'
 import { byLine } from './lines.ts'
-import { demandProgram, sftpCleanup, shownHostKey } from './logins.ts'
+import { argumentsFor, lookInSnapshot } from './listing.ts'
+import { demandProgram, multicastHostsOf, sftpCleanup, shownHostKey } from './logins.ts'
 import {
   type Repository,
   type RepositoryAccess,
@@ -15,12 +17,14 @@ import {
   type SavedSnapshot,
   type SaveOrder,
   SNAPSHOT_ROOT,
+  type SnapshotChoice,
 } from './repository.ts'
-import { requireParts, writeParts } from './restore.ts'
+import { requireParts, restoreFlags, writeParts } from './restore.ts'
 import type { ResticRunner, RunRestic } from './runner.ts'
 import { saveSnapshot } from './save.ts'
 import type { ResticSnapshot, Retention } from './snapshot.ts'
 import { parseTarget } from './target.ts'
+import { resticVersion } from './version.ts'
 
 interface ListedSnapshot {
   readonly short_id: string
@@ -31,6 +35,9 @@ interface ListedSnapshot {
 
 /** restic only warns about a snapshot that it cannot load or change. */
 const SKIPPED = /^(Ignoring|could not load snapshots|unable to modify the tags)/im
+/** With the bucket in the host name, restic takes the prefix for the bucket, lists no keys, and blames the password. */
+const BUCKET_HINT =
+  '. If the host name begins with the bucket, that is the cause instead: write s3:https://HOST/BUCKET/PREFIX'
 const LIST_BYTES_MAX = 16 * 1024 * 1024
 
 /** Translates the methods of `Repository` into commands of restic. */
@@ -38,8 +45,11 @@ export class HostRepository implements Repository {
   readonly #access: RepositoryAccess
   readonly #runner: ResticRunner
   readonly #containers: RootContainers
+  readonly #isProof: boolean
 
-  constructor(access: RepositoryAccess, runner: ResticRunner, containers: RootContainers) {
+  /** @param isProof as in `Restic.open` */
+  constructor(access: RepositoryAccess, runner: ResticRunner, containers: RootContainers, isProof: boolean) {
+    this.#isProof = isProof
     this.#access = access
     this.#runner = runner
     this.#containers = containers
@@ -108,7 +118,11 @@ export class HostRepository implements Repository {
       const args = ['prune', '--cleanup-cache']
       const isFull = (await run({ args, isBackground: true }).catch(unless('RESTIC_FULL'))) === null
       const target = parseTarget(this.#access.address)
-      if (target.kind === 'sftp') await this.#containers.demand(sftpCleanup(target, this.#access), signal)
+      if (target.kind === 'sftp')
+        await this.#containers.demand(
+          { ...sftpCleanup(target, this.#access), hosts: await multicastHostsOf(target) },
+          signal,
+        )
       // Without room to repack, the files that are wholly unused can still go.
       if (isFull) await run({ args: [...args, '--max-repack-size=0'] })
     })
@@ -125,7 +139,11 @@ export class HostRepository implements Repository {
       .flatMap(({ path, type }) => (type === 'file' ? relative(SNAPSHOT_ROOT, path) : []))
   }
 
-  async *read(id: string, path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
+  lookAt(snapshot: SnapshotChoice, path: string, signal: AbortSignal): Promise<FileLook | null> {
+    return this.#work(signal, (run) => lookInSnapshot(run, snapshot, path))
+  }
+
+  async *read(snapshot: SnapshotChoice, path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
     const left = new AbortController()
     const ended = AbortSignal.any([signal, left.signal])
     const output = new PassThrough()
@@ -137,7 +155,7 @@ export class HostRepository implements Repository {
       await abortable(new Promise((resolve) => output.write(bytes, resolve)), ended)
       pieces++
     }
-    const args = ['dump', '--no-lock', '--', id, join(SNAPSHOT_ROOT, path)]
+    const args = ['dump', '--no-lock', ...argumentsFor(snapshot), join(SNAPSHOT_ROOT, path)]
     const dumped = this.#work(ended, (run) => run({ args, onOutput, steps: () => pieces })).then(
       () => output.end(),
       (error) => output.destroy(error),
@@ -161,10 +179,11 @@ export class HostRepository implements Repository {
       'path' in place ? { path: place.path, isFile } : [],
     )
     if (paths.length > 0) await this.#containers.demand(this.#containers.helper('createPaths', paths), signal)
+    const flags = restoreFlags(await resticVersion(), this.#isProof)
     await this.#work(signal, async (run) => {
       const results = await Promise.allSettled([
         requireParts(run, id, parts),
-        writeParts(run, id, parts, onWritten),
+        writeParts(run, id, parts, onWritten, flags),
       ])
       for (const result of results) if (result.status === 'rejected') throw result.reason
     })
@@ -172,14 +191,16 @@ export class HostRepository implements Repository {
 
   /** Gives `work` a way to run restic, and names the target in its errors. */
   async #work<T>(signal: AbortSignal, work: (run: RunRestic) => Promise<T>): Promise<T> {
-    const { address } = parseTarget(this.#access.address)
+    const { address, kind } = parseTarget(this.#access.address)
     try {
-      return await work((call) => this.#runner.run(this.#access, call, signal))
+      return await work((call) =>
+        this.#runner.run(this.#access, { ...call, skipsCache: this.#isProof }, signal),
+      )
     } catch (error) {
       signal.throwIfAborted()
-      throw error instanceof ResticError
-        ? new ResticError(error.code, `target "${address}": ${error.message}`)
-        : error
+      if (!(error instanceof ResticError)) throw error
+      const hint = kind === 's3' && error.code === 'RESTIC_WRONG_PASSWORD' ? BUCKET_HINT : ''
+      throw new ResticError(error.code, `target "${address}": ${error.message}${hint}`)
     }
   }
 }

@@ -4,16 +4,28 @@
  */
 
 import type { Socket } from 'node:net'
+import { join } from 'node:path'
 import { abortable } from '../../runtime/wait.ts'
 import type { HostPlace } from '../pools/pool.ts'
 import { RootContainers, type RootContainersCollaborators, type RootContainersOptions } from './containers.ts'
+import { mountOf, type RootCommand } from './definition.ts'
 import { encodeError } from './errors.ts'
+import { type FileLook, PLACE_PATH } from './file-entry.ts'
 import { HostRepository } from './host-repository.ts'
 import { watchMappedWrites } from './mapped-writes.ts'
 import { splice } from './relay.ts'
-import type { PathSwap, Repository, RepositoryAccess, Restic } from './repository.ts'
+import {
+  type PartsSurvey,
+  type PathSwap,
+  type Repository,
+  type RepositoryAccess,
+  type Restic,
+  type ResticPart,
+  SNAPSHOT_ROOT,
+} from './repository.ts'
 import { ResticRunner } from './runner.ts'
 import { RepositoryStore, type StoreOptions } from './store.ts'
+import { resticVersion } from './version.ts'
 
 type HostResticOptions = RootContainersOptions & StoreOptions
 
@@ -37,8 +49,38 @@ export class HostRestic implements Restic {
     )
   }
 
-  open(access: RepositoryAccess): Repository {
-    return new HostRepository(access, this.#runner, this.#containers)
+  open(access: RepositoryAccess, isProof = false): Repository {
+    return new HostRepository(access, this.#runner, this.#containers, isProof)
+  }
+
+  version(): Promise<string | null> {
+    return resticVersion()
+  }
+
+  survey(
+    parts: readonly ResticPart[],
+    excludes: readonly string[],
+    signal: AbortSignal,
+  ): Promise<PartsSurvey> {
+    const mounts = parts.map(({ place, path }) => mountOf(place, join(SNAPSHOT_ROOT, path), true))
+    const command = this.#containers.helper('surveyParts', excludes)
+    return this.#resultOf({ ...command, mounts, capabilities: [], isBackground: true }, signal)
+  }
+
+  lookAt(place: HostPlace, subpath: string, isListed: boolean, signal: AbortSignal): Promise<FileLook> {
+    const command = this.#containers.helper('lookAt', subpath, isListed)
+    return this.#resultOf(
+      { ...command, mounts: [mountOf(place, PLACE_PATH, true)], capabilities: [] },
+      signal,
+    )
+  }
+
+  putInPlace(
+    ...[place, { staged, subpath, takesOwners }, signal]: Parameters<Restic['putInPlace']>
+  ): Promise<void> {
+    const command = this.#containers.helper('putInPlace', staged, subpath, takesOwners)
+    const capabilities = ['CHOWN', 'FOWNER', 'FSETID']
+    return this.#containers.demand({ ...command, mounts: [mountOf(place, PLACE_PATH)], capabilities }, signal)
   }
 
   sweep(signal: AbortSignal): Promise<void> {
@@ -52,12 +94,8 @@ export class HostRestic implements Restic {
     return watchMappedWrites(this.#containers, places, signal)
   }
 
-  async planSwap(path: string, id: string, signal: AbortSignal): Promise<PathSwap> {
-    const lines: string[] = []
-    await this.#containers.demand(this.#containers.helper('planSwap', path, id), signal, (line) =>
-      lines.push(line),
-    )
-    return JSON.parse(lines.join(''))
+  planSwap(path: string, id: string, signal: AbortSignal): Promise<PathSwap> {
+    return this.#resultOf(this.#containers.helper('planSwap', path, id), signal)
   }
 
   completeSwap(swap: PathSwap, signal: AbortSignal): Promise<void> {
@@ -86,5 +124,11 @@ export class HostRestic implements Restic {
   /** Ends all calls, and waits until their containers are gone. */
   stop(): Promise<void> {
     return this.#containers.stop()
+  }
+
+  async #resultOf<Result>(task: RootCommand, signal: AbortSignal): Promise<Result> {
+    const lines: string[] = []
+    await this.#containers.demand(task, signal, (line) => lines.push(line))
+    return JSON.parse(lines.join(''))
   }
 }

@@ -1,5 +1,6 @@
 /* How restic logs in to S3 and to SFTP servers. */
 
+import { lookup } from 'node:dns/promises'
 import { existsSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { join } from 'node:path'
@@ -11,7 +12,7 @@ import { PROXY_VARIABLES, privateKeyOf, SSH_OPTIONS } from '../sources/origins/g
 import type { RootCommand } from './definition.ts'
 import { ResticError } from './errors.ts'
 import type { RepositoryAccess } from './repository.ts'
-import type { SftpFolder } from './target.ts'
+import type { ParsedTarget, SftpFolder } from './target.ts'
 
 export interface ResticLogin {
   readonly env: Readonly<Record<string, string>>
@@ -38,6 +39,24 @@ export function demandProgram(program: keyof typeof INSTALL, node: string): void
       'RESTIC_UNSUPPORTED',
       `${program} is not installed on ${node}; run ${INSTALL[program]} there`,
     )
+}
+
+/**
+ * Returns `RootCommand.hosts` for a target such as `nas.local`. A container has no multicast DNS, so the agent asks the host's resolver.
+ * @param resolve replaces that resolver in tests
+ */
+export async function multicastHostsOf(
+  target: ParsedTarget,
+  resolve = async (name: string): Promise<string> => (await lookup(name, 4)).address,
+): Promise<readonly string[]> {
+  if (target.kind !== 'sftp' && target.kind !== 's3') return []
+  const name = target.kind === 'sftp' ? target.host : new URL(target.address.slice('s3:'.length)).hostname
+  if (!/\.local\.?$/.test(name)) return []
+  // restic says better than the resolver that the name is unknown.
+  return resolve(name).then(
+    (address) => [`${name}:${address}`],
+    () => [],
+  )
 }
 
 /** Keys are required, because restic would otherwise use those of the cloud machine on which it runs. */

@@ -2,12 +2,15 @@
 
 import { encodeError } from './errors.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
+import { lookAt, putInPlace } from './helper/place-files.ts'
 import { serveStore } from './helper/rest-server.ts'
+import { surveyParts } from './helper/survey.ts'
 import { completeSwap, createPaths, discardSwap, planSwap } from './helper/swaps.ts'
 
 const TASKS = {
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
+  ...{ surveyParts, lookAt, putInPlace },
 }
 export type BackupHelperTasks = typeof TASKS
 

@@ -1,4 +1,5 @@
 import type { HostPlace } from '../pools/pool.ts'
+import type { FileLook } from './file-entry.ts'
 import type { ResticSnapshot, Retention } from './snapshot.ts'
 
 /** All that is needed to open a repository. */
@@ -34,7 +35,7 @@ export type TransferListener = (bytes: number, totalBytes: number | null) => voi
 export interface SaveOrder {
   /** They must exist, and are mounted read-only. */
   readonly parts: readonly ResticPart[]
-  /** Patterns of restic, relative to `SNAPSHOT_ROOT`. One without a slash matches a name at any depth. */
+  /** Patterns of restic, relative to `SNAPSHOT_ROOT`. One without a slash matches a name at any depth, and `!` begins an exception. */
   readonly excludes: readonly string[]
   readonly host: string
   readonly tags: readonly string[]
@@ -53,6 +54,17 @@ export interface SavedSnapshot {
   readonly id: string
   readonly bytes: number
   readonly addedBytes: number
+}
+
+/** The id of a snapshot, or the tags that it has, which saves a run of restic. */
+export type SnapshotChoice = string | { readonly tags: readonly string[] }
+
+/** What a walk through the parts of a snapshot has found. */
+export interface PartsSurvey {
+  /** The patterns that match anything. */
+  readonly matched: readonly string[]
+  /** The first few links whose targets are not UTF-8. */
+  readonly oddLinks: readonly string[]
 }
 
 /** The folder in which a snapshot has all its parts. */
@@ -83,8 +95,13 @@ export interface Repository {
   prune(signal: AbortSignal): Promise<void>
   /** Returns the paths below `SNAPSHOT_ROOT` of the files whose names match one of these patterns. */
   find(id: string, names: readonly string[], signal: AbortSignal): Promise<readonly string[]>
-  /** Yields one file, and throws at the end unless it was complete. @param path below `SNAPSHOT_ROOT` */
-  read(id: string, path: string, signal: AbortSignal): AsyncIterable<Buffer>
+  /** Tells what a snapshot has at a path, and lists it if it is a folder. It follows no link. Returns null without such a snapshot. */
+  lookAt(snapshot: SnapshotChoice, path: string, signal: AbortSignal): Promise<FileLook | null>
+  /**
+   * Yields one file, and throws at the end unless it was complete. Of a folder it yields a tar of the entries, with their whole paths.
+   * @param path below `SNAPSHOT_ROOT`
+   */
+  read(snapshot: SnapshotChoice, path: string, signal: AbortSignal): AsyncIterable<Buffer>
   /**
    * Writes parts into empty volumes, which must exist, and to paths, which are created with their parents. Each place gets the owner
    * and the mode that its part had. The files are on the disk when the promise resolves.
@@ -110,7 +127,23 @@ export interface PathSwap {
 
 /** restic on this host, and the work on files around it that needs root. All methods throw ResticError or DockerError. */
 export interface Restic {
-  open(access: RepositoryAccess): Repository
+  /** @param isProof nothing is taken from this host's cache, which could hide damage, and restored files are read again and compared */
+  open(access: RepositoryAccess, isProof?: boolean): Repository
+  /** Returns the version of this host's restic, as `resticVersion`. */
+  version(): Promise<string | null>
+  /** Walks through the files that `Repository.save` would read. @param excludes each with a slash */
+  survey(parts: readonly ResticPart[], excludes: readonly string[], signal: AbortSignal): Promise<PartsSurvey>
+  /** Tells what a place has at a relative path. It follows no link. */
+  lookAt(place: HostPlace, subpath: string, isListed: boolean, signal: AbortSignal): Promise<FileLook>
+  /**
+   * Moves copied files to a relative path of a place, as `mergeFiles` does, and deletes the folder that `staged` lies in.
+   * @param subpath null only deletes that folder
+   */
+  putInPlace(
+    place: HostPlace,
+    order: { readonly staged: string; readonly subpath: string | null; readonly takesOwners: boolean },
+    signal: AbortSignal,
+  ): Promise<void>
   /** Removes the containers of a killed agent, which may hold volumes. All other work does so by itself. */
   sweep(signal: AbortSignal): Promise<void>
   /**

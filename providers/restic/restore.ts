@@ -5,8 +5,11 @@ import { ResticError } from './errors.ts'
 import { byLine } from './lines.ts'
 import { type ResticPart, SNAPSHOT_ROOT } from './repository.ts'
 import type { RunRestic } from './runner.ts'
+import { isOlder, RESTIC_SINCE } from './version.ts'
 
 const TARGET = '/tmp/restore'
+/** SELinux keeps restic from removing the label of a new file, or from setting that of another policy. The host's own label is right. */
+const LABEL_ERROR = /^ignoring error for .*xattr\.L?(Remove|Set) .* security\.selinux: [a-z ]+$/
 /**
  * Shell code that syncs each second while restic downloads, so that the last sync has little left to write. The kernel reports a failed
  * write to only one sync, so each of them must succeed.
@@ -32,12 +35,19 @@ export async function requireParts(run: RunRestic, id: string, parts: readonly R
     )
 }
 
+/** Returns the options of `restore` for a version of restic. @param isProof as in `Restic.open` */
+export function restoreFlags(version: string | null, isProof: boolean): readonly string[] {
+  const knowsXattrs = Boolean(version) && !isOlder(version, RESTIC_SINCE.excludeXattr)
+  return [...(knowsXattrs ? ['--exclude-xattr=security.selinux'] : []), ...(isProof ? ['--verify'] : [])]
+}
+
 /** Writes parts to places that exist. Each has a run of its own, because restic fails at a hard link between two mounts. */
 export async function writeParts(
   run: RunRestic,
   id: string,
   parts: readonly ResticPart[],
   onWritten: (bytes: number) => void,
+  flags: readonly string[] = [],
 ): Promise<void> {
   let doneBytes = 0
   for (const { place, path } of parts) {
@@ -45,11 +55,12 @@ export async function writeParts(
     const root = join(SNAPSHOT_ROOT, path)
     const pattern = root.replace(/[\\*?[\]]/g, '\\$&')
     await run({
-      args: ['restore', '--no-lock', `--target=${TARGET}`, `--include=${pattern}`, '--', id],
+      args: ['restore', '--no-lock', `--target=${TARGET}`, `--include=${pattern}`, ...flags, '--', id],
       mounts: [mountOf(place, TARGET + root), mountOf(place, '/written')],
       capabilities: CAPABILITIES.write,
       ...SYNCING,
       fatal: /^ignoring error/m,
+      harmless: LABEL_ERROR,
       // restic 0.14 prints no progress.
       onWritten: (bytes) => {
         doneBytes = earlierBytes + bytes

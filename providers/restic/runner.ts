@@ -7,7 +7,7 @@ import { complaintIn, failureOf, ResticLockedError } from './complaints.ts'
 import type { RootContainers } from './containers.ts'
 import { mountOf, type RootCommand, USAGE_LINE } from './definition.ts'
 import { ResticError } from './errors.ts'
-import { demandProgram, type ResticLogin, s3Login, sftpLogin } from './logins.ts'
+import { demandProgram, multicastHostsOf, type ResticLogin, s3Login, sftpLogin } from './logins.ts'
 import { withRelay } from './relay.ts'
 import type { RepositoryAccess } from './repository.ts'
 import { parseTarget } from './target.ts'
@@ -22,6 +22,10 @@ export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNe
   readonly tolerated?: number
   /** A warning that means a failure, although restic ends with 0. */
   readonly fatal?: RegExp
+  /** Errors that are no failure, if restic has counted no others. */
+  readonly harmless?: RegExp
+  /** restic gets an empty cache, which is deleted afterwards. */
+  readonly skipsCache?: boolean
   /** restic waits while a promise that this returns is pending. */
   readonly onOutput?: (bytes: Buffer) => void | Promise<void>
   readonly onComplaint?: (line: string) => void
@@ -36,6 +40,7 @@ export type RunRestic = (call: ResticCall) => Promise<number>
 type DialStore = (node: string, signal: AbortSignal) => Promise<Socket>
 
 const CACHE = '/tmp/cache'
+const FRESH_CACHE = `${CACHE}/fresh-`
 const LOCK_WAIT_MS = 10_000
 const EXIT_KILLED = 137
 const COMPLAINTS_MAX = 50
@@ -82,8 +87,9 @@ export class ResticRunner {
     }
   }
 
-  #reach(access: RepositoryAccess, call: ResticCall, signal: AbortSignal): Promise<number> {
+  async #reach(access: RepositoryAccess, given: ResticCall, signal: AbortSignal): Promise<number> {
     const target = parseTarget(access.address)
+    const call = { ...given, hosts: await multicastHostsOf(target) }
     const { name, password } = access
     demandProgram('restic', this.node)
     if (target.kind === 's3') return this.#execute(s3Login(target.address, access), password, call, signal)
@@ -106,21 +112,24 @@ export class ResticRunner {
     signal: AbortSignal,
   ): Promise<number> {
     const hostname = this.#prefix + randomBytes(4).toString('hex')
+    const cache = call.skipsCache ? `${FRESH_CACHE}${randomBytes(4).toString('hex')}` : CACHE
     const order: RootCommand = {
       hostname,
       ...call,
-      command: ['restic', `--cache-dir=${CACHE}`, ...(login.args ?? []), ...call.args],
-      before: [login.before, call.before].join('\n'),
+      command: ['restic', `--cache-dir=${cache}`, ...(login.args ?? []), ...call.args],
+      before: [login.before, call.before, call.skipsCache ? deletingAtExit(cache) : ''].join('\n'),
       env: { ...login.env, RESTIC_PASSWORD: password, RESTIC_PROGRESS_FPS: '1', TZ: 'UTC' },
       mounts: [mountOf({ path: this.#containers.cacheFolder }, CACHE), ...(call.mounts ?? [])],
       hasNetwork: true,
     }
     const watchdog = new TargetWatchdog(call.isUrgent ?? false)
     const complaints: string[] = []
+    let harmlessErrors = 0
     const { onOutput = () => {}, steps = () => 0 } = call
     const onComplaint = (line: string): void => {
       const [usage, read, written, ticks] = USAGE_LINE.exec(line) ?? []
-      if (usage === undefined) {
+      if (call.harmless?.test(line)) harmlessErrors++
+      else if (usage === undefined) {
         if (complaints.push(complaintIn(line)) > COMPLAINTS_MAX) complaints.shift()
         watchdog.noteComplaint(line)
         call.onComplaint?.(line)
@@ -138,7 +147,9 @@ export class ResticRunner {
     try {
       const ended = AbortSignal.any([signal, watchdog.signal])
       const code = await this.#containers.run(order, { onOutput, onComplaint }, ended)
-      if ([0, call.tolerated].includes(code) && !call.fatal?.test(complaints.join('\n'))) return code
+      const isHarmless = code === 1 && complaints.includes(`Fatal: There were ${harmlessErrors} errors`)
+      if ((isHarmless || [0, call.tolerated].includes(code)) && !call.fatal?.test(complaints.join('\n')))
+        return code
       if (code === EXIT_KILLED)
         throw new ResticError(
           'RESTIC_FAILED',
@@ -149,4 +160,10 @@ export class ResticRunner {
       this.#liveHostnames.delete(hostname)
     }
   }
+}
+
+/** Returns shell code that deletes a cache when the container ends, and now those that killed containers have left. */
+function deletingAtExit(cache: string): string {
+  return `trap 'rm -rf ${cache}' EXIT
+find ${FRESH_CACHE}* -maxdepth 0 -mtime +2 -exec rm -rf {} + 2>/dev/null`
 }

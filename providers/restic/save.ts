@@ -4,6 +4,7 @@ import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { CAPABILITIES, mountOf } from './definition.ts'
 import { ResticError } from './errors.ts'
 import { byLine } from './lines.ts'
+import { signOf } from './patterns.ts'
 import { type SavedSnapshot, type SaveOrder, SNAPSHOT_ROOT } from './repository.ts'
 import type { RunRestic } from './runner.ts'
 
@@ -88,9 +89,9 @@ function argumentsOf({ host, tags, atMs, parent, excludes }: SaveOrder): string[
     ...['backup', '--json', `--host=${host}`, parent === null ? '--force' : `--parent=${parent}`],
     `--time=${new Date(atMs).toISOString().replace('T', ' ').replace('Z', '')}`,
     ...tags.map((tag) => `--tag=${tag}`),
-    ...excludes.map(
-      (pattern) => `--exclude=${join(SNAPSHOT_ROOT, /\/./.test(pattern) ? '' : '**', pattern)}`,
-    ),
+    ...excludes
+      .map(signOf)
+      .map(({ sign, rest }) => `--exclude=${sign}${join(SNAPSHOT_ROOT, /\/./.test(rest) ? '' : '**', rest)}`),
     SNAPSHOT_ROOT,
   ]
 }

@@ -59,9 +59,10 @@ export class TargetWatchdog {
     this.#lastFailure = failureOf([line])
     const since = this.#failingSince.get(request) ?? this.#clock.now()
     this.#failingSince.set(request, since)
-    // restic never starts ssh again.
+    // restic never starts ssh again. From 0.18 on it also retries for a missing bucket, which only `init` creates.
     const isFinal =
-      ['RESTIC_FULL', 'RESTIC_DENIED'].includes(this.#lastFailure.code) || /ssh command exited/.test(line)
+      ['RESTIC_FULL', 'RESTIC_DENIED', 'RESTIC_MISSING'].includes(this.#lastFailure.code) ||
+      /ssh command exited/.test(line)
     // The pauses between attempts double, so the next one would come too late.
     if (isFinal || this.#clock.now() - since > this.#patienceMs / 2) this.#failed.abort(this.#lastFailure)
   }

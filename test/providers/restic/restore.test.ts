@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { chmodSync, readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
-import { writeParts } from '../../../providers/restic/restore.ts'
+import { restoreFlags, writeParts } from '../../../providers/restic/restore.ts'
 
 /**
  * Runs the shell code of a restore around a download that ends once a sync has begun, and returns the order of events.
@@ -33,4 +33,11 @@ t.test('any sync that fails makes the restore fail', async (t) => {
   await t.rejects(restore(t, { first: 'exit 5' }), { code: 5 })
   await t.rejects(restore(t, { first: `${outlast}; exit 5` }), { code: 5 })
   await t.rejects(restore(t, { last: 'exit 5' }), { code: 5 })
+})
+
+t.test('a restic that can leaves the labels of SELinux to the host', async (t) => {
+  t.same(
+    ['0.9.6', '0.17.3', '', '0.18.0', '1.0.0'].map((version) => restoreFlags(version, false).join()),
+    ['', '', '', '--exclude-xattr=security.selinux', '--exclude-xattr=security.selinux'],
+  )
 })

@@ -1,0 +1,60 @@
+import { dirname, join } from 'node:path'
+import { fieldsOf, parseJson } from '../../runtime/json.ts'
+import { type FileEntry, type FileLook, LISTED_MAX } from './file-entry.ts'
+import { byLine } from './lines.ts'
+import { SNAPSHOT_ROOT, type SnapshotChoice } from './repository.ts'
+import type { RunRestic } from './runner.ts'
+
+const TYPES: Readonly<Record<string, FileEntry['type']>> = { file: 'file', dir: 'folder', symlink: 'link' }
+/** The bits for setuid, setgid and sticky: where Go's `FileMode` has each, and where POSIX has it. */
+const SPECIAL_BITS = [
+  [1 << 23, 0o4000],
+  [1 << 22, 0o2000],
+  [1 << 20, 0o1000],
+] as const
+
+/** Returns the last arguments of a command that reads one snapshot, before its paths. */
+export function argumentsFor(snapshot: SnapshotChoice): readonly string[] {
+  return typeof snapshot === 'string' ? ['--', snapshot] : [`--tag=${snapshot.tags.join()}`, '--', 'latest']
+}
+
+/** As `Repository.lookAt`. */
+export async function lookInSnapshot(
+  run: RunRestic,
+  snapshot: SnapshotChoice,
+  path: string,
+): Promise<FileLook | null> {
+  const wanted = join(SNAPSHOT_ROOT, path)
+  const entries: FileEntry[] = []
+  let entry: FileEntry | null = null
+  let hasSnapshot = false
+  const onLine = (line: string): void => {
+    const fields = fieldsOf(parseJson(line))
+    if ('tree' in fields) hasSnapshot = true
+    else if (fields.path === wanted) entry = entryOf(fields)
+    else if (dirname(String(fields.path)) === wanted && entries.length <= LISTED_MAX)
+      entries.push(entryOf(fields))
+  }
+  let isUnknown = false
+  await run({
+    args: ['ls', '--no-lock', '--json', ...argumentsFor(snapshot), wanted],
+    onOutput: byLine(onLine),
+    onComplaint: (line) => {
+      isUnknown ||= /no snapshot (found|matched)/.test(line)
+    },
+  }).catch((error) => isUnknown || Promise.reject(error))
+  return hasSnapshot ? { entry, entries } : null
+}
+
+function entryOf({ name, type, size, mode, uid, gid, mtime }: Readonly<Record<string, unknown>>): FileEntry {
+  const bits = Number(mode ?? 0)
+  return {
+    name: String(name),
+    type: TYPES[String(type)] ?? 'other',
+    bytes: type === 'file' ? Number(size ?? 0) : 0,
+    mode: SPECIAL_BITS.reduce((all, [go, posix]) => (bits & go ? all | posix : all), bits & 0o777),
+    uid: Number(uid ?? 0),
+    gid: Number(gid ?? 0),
+    modified: new Date(Date.parse(String(mtime)) || 0).toISOString(),
+  }
+}
