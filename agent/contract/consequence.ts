@@ -9,6 +9,7 @@ export const SUBJECT_KINDS = [
   'certificates',
   'renewal',
   'project',
+  'backups',
   'service',
   'primary',
 ] as const

@@ -11,6 +11,7 @@ const KIND_TEXTS: Readonly<Record<Consequence['kind'], string>> = {
   certificates: 'certificates',
   renewal: 'certificate renewal',
   project: 'projects',
+  backups: 'backups',
   service: 'services',
   primary: 'primaries',
 }
@@ -18,7 +19,7 @@ const KIND_TEXTS: Readonly<Record<Consequence['kind'], string>> = {
 /** Names the subject of a consequence for people, such as `project wiki` or `public DNS`. A later release may send other kinds. */
 export function subjectText({ kind, name }: Consequence): string {
   if (name === undefined) return KIND_TEXTS[kind] ?? kind
-  return kind === 'primary' ? `primary of ${name}` : `${kind} ${name}`
+  return kind === 'primary' || kind === 'backups' ? `${kind} of ${name}` : `${kind} ${name}`
 }
 
 /** Returns the lines that follow the text of a consequence. */

@@ -1,4 +1,4 @@
-import { CodedError } from '../../runtime/errors.ts'
+import { CodedError, messageOf } from '../../runtime/errors.ts'
 
 /**
  * `POOL_UNSUPPORTED`: this host cannot have pools. `POOL_MISSING`: the pool does not exist. `POOL_NO_ROOM`: the disk is too full.
@@ -16,4 +16,12 @@ export type PoolErrorCode =
 /** Its message is one line for the operator, with the remedy if there is one. */
 export class PoolError extends CodedError<PoolErrorCode> {
   override readonly name = 'PoolError'
+}
+
+/** Begins the message about a snapshot that may not be of one moment. It reaches a standby of any release as text, so do not reword it. */
+export const DISCARDED = 'the snapshot was discarded'
+
+/** Tells whether an error is about such a snapshot, so that another attempt may succeed. */
+export function isDiscarded(error: unknown): boolean {
+  return messageOf(error).includes(DISCARDED)
 }

@@ -242,6 +242,8 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
   readonly isOfOtherGroup?: true
   /** The number of the copy that has written the data. */
   readonly copyNumber?: number
+  /** An error in a dump does not fail the restore. */
+  readonly ignoresLoadErrors?: true
 }
 
 /** How a rollout or a move has ended. */

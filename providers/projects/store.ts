@@ -83,9 +83,11 @@ export function sealedNamesOf(project: Project, versions = project.versions): re
   ]
 }
 
-/** The names of the sealed passwords that a policy refers to. */
+/** The names of the sealed values that a policy refers to: its passwords, and the commands of its dumps. */
 export function sealedPasswordsOf(policy: BackupPolicy): readonly string[] {
-  return [policy, ...policy.targets].map(({ password }) => SEALED.secret + password)
+  const passwords = [policy, ...policy.targets].map(({ password }) => password)
+  const commands = (policy.dumps ?? []).flatMap(({ sealed }) => sealed ?? [])
+  return [...passwords, ...commands].map((revision) => SEALED.secret + revision)
 }
 
 /** Projects, secrets and the reports of hosts in the replicated state, as this node has them. */

@@ -19,7 +19,11 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
     'RESTIC_UNSUPPORTED',
     "this host's restic is too old for the repository; install restic 0.14 or later",
   ],
-  [/ciphertext verification failed|wrong data returned|invalid data returned/, 'RESTIC_DAMAGED', DAMAGED],
+  [
+    /ciphertext verification failed|nonce is invalid|wrong data returned|invalid data returned/,
+    'RESTIC_DAMAGED',
+    DAMAGED,
+  ],
   // This also happens while another host prunes the repository, so it is worth another attempt.
   [/<data\/\w+> does not exist|not found in (repository|index)/, 'RESTIC_FAILED', DAMAGED],
   [

@@ -4,6 +4,7 @@ import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import { counted } from '../../../runtime/words.ts'
 import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
+import { heldBackupLines } from '../held-backups.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'
 
@@ -37,6 +38,7 @@ async function drain(
   const { id, name } = record(await api.expectJson(path, order))
   const who = cell(name)
   if (options.json !== true) io.print(`draining: ${who}`)
+  io.note(await heldBackupLines(api, String(name)))
   const deadline = performance.now() + options.timeout * 1000
   let told = ''
   for (;;) {

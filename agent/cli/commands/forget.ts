@@ -10,6 +10,7 @@ import {
   records,
 } from '../client-command.ts'
 import { CliError } from '../errors.ts'
+import { heldBackupLines } from '../held-backups.ts'
 import type { CliIo } from '../io.ts'
 
 /** `constellation forget`: does what `raft remove`, `uncordon` and `force-leave --prune` do, as far as a dead host needs them. */
@@ -22,17 +23,20 @@ export function forgetCommand(io: CliIo): Command {
   )
     .argument('<node>', 'name or id of the host')
     .action(async (node: string, options: ClientOptions) => {
-      await forget(await connect(options, io), node)
+      const api = await connect(options, io)
+      const name = await forget(api, node)
       io.print(`forgotten: ${node}`)
+      io.note(await heldBackupLines(api, name))
     })
 }
 
-async function forget(api: ApiClient, node: string): Promise<void> {
+/** Returns the name of the host. */
+async function forget(api: ApiClient, node: string): Promise<string> {
   const all = records(await api.expectJson('/api/v1/nodes'))
   const named = all.filter(({ name, id }) => name === node || id === node)
   if (named.length === 0) {
     // The record that a host runs projects can outlast its membership, and pruning deletes that too.
-    if (await prune(api, node)) return
+    if (await prune(api, node)) return node
     throw new CliError('CLI_FAILED', `there is no node "${node}"; \`constellation members\` lists them`)
   }
   const dead = named.filter(({ status }) => status !== 'alive' && status !== 'suspect')
@@ -56,6 +60,7 @@ async function forget(api: ApiClient, node: string): Promise<void> {
     const isShared = all.some((other) => other.name === name && other.id !== id)
     await prune(api, String(isShared ? id : name))
   }
+  return String(named[0]?.name)
 }
 
 /** Removes a node from the Raft group, and returns its name and id. Returns null if it was not in the group. */

@@ -29,6 +29,11 @@ export const LEVEL = {
    * project on the data that are still under such a name.
    */
   dataNames: 7,
+  /**
+   * It verifies a backup whose fingerprint has changed, reads the sealed commands of dumps, and honours exceptions to exclusions. An older
+   * host would run an empty command, and leave out what an exception names.
+   */
+  backupProofs: 7,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

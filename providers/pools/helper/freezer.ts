@@ -8,7 +8,7 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { PoolError } from '../errors.ts'
+import { DISCARDED, PoolError } from '../errors.ts'
 import { HELPER_PATHS } from '../invocation.ts'
 import { type FreezeTarget, SLICE_NAME } from '../protocol.ts'
 import { start } from './programs.ts'
@@ -74,7 +74,7 @@ export async function whileFrozen(
       if (performance.now() < deadline) return
       throw new PoolError(
         'POOL_FAILED',
-        'the snapshot was discarded, because it would have paused the containers for over 2 s; the disk may be overloaded',
+        `${DISCARDED}, because it would have paused the containers for over 2 s; the disk or the CPU may be overloaded`,
       )
     }
     await using _watchdog = await startWatchdog(candidates)
@@ -95,10 +95,7 @@ export async function whileFrozen(
       await work()
       checkTime()
       if (freezers.some(isThawed))
-        throw new PoolError(
-          'POOL_FAILED',
-          'the snapshot was discarded, because another program has thawed a container',
-        )
+        throw new PoolError('POOL_FAILED', `${DISCARDED}, because another program has thawed a container`)
       return Math.round(performance.now() - frozenAt)
     } finally {
       clearTimeout(timer)

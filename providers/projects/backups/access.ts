@@ -1,7 +1,7 @@
 import type { RepositoryAccess } from '../../restic/repository.ts'
 import { refused } from '../schedule/placement-change.ts'
 import type { ProjectStore } from '../store.ts'
-import type { TargetAccess } from './policy.ts'
+import type { DatabaseDump, TargetAccess } from './policy.ts'
 
 /**
  * Adds the decrypted password and credential to a target.
@@ -24,4 +24,18 @@ export function repositoryAccessOf(
   if (password === undefined)
     throw refused(`this cluster has no password for ${address}; name that target with --password-file`)
   return { address, name, password, credential, hostKey }
+}
+
+/** Returns a stored dump with its commands decrypted. @throws ProjectError `PRJ_REFUSED` if this node cannot read them */
+export function unsealed(
+  store: Pick<ProjectStore, 'secretValue'>,
+  { sealed, ...dump }: DatabaseDump,
+): DatabaseDump {
+  if (sealed === undefined) return dump
+  const commands = store.secretValue(sealed)
+  if (commands === null)
+    throw refused(
+      `the commands of the dump of "${dump.service}" are missing or locked; give --dump and --load again`,
+    )
+  return { ...dump, ...JSON.parse(commands.toString()) }
 }

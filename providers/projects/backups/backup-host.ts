@@ -23,6 +23,8 @@ export interface BackupHost extends DataHost {
   readonly demandSpoolRoom: (bytes: number) => Promise<void>
   /** Resolves when the records and the sealed values show every write that has ended. */
   readonly refresh: (signal: AbortSignal) => Promise<void>
+  /** Tells whether all members know fingerprints. An older host would never begin the verification that one calls for. */
+  readonly knowsFingerprints: () => boolean
   /** Milliseconds since 1970. */
   readonly wall: () => number
 }

@@ -1,5 +1,6 @@
 /* What the backup of one group needs to know about the others. */
 
+import { signOf } from '../../restic/patterns.ts'
 import { projectOf } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
 import type { Project } from '../project.ts'
@@ -8,7 +9,7 @@ import { refused } from '../schedule/placement-change.ts'
 import type { SavedGroup, SavedSplit } from './manifest.ts'
 import type { BackupPolicy } from './policy.ts'
 import { localKeysOf } from './selection.ts'
-import { savedGroupsOf } from './tasks.ts'
+import { savedGroupsOf, savedVersionOf } from './tasks.ts'
 
 type Choices = Pick<BackupPolicy, 'dumps' | 'excludes'>
 
@@ -33,7 +34,7 @@ export function choicesFor(
   const keys = others.flatMap(presentKeysOf)
   return {
     dumps: dumps.filter(({ service }) => !services.some(({ name }) => name === service)),
-    excludes: excludes.filter((pattern) => !keys.includes(`volume:${pattern.split('/')[0]}`)),
+    excludes: excludes.filter((pattern) => !keys.includes(`volume:${signOf(pattern).rest.split('/')[0]}`)),
   }
 }
 
@@ -49,12 +50,14 @@ export function savedSplitOf(
   node: string,
   platform: string,
 ): SavedSplit | undefined {
-  const groups = versionOf(record, record.current)?.shape.split?.groups.map(({ name }): SavedGroup => {
-    const group = records.find((each) => each.name === name)
-    const version = group && versionOf(group, group.current)
-    if (!group || !version) throw refused(`the group "${name}" has no version; deploy the project again`)
-    return { name, version, placement: group.placement, hasData: modeOf(group).hasLocalData }
-  })
+  const groups = versionOf(record, savedVersionOf(record))?.shape.split?.groups.map(
+    ({ name }): SavedGroup => {
+      const group = records.find((each) => each.name === name)
+      const version = group && versionOf(group, savedVersionOf(group))
+      if (!group || !version) throw refused(`the group "${name}" has no version; deploy the project again`)
+      return { name, version, placement: group.placement, hasData: modeOf(group).hasLocalData }
+    },
+  )
   if (groups === undefined) return undefined
   const images = groups
     .flatMap(({ hasData, version }) => (hasData ? [] : Object.entries(version.images)))

@@ -3,6 +3,7 @@
  *
  *   volumes/NAME, folders/PATH, paths/ABSOLUTE   the data, laid out as in a pool
  *   dumps/N-SERVICE                              the output of each dump command
+ *   dumps/N-SERVICE.files.tar                    the other files of a server's data folder, such as its configuration
  *   images/N.tar                                 the images that no registry has, for `docker load`
  *   version/manifest.json                        all else that a restore needs
  *   version/files/, version/secrets/             the Compose files and the secrets once more, for people
@@ -11,7 +12,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
-import type { Repository, RepositoryAccess, Restic } from '../../restic/repository.ts'
+import type { Repository, RepositoryAccess, Restic, SnapshotChoice } from '../../restic/repository.ts'
 import { ProjectError } from '../errors.ts'
 import type { Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
@@ -63,12 +64,14 @@ export interface BackupManifest
   readonly secrets: Readonly<Record<string, string>>
   readonly items: readonly BackupItem[]
   readonly split?: SavedSplit | undefined
+  /** Some links whose targets are not UTF-8, which an old restic would change. */
+  readonly oddLinks?: readonly string[]
 }
 
 /** @throws ProjectError `PRJ_REFUSED` if this release cannot read the manifest; ResticError, DockerError */
 export type ManifestReader = (
   access: RepositoryAccess,
-  snapshot: string,
+  snapshot: SnapshotChoice,
   signal: AbortSignal,
 ) => Promise<BackupManifest>
 
@@ -79,6 +82,11 @@ const MANIFEST_BYTES_MAX = 32 * 2 ** 20
 /** Returns the path of each dump. */
 export function dumpFilesOf(dumps: readonly DatabaseDump[]): ReadonlyMap<DatabaseDump, string> {
   return new Map(dumps.map((dump, at) => [dump, `dumps/${at + 1}-${dump.service}`]))
+}
+
+/** Returns the path of the archive with `ServerFiles.kept`, from that of its dump. */
+export function keptFilesOf(dumpFile: string): string {
+  return `${dumpFile}.files.tar`
 }
 
 /** Returns the version of a backup, with the images that it keeps for other groups. */
@@ -112,7 +120,7 @@ export function manifestReader(restic: Pick<Restic, 'open'>): ManifestReader {
 
 async function readManifest(
   repository: Repository,
-  snapshot: string,
+  snapshot: SnapshotChoice,
   signal: AbortSignal,
 ): Promise<BackupManifest> {
   const unreadable = (): Error =>

@@ -10,7 +10,8 @@
  *   project runs. Then the project stops, and one compare-and-set switches it to those data and to their version.
  * - A split project has one policy and one repository too. Each group with data gets backups of its own, which also hold the version
  *   of all other groups. `../groups/restoring.ts` restores the groups together.
- * - A verification restores the newest backup as an isolated project, and removes that again.
+ * - A verification restores the newest backup as an isolated project, and removes that again. It is due whenever the backups have a new
+ *   fingerprint (`fingerprint.ts`). A check only lists a repository (`checks.ts`). `standing.ts` draws the conclusion from both.
  *
  * Invariants
  * - A snapshot gets its tag only after the host has seen that nothing wrote to it that should not have. Retention counts no others.
@@ -42,6 +43,8 @@ export interface BackupTarget extends TargetAccess {
   readonly keep: Retention
   /** Null if its backups are verified only on request. */
   readonly verifyEveryMs: number | null
+  /** The user has turned verifications off, so `doctor` does not suggest them. */
+  readonly declinesVerification?: true
   /** When its schedules were last changed, in milliseconds since 1970. */
   readonly sinceMs: number
 }
@@ -55,6 +58,8 @@ export interface DatabaseDump {
   readonly command: string
   /** Reads the dump from its standard input. */
   readonly load: string
+  /** The revision under which a user's own commands are sealed, since they may hold a password. The two fields above are then empty. */
+  readonly sealed?: string
   /**
    * The paths in the container for which the dump stands. They are left out of the backup, and `load` runs while the service does
    * not. If this is empty, the dump stands for the data folder that only this service mounts, and `load` runs beside the started service.
@@ -65,6 +70,16 @@ export interface DatabaseDump {
    * are added later are saved as files. Releases before 0.8.0 did not store this.
    */
   readonly mounts?: readonly string[]
+  /** Only in a manifest: what the server has said about itself. It takes the place of `mounts`. */
+  readonly server?: ServerFiles
+}
+
+/** Where a running server has its files, as paths in its container. */
+export interface ServerFiles {
+  /** The folders for whose contents the dump stands. The data folder comes first. */
+  readonly folders: readonly string[]
+  /** The entries of the data folder that the dump does not hold, such as the configuration. They are saved beside the dump. */
+  readonly kept: readonly string[]
 }
 
 /** Where and when a project is backed up. */
@@ -78,7 +93,7 @@ export interface BackupPolicy {
   readonly anchorMs: number
   /** Without any, a project that has no standby is stopped for the last pass. */
   readonly dumps: readonly DatabaseDump[]
-  /** As the user has given them: `./FOLDER`, `/PATH`, `VOLUME`, `VOLUME/PATH`, or a name anywhere, each with `*` and `**`. */
+  /** As the user has given them: `./FOLDER`, `/PATH`, `VOLUME`, `VOLUME/PATH`, or a name anywhere, each as a pattern of restic. */
   readonly excludes: readonly string[]
 }
 

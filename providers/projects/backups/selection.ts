@@ -1,19 +1,22 @@
 /* Pure functions that choose the files of a backup. Paths and patterns are relative to its root. */
 
 import { posix } from 'node:path'
+import { expressionOf, isLeftOut, literal } from '../../restic/patterns.ts'
 import { serviceOf } from '../data/changes.ts'
 import { splitKey } from '../data/places.ts'
 import { pathInPool } from '../data/standby/layout.ts'
 import type { Home } from '../project.ts'
 import { refused } from '../schedule/placement-change.ts'
-import { foldersAbove } from '../spec/bounds.ts'
 import { pathBelow, tidy } from '../spec/mounts.ts'
 import type { ProjectShape } from '../version.ts'
+import { serverScriptsOf } from './dumps/recipes.ts'
+import { type Exclusion, exclusionOf } from './exclusions.ts'
 import { type BackupItem, outermost } from './manifest.ts'
-import type { BackupPolicy, DatabaseDump } from './policy.ts'
+import type { BackupPolicy, DatabaseDump, ServerFiles } from './policy.ts'
 
 export interface BackupSelection {
   readonly items: readonly Omit<BackupItem, 'isFile'>[]
+  readonly exclusions: readonly Exclusion[]
   /** The folders for whose contents a dump stands. */
   readonly dumpedFolders: readonly string[]
   readonly dumpedFiles: readonly string[]
@@ -21,9 +24,14 @@ export interface BackupSelection {
   readonly excludes: readonly string[]
 }
 
-interface DataUse {
+/** A mount of local data. */
+export interface DataUse {
   readonly service: string
   readonly target: string
+  readonly key: string
+  /** The folder within the item that is mounted; "" for the whole. */
+  readonly subpath: string
+  /** Where a backup has it. */
   readonly path: string
 }
 
@@ -40,7 +48,7 @@ const NO_DATABASE = /^\/(etc|run|var\/(log|run)|docker-entrypoint[^/]*)(\/|$)/
 
 /** Returns a dump that is being set up, with the mounts for which it stands. @throws ProjectError `PRJ_REFUSED` if there are none */
 export function withMounts(dump: DatabaseDump, shape: ProjectShape, keys: readonly string[]): DatabaseDump {
-  if (dump.files.length > 0) return dump
+  if (dump.files.length > 0 || serverScriptsOf(dump) !== undefined) return dump
   return { ...dump, mounts: likelyMountsOf(dump.service, usesOf(shape, keys)).map(({ target }) => target) }
 }
 
@@ -58,10 +66,16 @@ export function selectionOf(
   keys: readonly string[],
   { dumps, excludes }: Pick<BackupPolicy, 'dumps' | 'excludes'>,
 ): BackupSelection {
-  const anchored = excludes.flatMap((pattern) => anchoredPattern(pattern, keys) ?? [])
-  const anywhere = excludes.filter((pattern) => anchoredPattern(pattern, keys) === null)
-  const isExcluded = (path: string): boolean =>
-    [...foldersAbove(path), path].some((each) => anchored.some((pattern) => matches(pattern, each)))
+  const folders = outermost(keys.map((key) => ({ key, path: pathInPool(key) })))
+  const exclusions = excludes.map((given) =>
+    exclusionOf(
+      given,
+      keys,
+      folders.map(({ path }) => path),
+    ),
+  )
+  const anchored = exclusions.flatMap(({ isAnchored, patterns }) => (isAnchored ? patterns : []))
+  const isExcluded = (path: string): boolean => isLeftOut(anchored, path)
   const items = keys.map((key) => ({ key, path: pathInPool(key), isExcluded: isExcluded(pathInPool(key)) }))
   const uses = usesOf(shape, keys)
   const dumpedFolders = dumps.flatMap((dump) => (dump.files.length === 0 ? foldersOf(dump, uses) : []))
@@ -72,61 +86,35 @@ export function selectionOf(
     throw refused(
       'the files of a dumped database are left out anyway, and a restore needs their place; do not exclude them',
     )
-  const within = outermost(items).flatMap(({ path }) =>
-    ['.constellation-*', ...anywhere.map((pattern) => `**/${onlyStars(tidy(pattern))}`)].map(
-      (rest) => `${literal(path)}/${rest}`,
-    ),
+  // A pattern without a slash would match anywhere. It names whole items, which restic never sees.
+  const wished = exclusions.flatMap(({ patterns }) => patterns).filter((pattern) => pattern.includes('/'))
+  // A restore keeps these within a bind that is a mount point.
+  const setAside = folders.flatMap(({ key, path }) =>
+    /^(path|folder):/.test(key)
+      ? ['restore', 'replaced'].map((kind) => `${literal(path)}/.constellation-${kind}-*`)
+      : [],
   )
   // A dumped folder itself is saved, for its owner and mode.
   const dumped = [...dumpedFolders.map((path) => `${literal(path)}/*`), ...dumpedFiles.map(literal)]
-  // A pattern without a slash would match anywhere. It names whole items, which restic never sees.
-  const named = anchored.filter((pattern) => pattern.includes('/')).map(onlyStars)
-  return { items, dumpedFolders, dumpedFiles, excludes: [...named, ...within, ...dumped] }
+  return { items, exclusions, dumpedFolders, dumpedFiles, excludes: [...wished, ...setAside, ...dumped] }
 }
 
-/** Refuses a pattern that names a place outside the data, such as a path in a container. @throws ProjectError `PRJ_REFUSED` */
-export function requireExcludable(pattern: string, keys: readonly string[]): void {
-  const names = anchoredPattern(pattern, keys)?.split('/')
-  const isNear = (key: string): boolean =>
-    names === undefined ||
-    names.includes('**') ||
-    pathInPool(key)
-      .split('/')
-      .every((name, at) => matches(names[at] ?? '*', name))
-  if (/\p{Cc}/u.test(pattern) || pattern.trim() === '' || !keys.some(isNear))
-    throw refused(
-      `--exclude ${JSON.stringify(pattern)} names no data of the project; write VOLUME/PATH, ./FOLDER, a bound /PATH of the host, or a name such as '*.log'`,
-    )
+/** Returns the user's patterns that have no effect. @param matched those of `excludes` that match a file */
+export function unmatchedIn(
+  { items, exclusions }: BackupSelection,
+  matched: readonly string[],
+): readonly string[] {
+  const isMatch = (pattern: string): boolean =>
+    matched.includes(pattern) || items.some(({ path }) => expressionOf(pattern)?.test(`/${path}`))
+  return exclusions.flatMap(({ given, patterns }) => (patterns.some(isMatch) ? [] : given))
 }
 
-/** Returns the pattern for an exclusion that names one place; null for one that may match anywhere. */
-function anchoredPattern(pattern: string, keys: readonly string[]): string | null {
-  const path = tidy(pattern).replace(/\/\*\*$/, '/*')
-  if (pattern.startsWith('/')) return pathInPool(`path:${path}`)
-  if (/^\.\.?\//.test(pattern)) return pathInPool(`folder:${path}`)
-  return keys.includes(`volume:${path.split('/')[0]}`) ? `volumes/${path}` : null
-}
-
-function matches(pattern: string, path: string): boolean {
-  const parts = pattern
-    .split('/')
-    .map((name) => (name === '**' ? '(/.+)?' : `/${name.split('*').map(RegExp.escape).join('[^/]*')}`))
-  return new RegExp(`^${parts.join('')}$`, 's').test(`/${path}`)
-}
-
-function onlyStars(pattern: string): string {
-  return pattern.replace(/[\\?[]/g, '\\$&')
-}
-
-function literal(path: string): string {
-  return onlyStars(path).replaceAll('*', '\\*')
-}
-
-function usesOf({ services }: ProjectShape, keys: readonly string[]): readonly DataUse[] {
+/** Returns the mounts of the items with these keys. */
+export function usesOf({ services }: ProjectShape, keys: readonly string[]): readonly DataUse[] {
   const mounted = services.flatMap(({ name: service, mounts = [] }) =>
     mounts.flatMap(({ key, target, subpath = '' }) =>
       key !== null && keys.includes(key) && serviceOf(key) === ''
-        ? { service, target, path: posix.join(pathInPool(key), subpath) }
+        ? { service, target, key, subpath, path: posix.join(pathInPool(key), subpath) }
         : [],
     ),
   )
@@ -135,12 +123,29 @@ function usesOf({ services }: ProjectShape, keys: readonly string[]): readonly D
     .map((key) => ({
       service: serviceOf(key),
       target: splitKey(splitKey(key).rest).rest,
-      path: pathInPool(key),
+      ...{ key, subpath: '', path: pathInPool(key) },
     }))
   return [...mounted, ...anonymous]
 }
 
-function foldersOf({ service, mounts }: DatabaseDump, uses: readonly DataUse[]): readonly string[] {
+/** Returns the mount that has a path of a service's container, with the rest of the path; null if local data have none. */
+export function useOf(
+  service: string,
+  path: string,
+  uses: readonly DataUse[],
+): (DataUse & { readonly below: string }) | null {
+  const found = uses.flatMap((use) => {
+    const below = use.service === service ? pathBelow(tidy(use.target), path) : null
+    return below === null ? [] : { ...use, below }
+  })
+  return found.sort((a, b) => b.target.length - a.target.length)[0] ?? null
+}
+
+function foldersOf(dump: DatabaseDump, uses: readonly DataUse[]): readonly string[] {
+  const { service, mounts, server } = dump
+  if (server !== undefined) return foldersOfServer(service, server, uses)
+  // Each backup asks such a server, so this is only the guess for the plan.
+  if (serverScriptsOf(dump) !== undefined) return guessedMountsOf(service, uses).map(({ path }) => path)
   if (mounts === undefined) return certainMountsOf(service, uses).map(({ path }) => path)
   const folders = uses.filter(
     (use) => use.service === service && mounts.includes(use.target) && isOwn(use, uses),
@@ -151,10 +156,31 @@ function foldersOf({ service, mounts }: DatabaseDump, uses: readonly DataUse[]):
   )
 }
 
-function likelyMountsOf(service: string, uses: readonly DataUse[]): readonly DataUse[] {
+function foldersOfServer(
+  service: string,
+  { folders }: ServerFiles,
+  uses: readonly DataUse[],
+): readonly string[] {
+  const found = folders.map((folder) => useOf(service, folder, uses))
+  if (found[0]) return found.flatMap((use) => (use === null ? [] : posix.join(use.path, use.below)))
+  throw refused(
+    `the server of "${service}" has its data in ${JSON.stringify(folders[0])}, which is not local data, so a restore would have no place for them; mount a volume there`,
+  )
+}
+
+/** @throws ProjectError `PRJ_REFUSED` if the service has no local data at all */
+function guessedMountsOf(service: string, uses: readonly DataUse[]): readonly DataUse[] {
   const mounts = uses.filter((use) => use.service === service)
+  if (mounts.length === 0)
+    throw refused(
+      `no service "${service}" has a volume or folder for a dump to stand for; check the name, or use --stop`,
+    )
   const sign = DATABASE_TARGETS.find((each) => mounts.some(({ target }) => each.test(target)))
-  const folders = mounts.filter((use) => (mounts.length === 1 || sign?.test(use.target)) && isOwn(use, uses))
+  return mounts.filter((use) => mounts.length === 1 || sign?.test(use.target))
+}
+
+function likelyMountsOf(service: string, uses: readonly DataUse[]): readonly DataUse[] {
+  const folders = guessedMountsOf(service, uses).filter((use) => isOwn(use, uses))
   if (folders.length > 0) return folders
   throw refused(
     `no service "${service}" has a folder of its own for a dump to stand for, such as one below /var/lib or /data; check the name, or use --stop`,
@@ -174,11 +200,8 @@ function isOwn({ service, path }: DataUse, uses: readonly DataUse[]): boolean {
 }
 
 function pathOfFile(service: string, file: string, uses: readonly DataUse[]): string {
-  const [use] = uses
-    .filter((each) => each.service === service && pathBelow(each.target, file) !== null)
-    .sort((a, b) => b.target.length - a.target.length)
-  const below = use && pathBelow(use.target, file)
-  if (use && below) return posix.join(use.path, below)
+  const use = useOf(service, file, uses)
+  if (use?.below) return posix.join(use.path, use.below)
   throw refused(
     `${JSON.stringify(file)} lies in no volume or folder of a service "${service}"; give the path as its container sees it, or use --stop`,
   )

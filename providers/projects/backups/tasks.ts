@@ -23,6 +23,8 @@ export interface BackupTask extends JobTask {
   readonly copy: string
   /** The group whose data it is about, unless that is the main one. */
   readonly group?: string
+  /** Of a verification: the keys of the tasks whose backups it restores. */
+  readonly covers?: readonly string[]
 }
 
 type TaskHost = Pick<JobTask, 'node' | 'obstacle'>
@@ -82,26 +84,54 @@ export function backupTasksOf(
       ),
     )
   })
-  const isComing = ({ key, schedule, node }: BackupTask): boolean => {
-    const { isRequested, lastOk } = taskStateOf(state, key)
-    return node !== null && (isRequested || (schedule !== null && lastOk === null))
-  }
   // A verification restores all groups, each with one of its copies.
   const verifications = backups
     .filter(({ group, copy }) => copy !== '' || group === backups[0]?.group)
     .map(({ target, copy, group }) => {
-      const isEarly = backups.some(
-        (each) => each.target === target && (each.group !== group || each.copy === copy) && isComing(each),
+      const covered = backups.filter(
+        (each) =>
+          each.target === target && (each.copy === '' || (each.group === group && each.copy === copy)),
       )
-      return task(
-        'verify',
-        target,
-        copy,
-        isEarly ? hindered('it waits for a backup') : anyHost(cluster),
-        copy && group,
+      return verificationOf(
+        task('verify', target, copy, anyHost(cluster), copy && group),
+        covered,
+        state,
+        cluster,
       )
     })
   return [...backups, ...verifications]
+}
+
+/** Has a verification wait until the backups that it restores are there, and makes it due when their fingerprints change. */
+function verificationOf(
+  task: BackupTask,
+  covered: readonly BackupTask[],
+  state: JobState,
+  { nowMs }: Cluster,
+): BackupTask {
+  const results = covered.map(({ key }) => taskStateOf(state, key).lastOk)
+  const isComing = ({ key, schedule, node }: BackupTask): boolean => {
+    const { isRequested, lastOk } = taskStateOf(state, key)
+    return node !== null && (isRequested || (schedule !== null && lastOk === null))
+  }
+  const versions = new Set(results.flatMap((each) => each?.facts?.version ?? []))
+  // A user may know of backups that another cluster has written.
+  const isIncomplete =
+    !taskStateOf(state, task.key).isRequested && (results.includes(null) || versions.size > 1)
+  const fingerprints = results.flatMap((each) => each?.facts?.fingerprint ?? [])
+  return {
+    ...task,
+    ...((isIncomplete || covered.some(isComing)) && hindered('it waits for a backup')),
+    covers: covered.map(({ key }) => key),
+    // It cannot be late before there is a backup.
+    sinceMs: Math.max(task.sinceMs, ...results.map((each) => each?.endedMs ?? nowMs)),
+    ...(fingerprints.length > 0 && { input: fingerprints.join() }),
+  }
+}
+
+/** Returns the version whose files are saved with the data. While a rollout waits, that is the one which runs all services. */
+export function savedVersionOf({ current, rollout }: Project): number | null {
+  return rollout?.step === 'waiting' && rollout.phase === 'switched' ? rollout.to : current
 }
 
 /** Returns the hosts that run projects and are up, in the same order on every node. */
@@ -112,7 +142,7 @@ export function upHostsOf({ nodes }: Cluster): readonly string[] {
 function savingHost(project: Project, { address }: BackupTarget, copy: string, cluster: Cluster): TaskHost {
   const { current, rollout, move, homes } = project
   if (move !== null) return hindered(move.backup ? 'a restore is under way' : 'a move is under way')
-  if (rollout !== null) return hindered(`version ${rollout.to} is rolling out`)
+  if (rollout !== null && rollout.step !== 'waiting') return hindered(`version ${rollout.to} is rolling out`)
   if (current === null) return hindered('no version has got healthy')
   const copies = copiesOf(project)
   const node = copy || (homes[0] ?? copies.find((each) => statusOf(cluster, each.node) === 'up'))?.node

@@ -143,6 +143,8 @@ export interface RestoreMark {
   readonly swaps: readonly PathSwap[]
   /** How the data get the user's names, which includes `swaps`. Absent if the volumes and folders keep their own names. */
   readonly renames?: readonly NameSwap[]
+  /** What has gone wrong in the loads of its dumps, for the result. */
+  readonly loadErrors?: readonly string[]
 }
 
 /** All marks of one project on this host. */

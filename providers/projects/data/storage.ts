@@ -120,13 +120,8 @@ export class Storage {
         docker.getContainer(id).infoArchive({ path: posix.join(top, subpath), abortSignal }),
       ).catch(unlessStatus(404))) as IncomingMessage | null
       if (answer === null) return null
-      const header = String(answer.resume().headers['x-docker-container-path-stat'])
-      const { mode, linkTarget } = JSON.parse(Buffer.from(header, 'base64').toString())
-      if (mode & GO_MODE.link) return { type: 'link', leadsTo: pathBelow(top, linkTarget) }
-      return {
-        type: mode & GO_MODE.folder ? 'folder' : mode & GO_MODE.types ? 'other' : 'file',
-        leadsTo: null,
-      }
+      const { type, linkTarget } = pathStatOf(answer)
+      return { type, leadsTo: type === 'link' ? pathBelow(top, linkTarget) : null }
     }
     await this.#mounting(mountOf({ path: folder }, top, true), signal, (id) =>
       use((subpath) => entryIn(id, subpath)),
@@ -161,6 +156,34 @@ export class Storage {
   ): Promise<T> {
     const path = `/in/${top}`
     return this.#mounting(mountOf(place, path, true), signal, (id) => this.#archive(id, path, signal, use))
+  }
+
+  /** Gives `use` an entry of a place as a tar, whose top entry has its last name. No link on the way leads out of the place. */
+  readWithin<T>(
+    place: DataPlace,
+    subpath: string,
+    signal: AbortSignal,
+    use: (tar: AsyncIterable<Buffer>) => Promise<T>,
+  ): Promise<T> {
+    const top = `/in/${TOP}`
+    return this.#mounting(mountOf(place, top, true), signal, (id) =>
+      this.#archive(id, posix.join(top, subpath), signal, use),
+    )
+  }
+
+  /** As `readWithin`, for a path of a container. */
+  readContainer<T>(
+    id: string,
+    path: string,
+    signal: AbortSignal,
+    use: (tar: AsyncIterable<Buffer>) => Promise<T>,
+  ): Promise<T> {
+    return this.#archive(id, path, signal, use)
+  }
+
+  /** Unpacks a tar into a folder of a container. */
+  writeContainer(id: string, folder: string, tar: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
+    return this.#put(id, tar, signal, STALL_MS, folder)
   }
 
   /** Unpacks what `read` has given for a folder over a place that exists. The place gets the owner and the mode of the top entry. */
@@ -358,6 +381,17 @@ export class Storage {
 
 type PathHook = (path: string, signal: AbortSignal) => Promise<void>
 type Watch = (stream: AsyncIterable<Buffer>) => AsyncIterable<Buffer>
+
+/** Reads the engine's answer to a question about one path of a container. */
+export function pathStatOf(answer: IncomingMessage): {
+  readonly type: 'folder' | 'file' | 'link' | 'other'
+  readonly linkTarget: string
+} {
+  const header = String(answer.resume().headers['x-docker-container-path-stat'])
+  const { mode, linkTarget } = JSON.parse(Buffer.from(header, 'base64').toString())
+  if (mode & GO_MODE.link) return { type: 'link', linkTarget }
+  return { type: mode & GO_MODE.folder ? 'folder' : mode & GO_MODE.types ? 'other' : 'file', linkTarget }
+}
 
 /** Whether the engine has refused a mount because nothing lies at its source. */
 export function isMissingPath(error: unknown): boolean {

@@ -8,23 +8,30 @@ import type { FileOwner } from '../version.ts'
  * archive that breaks off between two files for a whole one. tar-stream, which dockerode brings, does both.
  */
 
-/** A file, a folder, a link or a device. Its texts have one character for each byte. */
-export interface TarEntry {
+/** What `packed` writes of a file, a folder or a link. Its texts have one character for each byte. */
+export interface TarMember extends FileOwner {
   /** Without a slash at its end. */
   readonly name: string
   /** One of `TYPES`, or another type flag of POSIX. */
   readonly type: string
   readonly size: number
+  /** The target of a symbolic link, or the first name of a hard link. */
+  readonly linkTo: string
+  readonly modifiedSeconds: number
+  /** Read it whole, or not at all. */
+  readonly content: AsyncIterable<Buffer> | Iterable<Buffer>
+}
+
+/** A file, a folder, a link or a device that was read. */
+export interface TarEntry extends TarMember {
   /** Mode, owner, group, the target of a link, the numbers of a device, and capabilities. */
   readonly attributes: readonly (string | number)[]
-  readonly modifiedSeconds: number
   /** In seconds with a fraction; empty unless the archive has it. */
   readonly ctime: string
-  /** Read it whole, or not at all. */
   readonly content: AsyncIterable<Buffer>
 }
 
-export const TYPES = { file: '0', hardLink: '1', folder: '5' } as const
+export const TYPES = { file: '0', hardLink: '1', link: '2', folder: '5' } as const
 
 const EXTENSION_BYTES_MAX = 1024 * 1024
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
@@ -53,13 +60,10 @@ export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<
     const prefix = textAt(block, 257, 6) === 'ustar' ? textAt(block, 345, 155) : ''
     const name = extended.get('path') ?? (prefix && `${prefix}/`) + textAt(block, 0, 100)
     const size = number('size', 124, 12)
+    const [mode, uid, gid] = [numberAt(block, 100, 8) & 0o7777, number('uid', 108, 8), number('gid', 116, 8)]
+    const linkTo = extended.get('linkpath') ?? textAt(block, 157, 100)
     const attributes = [
-      ...[numberAt(block, 100, 8) & 0o7777, number('uid', 108, 8), number('gid', 116, 8)],
-      ...[
-        extended.get('linkpath') ?? textAt(block, 157, 100),
-        numberAt(block, 329, 8),
-        numberAt(block, 337, 8),
-      ],
+      ...[mode, uid, gid, linkTo, numberAt(block, 329, 8), numberAt(block, 337, 8)],
       extended.get('SCHILY.xattr.security.capability') ?? '',
     ]
     const content = reader.pieces(size)
@@ -67,11 +71,37 @@ export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<
       modifiedSeconds: Math.floor(number('mtime', 136, 12)),
       ctime: extended.get('ctime') ?? '',
     }
-    yield { name: name.replace(/\/$/, ''), type, size, attributes, ...times, content }
+    yield { name: name.replace(/\/$/, ''), type, size, mode, uid, gid, linkTo, attributes, ...times, content }
     for await (const _unread of content);
     await reader.read(tarPadding(size).length)
     extended = new Map()
   }
+}
+
+/** Yields an archive. It has its end only if all members had their size. @throws Error otherwise; what the members throw */
+export async function* packed(
+  members: AsyncIterable<TarMember> | Iterable<TarMember>,
+): AsyncGenerator<Buffer> {
+  for await (const { name, type, size, mode, uid, gid, linkTo, modifiedSeconds, content } of members) {
+    const seconds = Math.min(Math.max(modifiedSeconds, 0), 8 ** 11 - 1)
+    yield Buffer.concat([
+      blocksOf('x', Buffer.from(recordOf('uid', uid) + recordOf('gid', gid))),
+      longTextOf('L', name),
+      ...(linkTo === '' ? [] : [longTextOf('K', linkTo)]),
+      tarHeader('entry', size, seconds, { type, mode, linkTo: linkTo && 'entry' }),
+    ])
+    let bytes = 0
+    for await (const piece of content) {
+      bytes += piece.length
+      if (bytes <= size) yield piece
+    }
+    if (bytes !== size)
+      throw new Error(
+        `${JSON.stringify(Buffer.from(name, 'latin1').toString())} has changed its size while it was read`,
+      )
+    yield Buffer.from(tarPadding(size))
+  }
+  yield EMPTY_TAR
 }
 
 /** Whether an entry is the folder that `mkfs` leaves at the top of a disk. */
@@ -111,12 +141,16 @@ function archiveOf(name: string, entry: Buffer, owner?: FileOwner): Buffer {
 
 /** An entry without the end of an archive that gives a file a further name. Both names have one character for each byte. */
 export function hardLinkOf(name: string, firstName: string): Buffer {
-  const long = (type: string, text: string): Buffer => blocksOf(type, Buffer.from(`${text}\0`, 'latin1'))
   return Buffer.concat([
-    long('L', name),
-    long('K', firstName),
+    longTextOf('L', name),
+    longTextOf('K', firstName),
     blocksOf(TYPES.hardLink, Buffer.alloc(0), 'entry'),
   ])
+}
+
+/** GNU's extension for the name (`L`) or the link (`K`) of the next entry, which unlike that of POSIX takes any bytes. */
+function longTextOf(type: 'L' | 'K', text: string): Buffer {
+  return blocksOf(type, Buffer.from(`${text}\0`, 'latin1'))
 }
 
 function recordOf(key: string, value: string | number): string {

@@ -3,7 +3,7 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
-import type { DatabaseDump } from '../backups/policy.ts'
+import type { DatabaseDump, ServerFiles } from '../backups/policy.ts'
 import { ProjectError } from '../errors.ts'
 import type { RunEnd } from '../jobs/history.ts'
 import { isPooled } from '../pooled.ts'
@@ -235,6 +235,22 @@ export class Copy {
   ): Promise<void> {
     const { saveDump } = await import('../backups/dumps/dump.ts')
     await saveDump(this.#context, dump, write, signal)
+  }
+
+  /** As `saveServerFiles`. */
+  async saveServerFiles(
+    dump: DatabaseDump,
+    write: (bytes: Buffer) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<ServerFiles | undefined> {
+    const { saveServerFiles } = await import('../backups/dumps/dump.ts')
+    return saveServerFiles(this.#context, dump, write, signal)
+  }
+
+  /** Returns the id of the container that `exec` would use for a service; undefined if none runs. @throws DockerError */
+  async containerOf(service: string, signal: AbortSignal): Promise<string | undefined> {
+    const { servingOf } = await import('./exec/processes.ts')
+    return servingOf(this.#context, await this.#context.containers.list(signal), service)?.id
   }
 
   /** Whether `waiveLease` is in force. */

@@ -183,8 +183,8 @@ export class Runner {
   }
 
   /** Loads a dump into new data, in a temporary container. The project needs no copy here. @throws as `DumpLoads.load` */
-  async loadDump(load: DumpLoad): Promise<void> {
-    await (await this.#dumpLoads()).load(load)
+  async loadDump(load: DumpLoad): Promise<string | null> {
+    return (await this.#dumpLoads()).load(load)
   }
 
   /** Removes the temporary containers and files that a crash during `loadDump` has left. @throws DockerError */

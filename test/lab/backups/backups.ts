@@ -42,9 +42,9 @@ export class ProjectBackups {
     return this.command(`projects backup ${this.name} ${flags} --yes`)
   }
 
-  /** Adds a target whose secret is set, and waits for its first backup. */
+  /** Adds a target whose secret is set, and waits for its first backup. The scenes ask for their verifications themselves. */
   add(target: LabTarget, flags = ''): Promise<string> {
-    return this.backUp(`--to ${wordsOf(target)} ${flags}`)
+    return this.backUp(`--to ${wordsOf(target)} --verify-every never ${flags}`)
   }
 
   restore(flags = ''): Promise<string> {

@@ -45,7 +45,7 @@ export const AUTO_UPDATES: readonly Scene<ProjectSite>[] = [
     async play(site) {
       const refusal = await site.command(`deploy ./notes ${ALWAYS}`).catch(({ message }) => message)
       must(/needs a snapshot or a backup/.test(refusal), refusal)
-      await site.command('projects backup notes --to n3 --every never --yes')
+      await site.command('projects backup notes --to n3 --every never --verify-every never --yes')
       site.options.tell(await site.command(`deploy ./notes ${ALWAYS}`))
       await update(site, 'good', 3, 'done')
       await runs(site, 'good')

@@ -92,7 +92,7 @@ export const RETURNS: Scene<ProjectSite> = {
     await requireStarts(app, n1, /^n1 n2 n1 n1 n1$/)
 
     await app.exec('app', 'touch /data/worse')
-    await site.command('projects backup fragile --to n3 --yes')
+    await site.command('projects backup fragile --to n3 --verify-every never --yes')
     await app.exec('app', 'rm /data/worse; echo later >>/data/starts')
     await fails(site, 'projects restore fragile --yes', /version 2 runs on n1 again/)
     await requireStarts(app, n1, /later n1$/)
@@ -103,7 +103,7 @@ export const RETURNS: Scene<ProjectSite> = {
     await fails(site, 'projects move plain n2', /it runs on n1 again/)
     await requireStarts(plain, n1, /^n1 n2 n1$/)
     // This backup restarts the project, so its data must become unfit only afterwards.
-    await site.command('projects backup plain --to n3 --yes')
+    await site.command('projects backup plain --to n3 --verify-every never --yes')
     await plain.exec('app', 'echo later >>/data/starts')
     await n1.must('touch /run/fragile/strict')
     await fails(site, 'projects restore plain --yes', /version 1 runs on n1 again/)

@@ -44,7 +44,7 @@ export const ADMISSION: readonly Scene<ProjectSite>[] = [
         }),
       })
       await Promise.all(['plain', 'notes'].map((name) => site.command(`deploy ./${name} --on n2`)))
-      await site.command('projects backup notes --to n1 --every never --yes')
+      await site.command('projects backup notes --to n1 --every never --verify-every never --yes')
       await unchanged(site, () => configure(site, site.lab.hosts, COSIGN))
       await site.command('projects run plain app -- true </dev/null')
       await fails(site, 'settings set projects.admission.command /bin/true', /belongs to each node/)

@@ -16,6 +16,7 @@ t.test('a complaint is explained by its cause', async (t) => {
     ['Cannot upload files, storage cap exceeded.', 'FULL', /full/],
     ['Stat: The specified bucket does not exist', 'MISSING', /no repository/],
     ['decrypting blob 1a2b3c failed: ciphertext verification failed', 'DAMAGED', /add a new target/],
+    ['ignoring error for /backup/a: nonce is invalid', 'DAMAGED', /add a new target/],
     ['Fatal: config cannot be loaded: unsupported repository version', 'UNSUPPORTED', /too old/],
   ] as const
   for (const [line, code, message] of causes)

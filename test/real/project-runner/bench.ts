@@ -47,6 +47,8 @@ export class Bench {
   shares: ReadonlyMap<string, Share> = new Map()
   claims: ReadonlySet<string> = new Set()
   isServedElsewhere = false
+  /** What the last load has gone on after. */
+  loadErrors: string | null = null
   dependencyFacts: DependencyFacts = { projects: [], reportsOf: () => new Map(), nodes: [] }
   project: Project
   readonly roots: { readonly durable: string; readonly volatile: string }
@@ -180,8 +182,19 @@ export class Bench {
     return Buffer.concat(pieces)
   }
 
+  /** Returns a dump with what its server has said, and the archive of the files that it lacks. */
+  async withServer(dump: DatabaseDump): Promise<{ dump: DatabaseDump; keptFiles: Buffer[] }> {
+    const keptFiles: Buffer[] = []
+    const server = await this.copy.saveServerFiles(dump, async (bytes) => void keptFiles.push(bytes), NEVER)
+    return { dump: { ...dump, ...(server && { server }) }, keptFiles }
+  }
+
   /** Loads a dump for the first version into a new volume in place of the volume `data`, and returns the places. */
-  async load(dump: DatabaseDump, input: Iterable<Buffer>): Promise<Home['places']> {
+  async load(
+    dump: DatabaseDump,
+    input: Iterable<Buffer>,
+    { keptFiles = [], goesOn = false } = {},
+  ): Promise<Home['places']> {
     const {
       name: project,
       versions: [version],
@@ -190,7 +203,16 @@ export class Bench {
     const volume = `${project}_${randomUUID()}`
     await this.#real.ask('POST /volumes/create', { Name: volume })
     const places = { 'volume:data': { volume } }
-    await this.runner.loadDump({ project, version, places, dump, input: Readable.from(input), signal: NEVER })
+    const streams = { input: Readable.from(input), keptFiles: Readable.from(keptFiles) }
+    this.loadErrors = await this.runner.loadDump({
+      project,
+      version,
+      places,
+      dump,
+      ...streams,
+      goesOn,
+      signal: NEVER,
+    })
     return places
   }
 

@@ -1,51 +1,14 @@
-/* The containers run the databases of this machine's `/usr`. Their scripts initialise in the same steps as the official images. */
-import { execFileSync } from 'node:child_process'
-import { chmodSync, copyFileSync, existsSync, mkdirSync, symlinkSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
+import { existsSync, readdirSync } from 'node:fs'
 import t, { type Test } from 'tap'
 import { dumpOf } from '../../../providers/projects/backups/dumps/recipes.ts'
 import { until } from '../../until.ts'
+import { importImage, MYSQL_PATH, mountMysql, SERVERS } from '../backups/servers.ts'
 import { RealEngine } from '../docker/engine.ts'
 import { Bench, IMAGE } from './bench.ts'
 import { file } from './files.ts'
 
-const POSTGRES = `PATH=$(ls -d /usr/lib/postgresql/*/bin | tail -1):$PATH
-if [ ! -d /data/pg ]; then
-  initdb -N -U "$POSTGRES_USER" --pwfile "$POSTGRES_PASSWORD_FILE" -A scram-sha-256 /data/pg
-  pg_ctl -D /data/pg -o "-c listen_addresses=''" -w start
-  echo 'CREATE DATABASE shop; CREATE DATABASE seed IS_TEMPLATE true; CREATE ROLE seed; CREATE ROLE app' | sh /sql postgres
-  sleep 2
-  pg_ctl -D /data/pg -w stop
-fi
-exec postgres -D /data/pg`
-const MARIADB = `server='--datadir=/data/my --innodb-log-file-size=8M --skip-name-resolve'
-if [ ! -d /data/my ]; then
-  mariadb-install-db $server --auth-root-authentication-method=normal --skip-test-db
-  mariadbd $server --skip-networking &
-  until mariadb -h localhost -uroot -e 'DO 1'; do sleep 0.2; done
-  cat /proc/sys/kernel/random/uuid >/data/check
-  mariadb -h localhost -uroot -e "CREATE DATABASE shop; GRANT ALL ON shop.* TO app IDENTIFIED BY 'of-the-app';
-    CREATE TABLE shop.seed (n int); CREATE USER healthcheck IDENTIFIED BY '$(cat /data/check)';
-    SET PASSWORD = PASSWORD('$(cat /run/secrets/key)')"
-  sleep 2
-  kill $!; wait
-fi
-exec mariadbd $server`
-/** The recipe prefers the names of MariaDB's programs, which `/usr` has too, so here they lead to those of MySQL. */
-const MYSQL = `mkdir -p /tmp/bin
-ln -sf /usr/src/clients/bin/mysql /tmp/bin/mariadb
-ln -sf /usr/src/clients/bin/mysqldump /tmp/bin/mariadb-dump
-server='--no-defaults --datadir=/data/my --socket=/tmp/mysql.sock --mysqlx=OFF --innodb-redo-log-capacity=8M'
-if [ ! -d /data/my ]; then
-  mysqld $server --initialize-insecure
-  mysqld $server --skip-networking &
-  until mysql -uroot -e 'DO 1'; do sleep 0.2; done
-  mysql -uroot -e "CREATE DATABASE shop; CREATE USER app IDENTIFIED BY 'of-the-app'; GRANT ALL ON shop.* TO app;
-    GRANT ALL ON \\\`-it's *\\\`.* TO app; CREATE TABLE shop.seed (n int); SET PASSWORD = '$(cat /run/secrets/key)'"
-  kill $!; wait
-fi
-exec mysqld $server`
-const RANDOM_ROOT = { MYSQL_RANDOM_ROOT_PASSWORD: '1', MYSQL_USER: 'app', MYSQL_PASSWORD: 'of-the-app' }
+const APP = { MYSQL_USER: 'app', MYSQL_PASSWORD: 'of-the-app' }
+const RANDOM_ROOT = { MYSQL_RANDOM_ROOT_PASSWORD: '1', ...APP }
 const TABLES = 'CREATE TABLE a (n int); CREATE TABLE z (n int);'
 const WRITE = 'BEGIN; INSERT INTO a VALUES (1); INSERT INTO z VALUES (1); COMMIT;'
 
@@ -54,17 +17,8 @@ const limits = ['nofile', 'nproc'].map((name) => `--default-ulimit=${name}=1024:
 const engine = new RealEngine('docker', ['--iptables=false', ...limits])
 t.teardown(() => engine.close())
 await engine.start()
-const root = join(engine.folder, 'root')
-for (const path of ['etc', 'var', 'tmp', 'data', 'run/postgresql', 'run/mysqld']) {
-  mkdirSync(join(root, path), { recursive: true })
-  chmodSync(join(root, path), 0o777)
-}
-for (const path of ['bin', 'lib', 'lib64']) symlinkSync(`usr/${path}`, join(root, path))
-symlinkSync('../run', join(root, 'var/run'))
-for (const path of ['/etc/passwd', '/etc/group']) copyFileSync(path, join(root, path))
-execFileSync('docker', ['-H', `unix://${engine.socket}`, 'import', '-', IMAGE], {
-  input: execFileSync('tar', ['-cC', root, '.']),
-})
+importImage(engine, IMAGE)
+const skip = mountMysql()
 
 /** Runs the service `db`. `client` is a script that reads SQL, and `ready` a command for the health check. */
 async function database(t: Test, scripts: Record<'start' | 'client' | 'ready', string>, more: object) {
@@ -78,12 +32,17 @@ async function database(t: Test, scripts: Record<'start' | 'client' | 'ready', s
     healthcheck: { test: scripts.ready, interval: '1s', retries: 120 },
   }
   const compose = file({ db }, { volumes: { data: {} }, secrets: { key: { external: true } } })
-  t.match(await bench.run(await bench.add(compose, scripts, { key: 'r1' })), { state: 'ready', text: /^$/ })
+  t.match(
+    await bench.run(
+      await bench.add(compose, { start: scripts.start, client: scripts.client }, { key: 'r1' }),
+    ),
+    { state: 'ready', text: /^$/ },
+  )
   const sql = (text: string): Promise<string> => bench.shell('db', `sh /sql shop <<'END'\n${text}\nEND`)
   const rows = async (table: string): Promise<number> => Number(await sql(`SELECT count(*) FROM ${table};`))
   /** Dumps under a writer, and continues on the loaded data. */
-  const restore = async (spec: string): Promise<void> => {
-    const dump = dumpOf('db', spec, undefined)
+  const restore = async (spec: string, triesErrors = true): Promise<void> => {
+    const { dump, keptFiles } = await bench.withServer(dumpOf('db', spec, undefined))
     await sql(TABLES)
     await bench.shell(
       'db',
@@ -93,11 +52,12 @@ async function database(t: Test, scripts: Record<'start' | 'client' | 'ready', s
     const bytes = await bench.dump(dump)
     t.ok((await rows('a')) > before, 'the writer goes on')
     await bench.shell('db', 'touch /tmp/end')
-    await t.rejects(
-      bench.load(dump, [bytes, Buffer.from('SELECT * FROM missing;\nSELECT 1;\n')]),
-      /exit code.*(missing|incomplete)/,
-    )
-    const places = await bench.load(dump, [bytes])
+    const flawed = [bytes, Buffer.from('SELECT * FROM missing;\nSELECT 1;\n')]
+    if (triesErrors)
+      await t.rejects(bench.load(dump, flawed, { keptFiles }), /exit code.*(missing|incomplete)/)
+    const goesOn = triesErrors && dump.server !== undefined
+    const places = await bench.load(dump, goesOn ? flawed : [bytes], { keptFiles, goesOn })
+    t.match(String(bench.loadErrors), goesOn ? /gone on after 1 error: \[ERROR.*missing/ : /^null$/)
     t.match(await bench.switchTo(places), { state: 'ready', places })
     t.ok((await rows('a')) >= before)
     t.equal(await rows('a'), await rows('z'), 'no transaction is torn')
@@ -105,18 +65,20 @@ async function database(t: Test, scripts: Record<'start' | 'client' | 'ready', s
   return { bench, sql, restore }
 }
 
+const POSTGRES = {
+  user: 'postgres',
+  stop_signal: 'SIGINT',
+  environment: { POSTGRES_USER: 'The-Shop', POSTGRES_PASSWORD_FILE: '/run/secrets/key', PGHOST: 'db' },
+}
+
 t.test('postgres', { timeout: 300_000 }, async (t) => {
-  const client =
-    'PGHOST= PGPASSWORD=$(cat /run/secrets/key) psql -qAt -v ON_ERROR_STOP=1 -U "$POSTGRES_USER" $1'
-  const environment = { POSTGRES_USER: 'The-Shop', POSTGRES_PASSWORD_FILE: '/run/secrets/key', PGHOST: 'db' }
-  const { sql, restore } = await database(
-    t,
-    { start: POSTGRES, client, ready: 'pg_isready -h 127.0.0.1' },
-    { user: 'postgres', stop_signal: 'SIGINT', environment },
-  )
+  const { bench, sql, restore } = await database(t, SERVERS.postgres, POSTGRES)
   await sql(`ALTER DATABASE seed IS_TEMPLATE false; DROP DATABASE seed; DROP ROLE seed;
-    CREATE ROLE later LOGIN PASSWORD 'x' IN ROLE app; CREATE DATABASE second OWNER later;
-    CREATE TABLE notes AS VALUES ('DROP ROLE x;'), ('CREATE ROLE é;');`)
+    CREATE ROLE later LOGIN PASSWORD 'x' IN ROLE app; CREATE DATABASE second OWNER later ALLOW_CONNECTIONS false;
+    CREATE TABLE notes AS VALUES ('DROP ROLE x;'), ('CREATE ROLE é;'), ('DROP DATABASE postgres;'),
+      ('SELECT pg_catalog.set_config(''search_path'', '''', false);');`)
+  await t.rejects(bench.dump(dumpOf('db', 'postgres', undefined)), /would lack the database second/)
+  await sql('ALTER DATABASE second ALLOW_CONNECTIONS true')
   const all =
     'SELECT datname, datdba::regrole FROM pg_database ORDER BY 1; SELECT rolname, rolpassword FROM pg_authid ORDER BY 1; TABLE notes;'
   const before = await sql(all)
@@ -124,20 +86,59 @@ t.test('postgres', { timeout: 300_000 }, async (t) => {
   t.equal(await sql(all), before)
 })
 
-for (const [name, environment] of Object.entries({
+const hasCron = readdirSync('/usr/lib/postgresql').some((version) =>
+  existsSync(`/usr/lib/postgresql/${version}/lib/pg_cron.so`),
+)
+t.test('postgres-extensions', { timeout: 300_000, skip: !hasCron && 'needs pg_cron' }, async (t) => {
+  const moved = { OPTIONS: '-p 5544 -k /tmp', CLIENT: '-p 5544 -h /tmp' }
+  const environment = { ...POSTGRES.environment, ...moved }
+  const { bench, sql, restore } = await database(t, SERVERS.postgres, { ...POSTGRES, environment })
+  await sql("ALTER SYSTEM SET shared_preload_libraries = 'pg_cron'; ALTER SYSTEM SET work_mem = '77MB';")
+  await bench.shell(
+    'db',
+    "cd /data/pg; echo '# tightened' >>pg_hba.conf; mkdir mine; echo kept >mine/by-hand.sql",
+  )
+  await bench.copy.restart('db')
+  await sql(`CREATE EXTENSION unaccent; CREATE EXTENSION earthdistance CASCADE;
+    CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT unaccent($1)';
+    CREATE TABLE places (name text, lat float, lon float, at earth GENERATED ALWAYS AS (ll_to_earth(lat, lon)) STORED);
+    INSERT INTO places VALUES ('Orleans', 47.9, 1.9);
+    CREATE INDEX by_name ON places (plain(name)); CREATE INDEX by_place ON places USING gist (ll_to_earth(lat, lon));
+    CREATE FUNCTION total() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM places';
+    CREATE MATERIALIZED VIEW totals AS SELECT total();
+    \\connect postgres
+    CREATE EXTENSION pg_cron; SELECT cron.schedule('0 3 1 1 *', 'SELECT 1');`)
+  const all = `TABLE places; TABLE totals; SELECT indexname FROM pg_indexes WHERE tablename = 'places' ORDER BY 1;
+    SHOW work_mem; SHOW cron.max_running_jobs;
+    \\connect postgres
+    SELECT schedule FROM cron.job;`
+  const files = 'cd /data/pg; cat postgresql.auto.conf mine/*; tail -n 1 pg_hba.conf; stat -c "%U %a" *.conf'
+  const before = [await sql(all), await bench.shell('db', files)]
+  await restore('postgres', false)
+  t.same([await sql(all), await bench.shell('db', files)], before)
+})
+
+/** Each way in which the official images and linuxserver's set up their users. */
+const MARIADB_LOGINS = {
   mariadb: { MARIADB_ROOT_PASSWORD_FILE: '/run/secrets/key', MYSQL_HOST: 'db' },
-  'random-root': RANDOM_ROOT,
-})) {
+  'mariadb-random-root': RANDOM_ROOT,
+  'mariadb-hashed-root': {
+    MARIADB_ROOT_PASSWORD_HASH: '*0',
+    MARIADB_USER: 'app',
+    MARIADB_PASSWORD: 'of-the-app',
+  },
+  'mariadb-empty-root': {
+    MARIADB_ALLOW_EMPTY_ROOT_PASSWORD: '1',
+    ROOT: '',
+    OPTIONS: '--socket=/tmp/elsewhere',
+  },
+  'mariadb-linuxserver': { MYSQL_ROOT_PASSWORD: 'only-from-afar', ROOT: '' },
+}
+for (const [name, environment] of Object.entries(MARIADB_LOGINS)) {
   t.test(name, { timeout: 300_000 }, async (t) => {
-    const client = 'MYSQL_PWD=$(cat /run/secrets/key) mariadb -h localhost -uroot -NB $1'
-    const ready = 'MYSQL_PWD=`cat /data/check` mariadb -h 127.0.0.1 -u healthcheck -e "DO 1"'
-    const { bench, sql, restore } = await database(
-      t,
-      { start: MARIADB, client, ready },
-      { user: 'nobody', environment },
-    )
+    const { bench, sql, restore } = await database(t, SERVERS.mariadb, { user: 'nobody', environment })
     await sql("DROP TABLE seed; CREATE DATABASE second; CREATE TABLE notes SELECT x'00ff0d0a' AS b;")
-    if (name === 'mariadb')
+    if (!/random|hashed/.test(name))
       await sql(
         "GRANT SELECT ON second.* TO later IDENTIFIED BY 'x'; CREATE FUNCTION f() RETURNS int RETURN 1;",
       )
@@ -148,45 +149,39 @@ for (const [name, environment] of Object.entries({
     const all = `SHOW DATABASES; SHOW TABLES LIKE 'seed'; SELECT hex(b) FROM notes; SELECT count(*) FROM mysql.proc;
       SELECT DISTINCT user, password FROM mysql.user WHERE user <> 'healthcheck' ORDER BY 1, 2;`
     const before = await sql(all)
-    await restore('mariadb')
+    await restore('mariadb', name === 'mariadb')
     t.equal(await sql(all), before)
   })
 }
 
-/** The installation on the `PATH` that has this program. MariaDB uses the names `mysqld` and `mysqldump` too, so they prove nothing. */
-function prefixWith(program: string): string | undefined {
-  const folder = process.env.PATH?.split(delimiter).find((each) => existsSync(join(each, program)))
-  return folder === undefined ? undefined : dirname(folder)
-}
+t.test('mariadb-without-login', { timeout: 300_000 }, async (t) => {
+  const { bench } = await database(t, SERVERS.mariadb, {
+    user: 'nobody',
+    environment: { MARIADB_RANDOM_ROOT_PASSWORD: '1' },
+  })
+  await t.rejects(
+    bench.dump(dumpOf('db', 'mariadb', undefined)),
+    /Access denied.*MYSQL_USER and MYSQL_PASSWORD, or use --stop/,
+  )
+})
 
-const [server, clients] = [prefixWith('ibd2sdi'), prefixWith('mysql_config_editor')]
-const skip = server && clients ? false : "needs Oracle's MySQL: mysql-server and mysql-client of conda-forge"
-if (server && clients) {
-  // The container that loads a dump gets no host folders but those of the system. These mounts end with the test's namespace.
-  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', '/usr/src'])
-  execFileSync('mount', ['--mkdir', '--bind', server, '/usr/src/server'])
-  execFileSync('mount', ['--mkdir', '--bind', clients, '/usr/src/clients'])
-}
-for (const [name, login] of Object.entries({
+const MYSQL_LOGINS = {
   mysql: { MYSQL_ROOT_PASSWORD_FILE: '/run/secrets/key' },
   'mysql-random-root': RANDOM_ROOT,
-})) {
+  'mysql-empty-root': { MYSQL_ALLOW_EMPTY_PASSWORD: '1', ROOT: '' },
+  'mysql-expired-root': { MYSQL_ROOT_PASSWORD_FILE: '/run/secrets/key', MYSQL_ONETIME_PASSWORD: '1', ...APP },
+}
+for (const [name, login] of Object.entries(MYSQL_LOGINS)) {
   t.test(name, { timeout: 300_000, skip }, async (t) => {
-    const client = 'MYSQL_PWD=$(cat /run/secrets/key) mysql -uroot -NB $1'
-    const ready = 'MYSQL_PWD=of-the-app mysql -h 127.0.0.1 -u app -e "DO 1"'
-    const { bench, sql, restore } = await database(
-      t,
-      { start: MYSQL, client, ready },
-      {
-        user: 'nobody',
-        environment: { ...login, PATH: '/tmp/bin:/usr/src/server/bin:/usr/src/clients/bin:/usr/bin' },
-      },
+    const environment = { ...login, PATH: MYSQL_PATH }
+    const { bench, sql, restore } = await database(t, SERVERS.mysql, { user: 'nobody', environment })
+    await sql(
+      "DROP TABLE seed; CREATE DATABASE `-it's *`; CREATE TABLE notes SELECT x'00ff0d0a' AS b; SET PERSIST max_connections = 77;",
     )
-    await sql("DROP TABLE seed; CREATE DATABASE `-it's *`; CREATE TABLE notes SELECT x'00ff0d0a' AS b;")
-    const all = "SHOW DATABASES; SHOW TABLES LIKE 'seed'; SELECT hex(b) FROM notes;"
+    const all = "SHOW DATABASES; SHOW TABLES LIKE 'seed'; SELECT hex(b) FROM notes; SELECT @@max_connections;"
     const before = await sql(all)
     t.match((await bench.dump(dumpOf('db', 'mysql', undefined))).toString(), /INSERT INTO `notes`/)
-    await restore('mysql')
+    await restore('mysql', name === 'mysql')
     t.equal(await sql(all), before)
 
     const dumpWith = async (script: string): Promise<Buffer> => {

@@ -6,6 +6,16 @@ import type { ProjectRecords } from '../deploy/records.ts'
 
 export const REPOSITORY_REPORT = 'project-repository'
 
+export const RESTIC_REPORT = 'project-restic'
+
+/** The answer to `RESTIC_REPORT`. */
+export interface ResticHost {
+  /** As `resticVersion`. */
+  readonly version: string | null
+  /** Its `projects.data_dir`. */
+  readonly dataDir: string
+}
+
 /** What one agent asks a host that has restic. The mesh encrypts it. */
 export type RepositoryQuestion = { readonly access: RepositoryAccess } & (
   | { readonly kind: 'probe' | 'list' }

@@ -48,6 +48,12 @@ export interface PolicyOutline {
     readonly key: string
     readonly reason: 'excluded' | 'dumped' | 'shared' | 'disposable'
   }[]
+  /** What else is left out, apart from the user's exclusions. */
+  readonly leftOut?: readonly { readonly what: string; readonly why: string }[]
+  /** Where the repository is on each target, for people. */
+  readonly repositories?: readonly { readonly address: string; readonly location: string }[]
+  /** What the user should know before agreeing, in whole sentences. */
+  readonly notes?: readonly string[]
 }
 
 export interface ListedBackup extends Omit<StoredBackup, 'snapshot'> {
@@ -73,6 +79,8 @@ export interface BackupRestoreOrder {
   readonly on?: string | undefined
   /** The name of a new project, which takes no routes or ports. */
   readonly as?: string | undefined
+  /** An error in a dump does not fail the restore, and is listed in its result. */
+  readonly ignoresLoadErrors?: boolean | undefined
   /** Marks the restore of a verification. As `BackupTask.copy`. */
   readonly verifies?: string
   readonly by: string

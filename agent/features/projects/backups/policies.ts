@@ -1,7 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
-import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
+import { presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
@@ -9,19 +9,13 @@ import {
   type DatabaseDump,
   type TargetAccess,
 } from '../../../../providers/projects/backups/policy.ts'
-import {
-  requireExcludable,
-  selectionOf,
-  withMounts,
-} from '../../../../providers/projects/backups/selection.ts'
+import { withMounts } from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import { dataHolderOf } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
+import { isRemoved, liveVersions, without } from '../../../../providers/projects/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
-import type { Version } from '../../../../providers/projects/version.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { NEW_JOB } from '../../../../providers/schedules/job.ts'
 import { byName } from '../../../../runtime/text.ts'
@@ -30,7 +24,10 @@ import { requireTargetApart } from '../account/refusals.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
+import { outlineOf, targetOutlineOf } from './outline.ts'
 import { requestUnlessDue, requirePolicy, targetIn } from './requests.ts'
+import { resticHostsOf } from './restic-hosts.ts'
+import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
 import {
   askRepository,
   dataHostsOf,
@@ -40,14 +37,13 @@ import {
   sealingPassword,
 } from './targets.ts'
 
+const DAY_MS = 86_400_000
 const DEFAULTS = {
-  everyMs: 86_400_000,
+  everyMs: DAY_MS,
   keep: { daily: 7, weekly: 4, monthly: 6 },
-  verifyEveryMs: null,
+  verifyEveryMs: 30 * DAY_MS,
 } as const
 const TARGETS_MAX = 8
-/** The plan names the first of these that any group uses. */
-const METHODS = ['stop', 'dump', 'snapshot', 'version'] as const
 
 /** As `BackupOperations.configure`. */
 export async function configure(
@@ -65,16 +61,32 @@ export async function configure(
     const target = { address: named.target.address, dataHosts: dataHostsOf(context.store, name) }
     await requireTargetApart(context, name, target, call.signal ?? new AbortController().signal)
   }
-  const probe = named && (await probeTarget(context, draft, named, call.signal))
+  const [probe, hosts] = await Promise.all([
+    named && probeTarget(context, draft, named, call.signal),
+    resticHostsOf(context, call.signal),
+  ])
+  const seals = needsSealing(context, draft.dumps)
+  const hasExceptions = change.excludes?.some((pattern) => pattern.startsWith('!'))
   if (!change.dryRun) {
     if (named?.target.password === '') throw refused('the first target of a cluster needs a password')
-    await context.levels.require(LEVEL.backups, call)
+    await context.levels.require(seals || hasExceptions ? LEVEL.backupProofs : LEVEL.backups, call)
   }
   const decide = (): WriteDecision<PolicyOutline> => {
     const target = named && { ...named.target, hostKey: probe?.hostKey ?? null }
-    const policy = changedPolicy(context, name, change, target, probe?.state === 'missing')
-    const operations = [storingPolicy(context, policy), ...(named ? sealingPassword(context, named) : [])]
-    const answer = { ...outlineOf(context, policy, change), needsPassword: target?.password === '' }
+    const changed = changedPolicy(context, name, change, target, probe?.state === 'missing')
+    const { policy, operations: sealing } = seals
+      ? withSealedDumps(context, changed)
+      : { policy: changed, operations: [] }
+    const operations = [
+      storingPolicy(context, policy),
+      ...sealing,
+      ...(named ? sealingPassword(context, named) : []),
+    ]
+    const answer = {
+      ...outlineOf(context, policy, change),
+      ...targetOutlineOf(context, policy, change, hosts),
+      needsPassword: target?.password === '',
+    }
     return change.dryRun ? { answer } : { answer, operations }
   }
   const outline = await commit(context, null, decide, call)
@@ -106,7 +118,12 @@ export function withTarget(
   }
   const had = policy.targets.find(({ address }) => address === access.address)
   const identity = had && !isEmpty ? had : { ...had, id: randomBytes(4).toString('hex'), sinceMs: nowMs }
-  const target = { ...DEFAULTS, ...identity, ...access }
+  const target = {
+    ...DEFAULTS,
+    ...(name === CLUSTER_POLICY && { verifyEveryMs: null }),
+    ...identity,
+    ...access,
+  }
   return {
     ...policy,
     targets: had ? policy.targets.map((each) => (each === had ? target : each)) : [...policy.targets, target],
@@ -153,9 +170,13 @@ function changedPolicy(
   const changed = (target: BackupTarget): BackupTarget => {
     if (access && access.address !== target.address) return target
     const { everyMs = target.everyMs, verifyEveryMs = target.verifyEveryMs, keep = target.keep } = change
-    const sinceMs =
-      everyMs === target.everyMs && verifyEveryMs === target.verifyEveryMs ? target.sinceMs : nowMs
-    return { ...target, everyMs, verifyEveryMs, keep, sinceMs }
+    // Giving the verifications anew also makes them forget whether the application has once got healthy.
+    const isSame = everyMs === target.everyMs && change.verifyEveryMs === undefined
+    const next = { ...target, everyMs, verifyEveryMs, keep, sinceMs: isSame ? target.sinceMs : nowMs }
+    if (change.verifyEveryMs === undefined) return next
+    return verifyEveryMs === null
+      ? { ...next, declinesVerification: true }
+      : without(next, 'declinesVerification')
   }
   const { anchorMs = policy.anchorMs, excludes = policy.excludes } = change
   return {
@@ -205,51 +226,4 @@ async function probeTarget(
       node ? [node] : undefined,
     )
   ).result
-}
-
-/** @throws ProjectError `PRJ_REFUSED` if the dumps or the new exclusions do not fit the project */
-function outlineOf(
-  { store }: BackupsContext,
-  policy: BackupPolicy,
-  change: PolicyChange,
-): Omit<PolicyOutline, 'needsPassword'> {
-  const groups = savedGroupsOf(policy.name, store.projects.values.values())
-  if (groups.length === 0) return { policy, method: null, saved: [], omitted: [] }
-  for (const pattern of change.excludes ?? []) requireExcludable(pattern, groups.flatMap(presentKeysOf))
-  const outlines = groups.map((each) =>
-    outlineOfGroup(each, choicesFor(each, groups, policy), policy, change),
-  )
-  const unsaved = groupsOf(policy.name, store.projects.values.values())
-    .flatMap((each) => liveVersions(each)[0]?.shape.data ?? [])
-    .flatMap(({ key, scope }) => (scope === 'local' ? [] : [[key, { key, reason: scope }] as const]))
-  return {
-    policy,
-    method: METHODS.find((method) => outlines.some((each) => each.method === method)) ?? null,
-    saved: outlines.flatMap(({ saved }) => saved),
-    omitted: [...outlines.flatMap(({ omitted }) => omitted), ...new Map(unsaved).values()],
-  }
-}
-
-function outlineOfGroup(
-  project: Project,
-  choices: Pick<BackupPolicy, 'dumps' | 'excludes'>,
-  policy: BackupPolicy,
-  change: PolicyChange,
-): Pick<PolicyOutline, 'method' | 'saved' | 'omitted'> {
-  const { shape } = liveVersions(project)[0] as Version
-  const method = methodOf({ ...project, wanted: 'running' }, policy)
-  if (method !== 'dump' && change.dumps && choices.dumps.length > 0)
-    throw refused(
-      `"${project.name}" ${method === 'snapshot' ? 'is read from a snapshot of its standby' : 'has no local data'}, and needs no dump; leave out --dump`,
-    )
-  const keys = presentKeysOf(project)
-  const dumps = method === 'dump' && change.remove === undefined ? choices.dumps : []
-  const { items, dumpedFolders } = selectionOf(shape, keys, { ...choices, dumps })
-  const omitted: PolicyOutline['omitted'] = [
-    ...items.flatMap(({ key, isExcluded }) => (isExcluded ? { key, reason: 'excluded' as const } : [])),
-    ...items.flatMap(({ key, path }) =>
-      dumpedFolders.includes(path) ? { key, reason: 'dumped' as const } : [],
-    ),
-  ]
-  return { method, saved: keys.filter((key) => !omitted.some((each) => each.key === key)), omitted }
 }

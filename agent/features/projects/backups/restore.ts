@@ -5,12 +5,14 @@ import { repositoryAccessOf } from '../../../../providers/projects/backups/acces
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
 import { withAllImages } from '../../../../providers/projects/backups/manifest.ts'
 import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
+import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { isSplit, projectOf } from '../../../../providers/projects/groups/records.ts'
 import { restoredTogether } from '../../../../providers/projects/groups/restore-command.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/project.ts'
+import { without } from '../../../../providers/projects/record.ts'
 import { heldAt } from '../../../../providers/projects/schedule/following.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import {
@@ -34,8 +36,10 @@ import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
 import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
 import type { BackupRestoreOrder, BegunRestore, ListedBackup } from './operations.ts'
 import { storingPolicy, withTarget } from './policies.ts'
+import { resticGapOf, resticHostsOf } from './restic-hosts.ts'
 import { restoreNotes } from './restore-notes.ts'
 import { importVersion } from './saved-version.ts'
+import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
 import { askRepository, dataHostsOf, sealingPassword } from './targets.ts'
 
 /** As `BackupOperations.restore`. */
@@ -66,7 +70,27 @@ export async function restoreBackup(
   const poolHosts = await Promise.all(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
-  const formerData = await formerDataOf(context, newName, signal)
+  const [formerData, resticHosts] = await Promise.all([
+    formerDataOf(context, newName, signal),
+    resticHostsOf(context, signal),
+  ])
+  const hasOddLinks = sources.some(({ manifest }) => manifest.oddLinks !== undefined)
+  const gapOn = (node: string): string | null => resticGapOf(node, resticHosts.get(node), hasOddLinks)
+  /** A host whose restic falls short is the last choice, even after those that would be avoided for other reasons. */
+  const avoiding = (hosts: readonly string[]): readonly string[] => {
+    const { fit = [], unfit = [] } = Object.groupBy(upHostsOf(context.clusterOf()), (node) =>
+      gapOn(node) === null ? 'fit' : 'unfit',
+    )
+    return fit.length === 0 ? hosts : fit.every((node) => hosts.includes(node)) ? unfit : [...hosts, ...unfit]
+  }
+  const isFirstPolicy = order.as === undefined && !store.backups.values.has(name)
+  const seals =
+    isFirstPolicy &&
+    needsSealing(
+      context,
+      sources.flatMap(({ manifest }) => manifest.dumps),
+    )
+  if (seals && !order.dryRun) await context.levels.require(LEVEL.backupProofs, call)
   if (!order.dryRun) await context.levels.require(chosen.manifest.split ? LEVEL.groups : LEVEL.backups, call)
   const { shape: saved } = chosen.manifest.version
   const hasDomains = saved.routing !== undefined && order.as === undefined
@@ -98,8 +122,14 @@ export async function restoreBackup(
         saved: source.manifest,
         on: source.isOfOtherGroup && !isolation ? undefined : order.on,
         poolHosts: poolHosts[at] ?? [],
-        backup: { ...backupOf(source, name), ...(replaces && { replaces }) },
-        avoids: isolation ? dataHostsOf(store, name) : [parseTarget(source.found.address).node ?? ''],
+        backup: {
+          ...backupOf(source, name),
+          ...(replaces && { replaces }),
+          ...(order.ignoresLoadErrors && { ignoresLoadErrors: true }),
+        },
+        avoids: avoiding(
+          isolation ? dataHostsOf(store, name) : [parseTarget(source.found.address).node ?? ''],
+        ),
       }
     })
     const keepsVersion = kept !== null
@@ -119,7 +149,9 @@ export async function restoreBackup(
       .map(withPools)
       .map((each) => heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)))
     const [project, ...groups] = records as [Project, ...Project[]]
-    const policy = isolation ? null : policyAfter(context, name, found, sources)
+    const first = isolation ? null : policyAfter(context, name, found, sources)
+    const { policy, operations: sealing } =
+      first && seals ? withSealedDumps(context, first) : { policy: first, operations: [] }
     const targets = (policy ?? store.backups.values.get(name))?.targets ?? []
     const used = listingOf(search).backups.filter(({ id }) => sources.some((each) => each.found.id === id))
     const answer = {
@@ -134,6 +166,7 @@ export async function restoreBackup(
           { problems: search.problems, policy, targets, keepsVersion },
           cluster,
         ),
+        ...new Set(records.flatMap(({ move }) => (move && gapOn(move.to)) ?? [])),
         ...(order.backup === undefined ? passedOverNotes(search, found, order.atMs, cluster.nowMs) : []),
       ],
     }
@@ -145,7 +178,7 @@ export async function restoreBackup(
       operations: [
         ...(keepsVersion ? [] : operations),
         ...sealingPassword(context, found),
-        ...(policy ? [storingPolicy(context, policy)] : []),
+        ...(policy ? [storingPolicy(context, policy), ...sealing] : []),
       ],
     }
   }
@@ -256,7 +289,7 @@ function policyAfter(
   )
   return {
     ...policy,
-    dumps: sources.flatMap(({ manifest }) => manifest.dumps),
+    dumps: sources.flatMap(({ manifest }) => manifest.dumps.map((dump) => without(dump, 'server'))),
     excludes: [...new Set(sources.flatMap(({ manifest }) => manifest.excludes))],
   }
 }

@@ -5,8 +5,9 @@ import { groupsOf, projectOf } from '../../../../providers/projects/groups/recor
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import { removed } from '../../../../providers/projects/schedule/commands.ts'
-import type { TaskOutcome } from '../../../../providers/schedules/job.ts'
+import { type TaskOutcome, taskStateOf } from '../../../../providers/schedules/job.ts'
 import { failureOf, type RunContext } from '../../../../providers/schedules/job-runner.ts'
+import { shorten } from '../../../../runtime/text.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { commit, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
@@ -15,6 +16,9 @@ import { restoreBackup } from './restore.ts'
 const LOOK_MS = 500
 const REMOVAL_MS = 120_000
 const NAME_CHARS_KEPT = 48
+const REASON_CHARS = 700
+/** This end of the outcome of a restore means nothing for a copy. */
+const UNCHANGED = /; no data have changed$/
 
 /** Restores the newest backup of each task as an isolated project, waits until that is healthy, and removes it. Never rejects. */
 export async function verify(
@@ -53,9 +57,10 @@ export async function removeLeftovers(context: BackupsContext, signal: AbortSign
 async function tryBackup(
   context: BackupsContext,
   name: string,
-  { target, copy, group = name }: BackupTask,
+  task: BackupTask,
   run: RunContext,
 ): Promise<TaskOutcome> {
+  const { target, copy, group = name } = task
   const { id, tell, signal } = run
   const as = copyNameOf(name, id)
   tell(`opening ${target.address}`)
@@ -68,12 +73,33 @@ async function tryBackup(
   }
   const { project, groups, backup, others } = await restoreBackup(context, name, order, { signal })
   const what = `backup ${[backup, ...others].map((each) => each.id).join(' with ')}`
+  const failures: RestoreFailure[] = []
   for (const record of [project, ...groups]) {
     const failure = await awaitRestore(context, record, run)
-    if (failure !== null) return failureOf(`${what}: ${failure}`)
+    if (failure?.isUnhealthy === false) return failureOf(`${what}: ${failure.text}`)
+    if (failure !== null) failures.push(failure)
   }
   const hosts = new Set([project, ...groups].map(({ move }) => move?.to))
-  return { isOk: true, text: `${what} was restored on ${[...hosts].join(', ')}, and got healthy` }
+  const restored = `${what} was restored on ${[...hosts].join(', ')}`
+  const [failure] = failures
+  if (failure === undefined) return { isOk: true, text: `${restored}, and got healthy` }
+  const { lastOk } = taskStateOf(run.state, task.key)
+  // An application that has once got healthy in isolation can do so, and then the data are the likely cause.
+  if (lastOk !== null && lastOk.facts?.unhealthy === undefined && lastOk.startedMs >= target.sinceMs)
+    return failureOf(
+      `${restored}, but unlike an earlier backup it did not get healthy: ${failure.text}. If the application can no longer start in isolation, give --verify-every again`,
+    )
+  return {
+    isOk: true,
+    text: `${restored}: its files are equal and its dumps load, but it did not get healthy in isolation: ${failure.text}`,
+    facts: { unhealthy: failure.text },
+  }
+}
+
+interface RestoreFailure {
+  readonly text: string
+  /** All data were restored, and only the containers have failed. */
+  readonly isUnhealthy: boolean
 }
 
 /** Returns why the restore of one record has failed; null if it has got healthy. */
@@ -81,13 +107,24 @@ async function awaitRestore(
   { store }: BackupsContext,
   record: Project,
   { tell, signal }: RunContext,
-): Promise<string | null> {
+): Promise<RestoreFailure | null> {
   const [{ name }, move] = [record, record.move as Move]
   for (; ; await sleep(LOOK_MS, null, { signal })) {
     const now = store.projects.values.get(name)
     const outcome = now?.outcomes.find(({ of }) => of === move.id)
-    if (now?.wanted !== 'running') return `the restored copy "${name}" was stopped or removed`
-    if (outcome !== undefined) return outcome.result === 'done' ? null : outcome.text
+    if (now?.wanted !== 'running')
+      return { text: `the restored copy "${name}" was stopped or removed`, isUnhealthy: false }
+    if (outcome?.result === 'done') return null
+    if (outcome !== undefined) {
+      const report = store.reportsOf(name).get(move.to)
+      // The copy gets its first version at the switch, after all dumps were loaded.
+      const isUnhealthy = now.current !== null && report !== undefined && report.state !== 'no-data'
+      const isExplained = isUnhealthy && ['failed', 'sick'].includes(report.state)
+      return {
+        text: shorten(isExplained ? report.text : outcome.text.replace(UNCHANGED, ''), REASON_CHARS),
+        isUnhealthy,
+      }
+    }
     tell(
       `on ${move.to}: ${now.move?.step === 'preparing' ? (store.moves.values.get(name)?.text ?? 'restoring') : 'starting the restored copy'}`,
     )

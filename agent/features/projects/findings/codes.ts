@@ -326,9 +326,18 @@ export const PROJECT_CODES = {
     afterMs: 30_000,
     dependsOn: STALE,
     meaning:
-      'The newest backup of a project could not be restored or did not get healthy, or its scheduled verification is overdue.',
+      'The newest backup of a project could not be restored, or did not get healthy although an earlier one did, or its scheduled verification is overdue.',
     remedy:
-      '`constellation projects backups NAME` says why. Correct that, create a new backup, and run `sudo constellation projects backup NAME --verify`.',
+      '`constellation projects backups NAME` says why. Correct that, create a new backup, and run `sudo constellation projects backup NAME --verify`. If no host has room for a copy, `--verify-every never` turns verifications off.',
+  },
+  'project-backup-unreadable': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'The repository of a project has vanished, no longer opens, lacks the last backup, or has been out of reach for 15 minutes. Each is checked twice an hour.',
+    remedy:
+      'Bring back its host, its disk or its keys. If the backups are lost, begin anew with `sudo constellation projects backup NAME --to TARGET`, and drop a former target with `--remove`.',
   },
   'project-backup-same-host': {
     check: 'projects',
@@ -345,6 +354,15 @@ export const PROJECT_CODES = {
       'The last backup of the cluster to one of its targets has failed. A scheduled backup is retried after a minute, and then at growing intervals.',
     remedy:
       '`sudo constellation snapshot backups` says why. Correct that, and run `sudo constellation snapshot backup`.',
+  },
+  'cluster-backup-unreadable': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'The repository of the cluster has vanished, no longer opens, lacks the last backup, or has been out of reach for 15 minutes.',
+    remedy:
+      'Bring back its host, its disk or its keys. If the backups are lost, begin anew with `sudo constellation snapshot backup --to TARGET`.',
   },
   'cluster-backup-overdue': {
     check: 'projects',

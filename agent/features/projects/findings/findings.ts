@@ -1,10 +1,8 @@
 import type { DockerSource } from '../../../../providers/docker/source.ts'
-import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
 import { LABELS, RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
 import { findCompose } from '../../../../providers/projects/runner/plan/compose-program.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
-import { NEW_JOB } from '../../../../providers/schedules/job.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { counted } from '../../../../runtime/words.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
@@ -26,7 +24,7 @@ const COMPOSE_LOOK_MS = 10_000
 
 /** Adds what is wrong with projects, and with this host if it runs them. */
 export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => Cluster): void {
-  const { projects, backups, jobs } = store
+  const { projects, backups } = store
   host.findings.add({
     isShared: true,
     find: () => {
@@ -50,13 +48,16 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       if (backups.values.size === 0) return []
       const cluster = clusterOf()
       return [...backups.values.values()].flatMap((policy) =>
-        backupsModule().policyFindings(policy, jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB, cluster),
+        backupsModule().policyFindings(policy, store, cluster),
       )
     },
     summaries: () =>
       projects.values.size === 0
         ? []
-        : backupsModule().backupHints([...projects.values.values()], backups.values),
+        : [
+            ...backupsModule().backupHints([...projects.values.values()], backups.values),
+            ...backupsModule().verificationHints(store, clusterOf()),
+          ],
   })
   host.findings.excuse(
     (found) =>

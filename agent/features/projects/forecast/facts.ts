@@ -1,14 +1,14 @@
 import { askEach } from '../../../../discovery/mesh/reports.ts'
-import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
-import { backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import { standingOf } from '../../../../providers/projects/backups/standing.ts'
 import type { ForecastFacts } from '../../../../providers/projects/forecast/outage.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { sourcesOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
-import { NEW_JOB, taskStateOf } from '../../../../providers/schedules/job.ts'
+import { taskStateOf } from '../../../../providers/schedules/job.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import { backupRecordsOf } from '../backups/records.ts'
 
 const STANDBYS_AT_ONCE = 32
 
@@ -34,14 +34,15 @@ export async function forecastFactsOf(
     backupsOf({ name, partOf }, home) {
       const policy = store.backups.values.get(partOf ?? name)
       if (policy === undefined) return []
-      const job = store.jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB
-      return backupTasksOf(policy, job, cluster)
+      const records = backupRecordsOf(store, policy, cluster)
+      return records.tasks
+        .filter((task) => standingOf(task, records, cluster)?.state !== 'unreadable')
         .filter(
           ({ kind, copy, group = policy.name }) =>
             kind === 'backup' && group === name && ['', home].includes(copy),
         )
         .flatMap(({ key, target: { address } }) => {
-          const { lastOk } = taskStateOf(job, key)
+          const { lastOk } = taskStateOf(records.job, key)
           if (lastOk === null) return []
           // A path without a host may be mounted from elsewhere, but nothing shows that, so it counts as a disk of the host that wrote to it.
           return {

@@ -1,7 +1,13 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
-import { type BackupsContext, REPOSITORY_REPORT, type RepositoryQuestion } from '../backups/context.ts'
+import {
+  type BackupsContext,
+  REPOSITORY_REPORT,
+  RESTIC_REPORT,
+  type RepositoryQuestion,
+  type ResticHost,
+} from '../backups/context.ts'
 import type { BackupOperations } from '../backups/operations.ts'
 import { onDemand } from './on-demand.ts'
 import type { BackupParts, OwnBackups } from './own-backups.ts'
@@ -45,6 +51,13 @@ export function setUpOwnBackups(host: Host, context: BackupsContext, parts: Back
   })
   host.reports.offer(REPOSITORY_REPORT, (question, _from, signal) =>
     own().answer(question as RepositoryQuestion, signal),
+  )
+  host.reports.offer(
+    RESTIC_REPORT,
+    async (): Promise<ResticHost> => ({
+      version: await (await import('../../../../providers/restic/version.ts')).resticVersion(),
+      dataDir: parts.data.host.dataDir(),
+    }),
   )
   host.mesh.sockets.accept(PEER_PURPOSE, (_from, socket) => void own().serve(socket))
   return own

@@ -2,6 +2,12 @@ import { rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
+import {
+  type CheckTask,
+  checkJobOf,
+  checkTargets,
+  checkTasksOf,
+} from '../../../../providers/projects/backups/checks.ts'
 import { manifestReader } from '../../../../providers/projects/backups/manifest.ts'
 import {
   type BackupPolicy,
@@ -26,17 +32,20 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import { restoreCluster } from '../backups/cluster/restore.ts'
 import { saveCluster } from '../backups/cluster/save.ts'
 import type { BackupsContext, RepositoryAnswer, RepositoryQuestion } from '../backups/context.ts'
 import type { BackupOperations } from '../backups/operations.ts'
+import { backupRecordsOf } from '../backups/records.ts'
 import { removeLeftovers, verify } from '../backups/verification.ts'
 import { refresh } from '../deploy/records.ts'
 import { dialerOf, type OwnProjectData } from './own-data.ts'
 
 /** The part of this host in backups, at work. */
 export interface OwnBackups extends HostRestores, Pick<BackupOperations, 'restoreCluster'> {
+  readonly host: BackupHost
   answer(question: RepositoryQuestion, signal: AbortSignal): Promise<RepositoryAnswer>
   serve(socket: Socket): Promise<void>
   stop(): Promise<void>
@@ -51,7 +60,7 @@ export interface BackupParts {
 
 const SWEEP_MS = 5_000
 
-/** Starts to run the backups and verifications that are due on this host. */
+/** Starts to run the backups, verifications and checks that are due on this host. */
 export function startOwnBackups(
   host: Host,
   context: BackupsContext,
@@ -81,6 +90,7 @@ export function startOwnBackups(
     spoolRoots: { durable: join(dataDir, 'backup-spool'), volatile: join(memory, 'backup-secrets') },
     demandSpoolRoom: (bytes) => disk.demandRoom(bytes),
     refresh: (signal) => refresh(context, { signal }),
+    knowsFingerprints: () => host.levels.refusal(LEVEL.backupProofs) === null,
     wall: () => clock.wall(),
   }
   // An agent that was killed has left its spool behind.
@@ -97,11 +107,23 @@ export function startOwnBackups(
       return saveProject(own, cluster.projects, policy, tasks, run)
     },
   })
+  const checksOf = (policy: BackupPolicy, cluster: Cluster): ScheduledJob<CheckTask> => ({
+    name: checkJobOf(policy.name),
+    isRoutine: true,
+    tasks() {
+      const { tasks, job } = backupRecordsOf(store, policy, cluster)
+      return checkTasksOf(tasks, job, cluster)
+    },
+    run: (tasks, { signal }) => checkTargets(own, policy.name, tasks, { cluster, signal }),
+  })
   const jobs = new JobRunner(node, {
     ...{ clock, log, states: store.jobs, refresh: own.refresh },
     jobs: () => {
       const cluster = clusterOf()
-      return [...store.backups.values.values()].map((policy) => jobOf(policy, cluster))
+      return [...store.backups.values.values()].flatMap((policy): ScheduledJob[] => [
+        jobOf(policy, cluster),
+        checksOf(policy, cluster),
+      ])
     },
     isLost: (name) => isLost(clusterOf(), name),
     onChange: (listener) => store.onChange(listener),
@@ -122,6 +144,7 @@ export function startOwnBackups(
   const loops = [jobs, pending, sweeping]
   for (const loop of loops) loop.start()
   return {
+    host: own,
     stepsOf: (attempt, backup) => restoreSteps({ ...attempt, host: own, pending, backup }),
     complete: (project, signal) => pending.complete(project, signal),
     answer: (question, signal) =>

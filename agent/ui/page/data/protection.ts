@@ -7,11 +7,25 @@ import { clock, joined, type StatusLabel, worstOf } from './words.ts'
 export type NotedLabel = StatusLabel & { readonly note: string }
 
 /** Returns the state of one backup or verification. */
-export function backupStandingOf({ state, obstacle, next, last }: BackupTaskStatus): StatusLabel {
+export function backupStandingOf({
+  kind,
+  state,
+  obstacle,
+  next,
+  last,
+  standing,
+}: BackupTaskStatus): StatusLabel {
+  if (standing?.state === 'unreadable') return { tone: 'bad', word: standing.state }
   if (state === 'running') return { tone: 'off', word: state }
   if (state === 'idle' && last?.isOk === false) return { tone: 'bad', word: 'failed' }
-  if (obstacle !== null && next !== null) return { tone: 'warn', word: 'held up' }
+  if (obstacle !== null && next !== null && (kind === 'backup' || last !== null))
+    return { tone: 'warn', word: 'held up' }
   if (state === 'requested') return { tone: 'off', word: state }
+  if (standing?.reason)
+    return {
+      tone: standing.state === 'not-verified' ? 'warn' : 'off',
+      word: standing.state.replace('-', ' '),
+    }
   return last === null ? { tone: 'off', word: 'not run' } : { tone: 'good', word: 'succeeded' }
 }
 

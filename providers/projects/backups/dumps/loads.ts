@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { ProjectError } from '../../errors.ts'
 import { type DataPlace, LABELS } from '../../project.ts'
@@ -11,8 +12,10 @@ import { Folders, type Roots } from '../../runner/folders.ts'
 import { Versions } from '../../runner/plan/versions.ts'
 import type { Version } from '../../version.ts'
 import type { DatabaseDump } from '../policy.ts'
+import { LoadErrors } from './load-errors.ts'
 import { loadModelOf } from './load-model.ts'
-import { endOfText, runScript } from './run-script.ts'
+import { serverScriptsOf } from './recipes.ts'
+import { type DumpScript, endOfText, runScript } from './run-script.ts'
 
 /** A dump to load into data that no project uses yet. */
 export interface DumpLoad {
@@ -23,6 +26,10 @@ export interface DumpLoad {
   readonly places: Readonly<Record<string, DataPlace>>
   readonly dump: DatabaseDump
   readonly input: AsyncIterable<Buffer>
+  /** The archive with `ServerFiles.kept`. It is read only if the dump has any. */
+  readonly keptFiles?: AsyncIterable<Buffer>
+  /** An error in the dump does not end the load. */
+  readonly goesOn?: boolean | undefined
   readonly signal: AbortSignal
 }
 
@@ -49,8 +56,11 @@ export class DumpLoads {
     this.#with = collaborators
   }
 
-  /** Loads a dump, and removes its container. @throws ProjectError, DockerError, NotYet, what the input throws */
-  async load(load: DumpLoad): Promise<void> {
+  /**
+   * Loads a dump, and removes its container. Returns the errors that it has gone on after, in one line; null if there were none.
+   * @throws ProjectError, DockerError, NotYet, what the input throws
+   */
+  async load(load: DumpLoad): Promise<string | null> {
     const name = `${load.project}-load-${randomBytes(4).toString('hex')}`
     const saved = { now: { inputs: {}, containers: {} }, change: async (): Promise<void> => {} }
     const versions = new Versions(load.project, {
@@ -61,7 +71,7 @@ export class DumpLoads {
     this.#active.add(name)
     try {
       await this.#create(name, versions, load)
-      await this.#fill(name, (text) => versions.mask(text), load)
+      return await this.#fill(name, (text) => versions.mask(text), load)
     } finally {
       this.#active.delete(name)
       await this.sweep(UNABORTED).catch((err) =>
@@ -104,11 +114,8 @@ export class DumpLoads {
     await versions.create(async () => model, UNABORTED, name)
   }
 
-  async #fill(
-    name: string,
-    mask: (text: string) => string,
-    { dump, input, signal }: DumpLoad,
-  ): Promise<void> {
+  async #fill(name: string, mask: (text: string) => string, load: DumpLoad): Promise<string | null> {
+    const { dump, input, keptFiles, goesOn, signal } = load
     const { engine } = this.#with
     const containers = new Containers(name, engine)
     const title = `loading the dump of "${dump.service}"`
@@ -124,16 +131,65 @@ export class DumpLoads {
         `${title} has failed: the service ${endOf(container)}${log && `: ${log}`}`,
       )
     }
-    await engine.start(name, signal)
-    await runScript(this.#with, { title, container: name, script: dump.load, input, mask }, signal).catch(
-      async (error) => {
-        signal.throwIfAborted()
-        await requireNoCrash()
-        throw error
-      },
-    )
+    const run = (script: string, more: Partial<DumpScript> = {}): Promise<number> =>
+      runScript(this.#with, { title, container: name, script, mask, ...more }, signal).catch(
+        async (error) => {
+          signal.throwIfAborted()
+          await requireNoCrash()
+          throw error
+        },
+      )
     const isServer = dump.files.length === 0
-    await engine.stop(name, isServer ? GRACE_SECONDS : 0, signal, GRACE_SECONDS * 1000 + REMOVAL_MS)
-    if (isServer) await requireNoCrash()
+    const stop = async (): Promise<void> => {
+      await engine.stop(name, isServer ? GRACE_SECONDS : 0, signal, GRACE_SECONDS * 1000 + REMOVAL_MS)
+      if (isServer) await requireNoCrash()
+    }
+    const before = serverScriptsOf(dump)?.before
+    const putBack = (): Promise<void> => this.#putBack(name, dump, keptFiles, signal)
+    await engine.start(name, signal)
+    if (before !== undefined) {
+      await run(before.started).then(putBack)
+      await run(before.prepare).then(stop)
+      await engine.start(name, signal)
+    }
+    const errors = goesOn && isServer ? new LoadErrors(dump) : undefined
+    const script = serverScriptsOf(dump) ? `goes_on=${errors ? 'yes' : ''}\n${dump.load}` : dump.load
+    const code = await run(script, { input, onComplaint: errors && ((line) => errors.note(line)) }).catch(
+      (error) => Promise.reject(isServer && !goesOn ? withWayOut(error) : error),
+    )
+    // The clients of the recipes end with 0 after errors in statements, so any other code means that the load has broken off.
+    if (code !== 0 && dump.recipe !== 'command')
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `${title} has broken off with exit code ${code}: ${errors?.text(0) ?? 'see its log'}`,
+      )
+    if (before === undefined) await putBack()
+    await stop()
+    return errors?.text(code) ?? null
   }
+
+  async #putBack(
+    container: string,
+    { server }: DatabaseDump,
+    keptFiles: DumpLoad['keptFiles'],
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (keptFiles === undefined || !server?.kept.length) return
+    const body = Readable.from(keptFiles, { objectMode: false })
+    await this.#with.engine
+      .use(
+        signal,
+        (client, abortSignal) =>
+          client.getContainer(container).putArchive(body, { path: server.folders[0], abortSignal }),
+        Number.POSITIVE_INFINITY,
+      )
+      .catch((error) => Promise.reject(body.errored ?? error))
+  }
+}
+
+/** The same dump would meet the same error again, so the restore does not download it for another attempt. */
+function withWayOut(error: unknown): unknown {
+  return error instanceof ProjectError && error.message.includes(' has ended with exit code ')
+    ? new ProjectError('PRJ_REFUSED', `${error.message}. A restore with --ignore-load-errors loads the rest`)
+    : error
 }

@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { DatabaseDump } from '../policy.ts'
-import { MARIADB, POSTGRES, SQLITE } from './scripts.ts'
+import { MARIADB, POSTGRES, type ServerScripts, SQLITE } from './scripts.ts'
 
 /**
  * Returns the dump that `--dump SERVICE=SPEC` asks for.
@@ -28,9 +28,15 @@ export function withCurrentRecipe(dump: DatabaseDump): DatabaseDump {
   return { ...dump, ...recipeOf(dump.service, [dump.recipe, ...dump.files.slice(0, 1)].join(':')) }
 }
 
+/** Returns the scripts of a recipe for a server; undefined for SQLite and for a user's commands. */
+export function serverScriptsOf({ recipe }: Pick<DatabaseDump, 'recipe'>): ServerScripts | undefined {
+  return recipe === 'postgres' ? POSTGRES : recipe === 'mariadb' ? MARIADB : undefined
+}
+
 function recipeOf(service: string, spec: string): Omit<DatabaseDump, 'service'> | null {
-  if (spec === 'postgres') return { recipe: spec, ...POSTGRES, files: [] }
-  if (spec === 'mariadb' || spec === 'mysql') return { recipe: 'mariadb', ...MARIADB, files: [] }
+  const recipe = spec === 'mysql' ? 'mariadb' : spec
+  const server = serverScriptsOf({ recipe })
+  if (server !== undefined) return { recipe, command: server.command, load: server.load, files: [] }
   if (!/^sqlite(:|$)/.test(spec)) return null
   const path = posix.normalize(spec.slice('sqlite:'.length))
   if (!path.startsWith('/') || /\/$|\p{Cc}/u.test(path))

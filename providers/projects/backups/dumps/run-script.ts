@@ -4,6 +4,7 @@ import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { abortable } from '../../../../runtime/wait.ts'
 import { execIn } from '../../../docker/engine/process.ts'
 import { copyOutput } from '../../../docker/engine/process-output.ts'
+import { byLine } from '../../../restic/lines.ts'
 import { ProjectError } from '../../errors.ts'
 import type { RunnerCollaborators } from '../../runner/collaborators.ts'
 
@@ -15,6 +16,8 @@ export interface DumpScript {
   readonly script: string
   readonly input?: AsyncIterable<Buffer>
   readonly write?: (bytes: Buffer) => Promise<void>
+  /** Hears each line of standard error, masked. With it, an exit code is no failure as long as the script has read all its input. */
+  readonly onComplaint?: ((line: string) => void) | undefined
   readonly mask: (text: string) => string
 }
 
@@ -30,14 +33,14 @@ const WRAPPER = `for shell in 'sh -o pipefail' 'bash -o pipefail' sh; do $shell 
 $shell -c "$1" && printf %s "$2"`
 
 /**
- * Runs a script in a running container, at the pace of `input` and `write`.
+ * Runs a script in a running container, at the pace of `input` and `write`, and returns its exit code.
  * @throws ProjectError if it fails, stalls, or has a `write` and prints nothing; DockerError; what `input` or `write` throws
  */
 export async function runScript(
   { engine, timers }: Pick<RunnerCollaborators, 'engine' | 'timers'>,
-  { title, container, script, input, write, mask }: DumpScript,
+  { title, container, script, input, write, onComplaint, mask }: DumpScript,
   outer: AbortSignal,
-): Promise<void> {
+): Promise<number> {
   const ending = new AbortController()
   const signal = AbortSignal.any([outer, ending.signal])
   const marker = randomBytes(16).toString('hex')
@@ -68,10 +71,12 @@ export async function runScript(
     isFed = true
     process.socket.end()
   }
+  const complain = byLine((line) => onComplaint?.(mask(line)))
   const take = async (stream: 'stdout' | 'stderr', bytes: Buffer): Promise<void> => {
     signal.throwIfAborted()
     if (stream === 'stderr') {
       stderr = Buffer.concat([stderr, bytes]).subarray(-STDERR_BYTES)
+      if (onComplaint !== undefined) complain(bytes)
       return
     }
     const all = Buffer.concat([held, bytes])
@@ -90,11 +95,12 @@ export async function runScript(
     )
     const code = await abortable(process.exitCode(), signal)
     if (code === 126 || code === 127) throw failure('needs `sh` and its programs in the image')
-    if (code !== 0) throw failure(`has ended with exit code ${code}`)
+    if (code !== 0 && (onComplaint === undefined || !isFed)) throw failure(`has ended with exit code ${code}`)
     await abortable(fed, signal)
     if (!isFed) throw failure('has ended before it had read all its input')
-    if (held.toString() !== marker) throw failure('was cut off')
+    if (code === 0 && held.toString() !== marker) throw failure('was cut off')
     if (write !== undefined && !hasOutput) throw failure('has printed nothing to its standard output')
+    return code
   } finally {
     timer.cancel()
     process.socket.destroy()

@@ -1,10 +1,30 @@
 /* The shell scripts of the recipes. They run in the database's own image, so they use only what both BusyBox and Debian have. */
 
+/** The scripts of a recipe for a server. `command` and `load` work without the others, since an older release runs only those. */
+export interface ServerScripts {
+  /** Prints `folder PATH` for each folder that the dump stands for, the data folder first, and `keep NAME` for its entries that the dump lacks. */
+  readonly survey: string
+  readonly command: string
+  /**
+   * For a server that needs its configuration during the load: `started` ends when the image has initialised it, then the kept files are
+   * put back, `prepare` runs, and the server is restarted. Other servers get those files after the load.
+   */
+  readonly before?: { readonly started: string; readonly prepare: string }
+  /** With `goes_on` set, it continues after an error, which it prints to standard error. */
+  readonly load: string
+}
+
 /**
- * `setting NAME...` prints the first of these variables that is set, either directly or through `NAME_FILE`. Each recipe defines `sql`,
- * and a query `$probe` that tells its final server from the temporary one.
+ * `setting NAME...` prints the first of these variables that is set, either directly or through `NAME_FILE`. `sockets` prints the Unix
+ * sockets on which this container listens, so no port or path has to be guessed. `watched PATTERN COMMAND...` passes on the output of a
+ * command, and leaves its lines that match in `$seen`.
+ *
+ * Each recipe defines `sql`, a query `$probe` that tells its final server from the temporary one, and `connect`, which finds a socket
+ * and a login for which `ask` succeeds.
  */
 const COMMON = `set -e
+newline='
+'
 fail() { echo "$*" >&2; exit 1; }
 setting() {
   for name; do
@@ -13,17 +33,32 @@ setting() {
     if [ -n "$file" ]; then cat "$file"; return; fi
   done
 }
+sockets() {
+  while IFS=' ' read -r _ _ _ flags _ _ _ path; do
+    if [ "$flags" = 00010000 ] && [ -S "$path" ]; then printf '%s\\n' "$path"; fi
+  done </proc/net/unix
+}
+ask() { answer=$(sql "$probe" 2>&1 </dev/null); }
 require_ready() {
-  answer=$(sql "$probe")
-  [ "$answer" = ready ] || fail "the server does not listen on TCP, which a restore waits for; let it listen on localhost, or use --stop"
+  connect || fail "$answer; $login_advice, or use --stop"
+  [ "\${answer%ready}" != "$answer" ] || fail "the server does not listen on TCP, which a restore waits for; $tcp_advice, or use --stop"
 }
 await() {
   tries=0
-  until answer=$(sql "$probe" 2>&1 </dev/null) && [ "\${answer%ready}" != "$answer" ]; do
-    [ $((tries += 1)) -lt 600 ] || fail "the server does not listen on TCP after 10 minutes: $answer"
-    sleep 1
+  until connect && [ "\${answer%ready}" != "$answer" ]; do
+    [ $((tries += 1)) -lt 1200 ] || fail "the server does not listen on TCP after 10 minutes: $answer"
+    sleep 0.5
   done
-}`
+}
+watched() {
+  pattern=$1
+  shift
+  exec 3>&1
+  seen=$({ { "$@" && echo complete >&4; } | LC_ALL=C sed "/$pattern/w /dev/fd/4" >&3; } 4>&1)
+  case $newline$seen$newline in *"$newline"complete"$newline"*) ;; *) exit 1 ;; esac
+}
+keep() { grep -qF " $1/$2 " /proc/self/mounts || printf 'keep %s\\n' "$2"; }
+real() { (cd -P -- "$1" 2>/dev/null && pwd) || printf '%s\\n' "$1"; }`
 
 /** A `PGHOST` from an env file that is shared with the application could lead to another server. */
 const POSTGRES_LOGIN = `${COMMON}
@@ -35,52 +70,108 @@ PGPASSWORD=$(setting POSTGRES_PASSWORD PGPASSWORD)
 export PGUSER="\${PGUSER:-postgres}" PGPASSWORD
 client() { psql -XqAtw -v ON_ERROR_STOP=1 -v VERBOSITY=terse -d postgres "$@"; }
 sql() { client -c "$1"; }
-probe="SELECT 'ready' WHERE current_setting('listen_addresses') <> ''"`
+probe="SELECT 'ready' WHERE current_setting('listen_addresses') <> ''"
+login_advice='the recipe needs a socket in unix_socket_directories, and a superuser in POSTGRES_USER and POSTGRES_PASSWORD'
+tcp_advice='set listen_addresses to localhost'
+connect() {
+  socket=$({ sockets | grep "/\\.s\\.PGSQL\\.\${PGPORT:-5432}$" || sockets | grep '/\\.s\\.PGSQL\\.[0-9]*$'; } | head -n 1)
+  [ -z "$socket" ] || export PGHOST="\${socket%/*}" PGPORT="\${socket##*.}"
+  ask
+}`
+
+/** Ends each line that `prepare` adds to the configuration. */
+const FOR_THE_LOAD = ' # only while a dump is loaded'
+/** The server has no network meanwhile, and nothing but the dump may write to it. */
+const LOAD_SETTINGS = [
+  ...["listen_addresses = 'localhost'", 'ssl = off', 'archive_mode = off', "synchronous_standby_names = ''"],
+  ...['default_transaction_read_only = off', 'statement_timeout = 0'],
+  ...['cron.max_running_jobs = 0', 'timescaledb.restoring = on'],
+]
 
 /**
  * The image initialises an empty folder with a temporary server that does not listen on TCP. The load waits for the final server, and
- * drops what the initialisation has created. The superuser cannot be dropped, so its `CREATE ROLE` is the only error that is tolerated.
+ * drops what the initialisation has created. Workers of extensions such as pg_cron stay connected, so that needs `FORCE`. The superuser
+ * cannot be dropped, so its `CREATE ROLE` is the only error that is always tolerated.
+ *
+ * A dump empties `search_path`, after which an index or a view fails whose function relies on it. The load leaves the database's own.
+ * The server itself edits its configuration, because the user of the container may lack the right.
  */
-export const POSTGRES = {
+export const POSTGRES: ServerScripts = {
+  survey: `${POSTGRES_LOGIN}
+require_ready
+folder=$(real "$(sql 'SHOW data_directory')")
+printf 'folder %s\\n' "$folder"
+[ ! -L "$folder/pg_wal" ] || printf 'folder %s\\n' "$(real "$folder/pg_wal")"
+sql "SELECT 'folder ' || pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%'"
+names=$(sql "SELECT name FROM pg_ls_dir('.') name WHERE name !~ '[[:cntrl:]]' AND name !~ CASE WHEN (pg_stat_file(name, true)).isdir
+  THEN '^(base|global|log|pg_.*|pgsql_tmp.*|lost.found)$'
+  ELSE '^(PG_VERSION|postmaster[.].*|current_logfiles|backup_(label|manifest).*|tablespace_map.*|.*[.](signal|tmp)|core([.][0-9]+)?)$' END
+  AND (pg_stat_file(name, true)).isdir IS NOT NULL")
+printf '%s\\n' "$names" | while IFS= read -r name; do [ -z "$name" ] || [ -S "$folder/$name" ] || keep "$folder" "$name"; done`,
   command: `${POSTGRES_LOGIN}
 require_ready
-exec pg_dumpall --no-password --clean --if-exists`,
-  load: `${POSTGRES_LOGIN}
+closed=$(sql "SELECT string_agg(quote_ident(datname), ', ') FROM pg_database WHERE NOT datallowconn AND datname <> 'template0'")
+[ -z "$closed" ] || fail "the dump would lack the database $closed; run ALTER DATABASE with ALLOW_CONNECTIONS true, or use --stop"
+count=$(sql "SELECT count(*) FROM pg_database WHERE datallowconn AND datconnlimit <> -2")
+watched '^-- PostgreSQL database dump complete$' pg_dumpall --no-password --clean --if-exists
+dumped=$(printf '%s\\n' "$seen" | grep -c '^--' || true)
+[ "$dumped" -ge "$count" ] || fail "the dump has only $dumped of the $count databases; check the options of pg_dumpall, or use --stop"`,
+  before: {
+    started: `${POSTGRES_LOGIN}
+await`,
+    prepare: `${POSTGRES_LOGIN}
 await
 client <<'SQL'
-SELECT format('ALTER DATABASE %I IS_TEMPLATE false', datname), format('DROP DATABASE %I', datname)
+COPY (VALUES ${LOAD_SETTINGS.map((line) => `($$${line}${FOR_THE_LOAD}$$)`).join(', ')}) TO PROGRAM 'cat >>postgresql.auto.conf';
+SQL`,
+  },
+  load: `${POSTGRES_LOGIN}
+await
+force=$(sql "SELECT ' WITH (FORCE)' WHERE current_setting('server_version_num')::int >= 130000")
+client -v force="$force" <<'SQL'
+SELECT format('ALTER DATABASE %I IS_TEMPLATE false', datname), format('DROP DATABASE %I', datname) || :'force'
   FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1') \\gexec
 SELECT format('DROP OWNED BY %I CASCADE', rolname) FROM pg_roles WHERE oid >= 16384 AND rolname <> user \\gexec
 \\connect template1
 SELECT format('DROP OWNED BY %I CASCADE', rolname), format('DROP ROLE %I', rolname)
   FROM pg_roles WHERE oid >= 16384 AND rolname <> user \\gexec
 SQL
-{ LC_ALL=C sed '1,/^\\\\connect /{
+{ LC_ALL=C sed -e '/^COPY .* FROM stdin;$/,/^\\\\\\.$/b' \\
+  -e "s/^SELECT pg_catalog.set_config('search_path', '', false);$/RESET search_path;/" \\
+  -e "/^DROP DATABASE postgres;$/s/;/$force;/" -e "/^DROP DATABASE template1;$/s/;/$force;/" \\
+  -e '1,/^\\\\connect /{
 /^DROP ROLE /d
 s/^CREATE ROLE .*;$/DO $role$ BEGIN & EXCEPTION WHEN duplicate_object THEN END $role$;/
-}' || kill $$; } | client >/dev/null
-vacuumdb --no-password --all --analyze-only --quiet || true`,
-} as const
+}' || kill $$; } | client \${goes_on:+-v ON_ERROR_STOP=0} >/dev/null
+vacuumdb --no-password --all --analyze-only --quiet || true
+sql "COPY (SELECT WHERE false) TO PROGRAM 'sed -i \\"/${FOR_THE_LOAD}$/d\\" postgresql.auto.conf'"`,
+}
 
-/** If the password of root is random or given as a hash, only the application's user can log in. */
+/**
+ * The official images give root the password of a variable, none, a random one, or a hash. In the last two cases only the application's
+ * user can log in. linuxserver's image has no password for root on the socket, whatever the variable says.
+ */
 const MARIADB_LOGIN = `${COMMON}
 program=$(command -v mariadb || command -v mysql) && dumper=$(command -v mariadb-dump || command -v mysqldump) ||
   fail "the image has no mariadb-dump or mysqldump; name the service that runs the database"
-user=root
-MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD)
-if [ -n "$(setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH)" ]; then
-  user=$(setting MARIADB_USER MYSQL_USER)
-  MYSQL_PWD=$(setting MARIADB_PASSWORD MYSQL_PASSWORD)
-fi
 export MYSQL_PWD
 login() {
   tool=$1
   shift
-  "$tool" --protocol=socket --host=localhost --user="$user" --max-allowed-packet=1G --default-character-set=utf8mb4 "$@"
+  "$tool" --protocol=socket --host=localhost \${socket:+--socket="$socket"} --user="$user" --max-allowed-packet=1G --default-character-set=utf8mb4 "$@"
 }
-sql() { login "$program" -NBre "$1" </dev/null; }
+sql() { login "$program" --connect-timeout=10 -NBre "$1" </dev/null; }
 probe="SELECT 'ready' FROM DUAL WHERE NOT @@skip_networking"
-own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"`
+login_advice='give the service MYSQL_ROOT_PASSWORD, or MYSQL_USER and MYSQL_PASSWORD'
+tcp_advice='remove skip-networking, and set bind-address to 127.0.0.1'
+own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+try() { user=$1 MYSQL_PWD=$2; [ -n "$user" ] && ask; }
+connect() {
+  socket=$({ sockets | grep -v mysqlx | grep -E 'mysql|maria' || sockets | grep -v mysqlx; } | head -n 1)
+  try root "$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD)" ||
+    { [ -n "$MYSQL_PWD" ] && try root ''; } ||
+    try "$(setting MARIADB_USER MYSQL_USER)" "$(setting MARIADB_PASSWORD MYSQL_PASSWORD)"
+}`
 
 /**
  * A transaction gives a consistent view of InnoDB only, so other tables need a lock. The load keeps the new `healthcheck` user,
@@ -89,20 +180,26 @@ own="NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"`
  * For a user who cannot see the schema `mysql`, MySQL's `--all-databases` prints nothing and succeeds. So such a user names the
  * databases, and every dump must have a `USE` line for each database that the server lists.
  */
-export const MARIADB = {
+export const MARIADB: ServerScripts = {
+  survey: `${MARIADB_LOGIN}
+require_ready
+folder=$(real "$(sql 'SELECT @@datadir')")
+printf 'folder %s\\n' "$folder"
+cd "$folder"
+for name in *.cnf *.pem *.sql *.sql.*; do
+  if [ -f "$name" ] && [ "$name" != auto.cnf ]; then keep "$folder" "$name"; fi
+done`,
   command: `${MARIADB_LOGIN}
 require_ready
 names=$(sql "SELECT schema_name FROM information_schema.schemata WHERE schema_name $own AND schema_name NOT REGEXP '^(#mysql50#|ndbinfo$)'")
-newline='
-'
 lock=--lock-all-tables
 set -- --all-databases
 if [ "$user" != root ]; then
   lock=--lock-tables
   folder=$(sql "SELECT @@datadir")
-  seen=$(sql "SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name $own")
+  visible=$(sql "SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name $own")
   all=$(cd "$folder" && ls -d -- */ | grep -Evc '^(mysql|sys|performance_schema|lost.found|#.*)/')
-  [ "$seen" -ge "$all" ] || fail "the user $user cannot read all databases; give the service the password of root, or use --stop"
+  [ "$visible" -ge "$all" ] || fail "the user $user cannot read all databases; give the service the password of root, or use --stop"
   set -f
   IFS=$newline
   set -- --databases -- $names
@@ -110,14 +207,9 @@ fi
 others=$(sql "SELECT COUNT(*) FROM information_schema.tables WHERE engine NOT IN ('InnoDB', 'MEMORY') AND table_schema $own")
 [ "$others" != 0 ] || lock=--single-transaction
 case $("$dumper" --help) in *set-gtid-purged*) set -- --set-gtid-purged=OFF "$@" ;; esac
-exec 3>&1
-dumped=$({
-  { login "$dumper" --routines --events --hex-blob --no-tablespaces --quote-names "$lock" "$@" && echo complete >&4; } |
-    LC_ALL=C sed '/^USE /w /dev/fd/4' >&3
-} 4>&1)
-case $newline$dumped$newline in *"$newline"complete"$newline"*) ;; *) exit 1 ;; esac
+watched '^USE ' login "$dumper" --routines --events --hex-blob --no-tablespaces --quote-names "$lock" "$@"
 printf '%s\\n' "$names" | sed '/^$/d; s/\`/&&/g; s/.*/\`&\`/' | while IFS= read -r name; do
-  case $dumped in *"USE $name;"*) ;; *) fail "the dump lacks the database $name; check the options of $dumper, or use --stop" ;; esac
+  case $seen in *"USE $name;"*) ;; *) fail "the dump lacks the database $name; check the options of $dumper, or use --stop" ;; esac
 done`,
   load: `${MARIADB_LOGIN}
 await
@@ -129,8 +221,8 @@ if sql "SELECT 1 FROM mysql.global_priv" >/dev/null 2>&1; then
   after="REPLACE INTO mysql.global_priv SELECT * FROM mysql.kept;"
 fi
 { printf '%s\\n' "SET foreign_key_checks = 0; $before"; cat || kill $$; echo "$after"; } |
-  login "$program" --binary-mode --comments >/dev/null`,
-} as const
+  login "$program" --binary-mode --comments \${goes_on:+--force} >/dev/null`,
+}
 
 /**
  * Both expect the path in `$db`. The dump is one line with owner, mode and size, followed by the database file. Without the read

@@ -50,14 +50,14 @@ export class PendingRestores {
   async write(
     mark: Omit<RestoreMark, 'state'>,
     signal: AbortSignal,
-    fill: () => Promise<void>,
+    fill: () => Promise<Pick<RestoreMark, 'loadErrors'> | undefined>,
   ): Promise<void> {
     this.#busy.add(mark.id)
     try {
       await this.#save({ ...mark, state: 'writing' }, signal)
-      await fill()
+      const notes = await fill()
       await syncDisks(signal)
-      await this.#save({ ...mark, state: 'ready' }, signal)
+      await this.#save({ ...mark, ...notes, state: 'ready' }, signal)
     } finally {
       this.#busy.delete(mark.id)
       this.#loop.wake()

@@ -22,13 +22,16 @@ import type { DataPlace } from '../../project.ts'
 import { versionOf } from '../../record.ts'
 import type { Version } from '../../version.ts'
 import { repositoryAccessOf } from '../access.ts'
-import { dumpFilesOf, imageFilesOf, withAllImages } from '../manifest.ts'
+import { withCurrentRecipe } from '../dumps/recipes.ts'
+import { dumpFilesOf, imageFilesOf, keptFilesOf, withAllImages } from '../manifest.ts'
 import { transferMeter } from '../progress.ts'
 import type { RestoreAttempt } from './attempt.ts'
 import { offerStaged, stageInPool } from './into-pool.ts'
 import { layoutOf } from './layout.ts'
 
 const ROOM_CHECK_MS = 500
+/** Nobody watches a verification, so it leaves more room to the projects that run. */
+const PROOF_RESERVE_BYTES = 256 * 2 ** 20
 
 /** Returns the steps of a restore. All long work is done in the first, while the project still runs. */
 export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
@@ -58,13 +61,14 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   if (earlier !== undefined) await pending.discard(earlier, signal)
   await host.refresh(signal)
   const access = repositoryAccessOf(host.store, backup.repository, backup.target)
-  const repository = host.restic.open(access)
   const stored = await host.readManifest(access, backup.snapshot, signal)
   const manifest = backup.isOfOtherGroup ? { ...stored, items: [], dumps: [] } : stored
   const version = versionOf(project, backup.version) as Version
+  const isProof = version.shape.isolation === 'verification'
+  const repository = host.restic.open(access, isProof)
   const { mark, parts, written } = await layoutOf(attempt, manifest.items, version.shape)
   await requireNoOtherUser(attempt, mark)
-  await requireRoom(attempt, parts)
+  await requireRoom(attempt, parts, isProof ? PROOF_RESERVE_BYTES : 0)
   for (const [tag, path] of imageFilesOf(withAllImages(manifest))) {
     if (!imageFilesOf(version).has(tag)) continue
     if ((await host.engineImages.inspect(tag, signal)) !== null) continue
@@ -89,16 +93,25 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
       )
     // The folders that the backup has left out begin empty.
     await create('path')
+    const loadErrors: string[] = []
     for (const [dump, path] of dumpFilesOf(manifest.dumps)) {
       const input = metered(
         repository.read(backup.snapshot, path, signal),
         transferMeter(`loading the dump of "${dump.service}"`, tell),
       )
-      await whileRoomLasts(attempt, parts, (until) =>
-        host.runner.loadDump({ project: project.name, version, places: written, dump, input, signal: until }),
+      const load = {
+        ...{ project: project.name, version, places: written, input, goesOn: backup.ignoresLoadErrors },
+        // A backup of an earlier release gains from each correction of a recipe.
+        dump: withCurrentRecipe(dump),
+        keptFiles: repository.read(backup.snapshot, keptFilesOf(path), signal),
+      }
+      const errors = await whileRoomLasts(attempt, parts, (until) =>
+        host.runner.loadDump({ ...load, signal: until }),
       )
+      if (errors !== null) loadErrors.push(errors)
     }
     if (move.kind !== undefined) await stageInPool(poolAttemptOf(attempt), manifest.items, written)
+    return loadErrors.length > 0 ? { loadErrors } : undefined
   })
   return checked
 }
@@ -110,7 +123,8 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   const former = backup.replaces
     ? `; it replaces ${backup.replaces.text}, which \`constellation projects data ${projectOf(project)}\` lists`
     : ''
-  const text = `it has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup ${backup.id}${former}`
+  const errors = (mark.loadErrors ?? []).map((each) => `; ${each}`).join('')
+  const text = `it has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup ${backup.id}${errors}${former}`
   if (backup.hasExclusions) await noteExclusions(host, project, move, signal)
   if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text)
   await requireNoOtherUser(attempt, mark)
@@ -171,20 +185,21 @@ async function requireNoOtherUser(
 async function requireRoom(
   { host, backup: { bytes }, signal }: RestoreAttempt,
   parts: readonly ResticPart[],
+  reserveBytes: number,
 ): Promise<void> {
   if (parts.length === 0) return
   const check = await roomCheckOf(host, signal)
-  await Promise.any(parts.map(({ place }) => check([{ place, bytes }]))).catch(({ errors }) =>
-    Promise.reject(errors[0]),
+  await Promise.any(parts.map(({ place }) => check([{ place, bytes: bytes + reserveBytes }]))).catch(
+    ({ errors }) => Promise.reject(errors[0]),
   )
 }
 
 /** Aborts `work` before it fills a disk, on which the running project and the Raft log may lie too. */
-async function whileRoomLasts(
+async function whileRoomLasts<T>(
   { host, signal }: RestoreAttempt,
   parts: readonly ResticPart[],
-  work: (signal: AbortSignal) => Promise<void>,
-): Promise<void> {
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const check = await roomCheckOf(host, signal)
   const full = new AbortController()
   const watch = fixedDelayLoop(ROOM_CHECK_MS, {
@@ -192,7 +207,7 @@ async function whileRoomLasts(
     failed: (error) => error instanceof ProjectError && full.abort(error),
   })
   watch.start()
-  await work(AbortSignal.any([signal, full.signal]))
+  return work(AbortSignal.any([signal, full.signal]))
     .catch((error) => Promise.reject(full.signal.reason ?? error))
     .finally(() => watch.stop())
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { ResticPart } from '../../../restic/repository.ts'
+import type { ResticPart, TransferListener } from '../../../restic/repository.ts'
 import type { TaskOutcome } from '../../../schedules/job.ts'
 import type { RunContext } from '../../../schedules/job-runner.ts'
 import { itemText } from '../../data/changes.ts'
@@ -15,16 +15,19 @@ import { versionOf } from '../../record.ts'
 import type { Copy } from '../../runner/copy.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { Version } from '../../version.ts'
+import { unsealed } from '../access.ts'
 import type { BackupHost } from '../backup-host.ts'
-import { withCurrentRecipe } from '../dumps/recipes.ts'
+import { serverScriptsOf, withCurrentRecipe } from '../dumps/recipes.ts'
+import { fingerprintOf } from '../fingerprint.ts'
 import { choicesFor, savedSplitOf } from '../groups.ts'
-import { dumpFilesOf, outermost, type SavedSplit, withAllImages } from '../manifest.ts'
-import type { BackupMethod, BackupPolicy } from '../policy.ts'
+import { dumpFilesOf, keptFilesOf, outermost, type SavedSplit, withAllImages } from '../manifest.ts'
+import type { BackupMethod, BackupPolicy, DatabaseDump, ServerFiles } from '../policy.ts'
 import { transferMeter } from '../progress.ts'
 import { type BackupSelection, localKeysOf, selectionOf } from '../selection.ts'
-import { type BackupTask, methodOf } from '../tasks.ts'
+import { type BackupTask, methodOf, savedVersionOf } from '../tasks.ts'
 import { livePlacesOf, withSnapshotPlaces } from './sources.ts'
 import { BackupSpool } from './spool.ts'
+import { surveyOf } from './survey.ts'
 import { type BackupPass, Uploads } from './uploads.ts'
 import { spoolImages, spoolManifest } from './version-files.ts'
 
@@ -61,9 +64,11 @@ class ProjectBackup {
   readonly #uploads: Uploads
   readonly #spool: BackupSpool
   readonly #records: readonly Project[]
+  readonly #fingerprint: string
+  readonly #warnings: string[] = []
   #split: SavedSplit | undefined
 
-  /** @param project has a current version, and neither a rollout nor a move */
+  /** @param project has a current version, no move, and no rollout unless that waits */
   constructor(
     host: BackupHost,
     project: Project,
@@ -73,11 +78,13 @@ class ProjectBackup {
   ) {
     this.#host = host
     this.#project = project
-    this.#version = versionOf(project, project.current) as Version
+    this.#version = versionOf(project, savedVersionOf(project)) as Version
     this.#method = methodOf(project, policy)
     this.#records = records
     const { dumps, excludes } = choicesFor(project, records, policy)
-    this.#choices = { dumps: this.#method === 'dump' ? dumps.map(withCurrentRecipe) : [], excludes }
+    this.#choices = { dumps: this.#method === 'dump' ? dumps : [], excludes }
+    const { items } = selectionOf(this.#version.shape, this.#keys, { dumps: [], excludes })
+    this.#fingerprint = fingerprintOf(this.#version, items, this.#choices.dumps)
     this.#run = run
     this.#uploads = new Uploads(host, policy.name, run)
     this.#spool = new BackupSpool(host, run.id)
@@ -96,14 +103,15 @@ class ProjectBackup {
         this.#run,
       )
       await this.#write()
-      return { version: this.#version.number, method: this.#method }
+      const fingerprint = this.#host.knowsFingerprints() ? this.#fingerprint : undefined
+      return { version: this.#version.number, method: this.#method, fingerprint, warnings: this.#warnings }
     })
   }
 
   async #write(): Promise<void> {
     const [host, project, { shape }, { signal, tell }] = [this.#host, this.#project, this.#version, this.#run]
     const home = project.homes.find(({ node }) => node === this.#dataHost)
-    const selection = selectionOf(shape, localKeysOf(shape, home), this.#choices)
+    const selection = selectionOf(shape, this.#keys, { ...this.#choices, dumps: [] })
     const still = { doing: 'saving', atMs: host.wall(), isLive: false, isUrgent: false }
     if (isPooled(project)) {
       tell('taking a snapshot')
@@ -116,7 +124,7 @@ class ProjectBackup {
       return this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, {})) }, signal)
     const keys = selection.items.flatMap(({ key, isExcluded }) => (isExcluded ? [] : key))
     const places = await livePlacesOf(host, project, keys, signal)
-    if (this.#method === 'dump') return this.#withDumps(selection, places)
+    if (this.#method === 'dump') return this.#withDumps(places)
     return this.#withStop(
       await this.#filesOf(selection, places),
       keys.flatMap((key) => places[key] ?? []),
@@ -153,25 +161,54 @@ class ProjectBackup {
   }
 
   /** The dumps come first, so that the backup has every file to which a database refers. */
-  async #withDumps(selection: BackupSelection, places: DataLocations): Promise<void> {
-    const { signal, tell } = this.#run
+  async #withDumps(places: DataLocations): Promise<void> {
+    const { signal } = this.#run
     const atMs = this.#host.wall()
+    const select = (dumps: readonly DatabaseDump[]): BackupSelection =>
+      selectionOf(this.#version.shape, this.#keys, { ...this.#choices, dumps })
+    // A dump that does not fit the version is refused before it takes its time.
+    select(this.#choices.dumps)
+    const dumps: DatabaseDump[] = []
     for (const [dump, path] of dumpFilesOf(this.#choices.dumps))
-      await this.#spool.writeLarge(
-        path,
-        (write) => this.#copy.dump(dump, write, signal),
-        transferMeter(`dumping "${dump.service}"`, tell),
-      )
+      dumps.push(await this.#dump(withCurrentRecipe(unsealed(this.#host.store, dump)), path))
     await this.#uploads.pass(
-      { ...(await this.#filesOf(selection, places)), doing: 'saving', atMs, isLive: true, isUrgent: false },
+      {
+        ...(await this.#filesOf(select(dumps), places, dumps)),
+        doing: 'saving',
+        atMs,
+        isLive: true,
+        isUrgent: false,
+      },
       signal,
     )
     await this.#requireUnchanged()
     await this.#uploads.inspect(SIGNS_OF_DATABASES, refuseLiveDatabase, signal)
   }
 
+  /** Spools a dump, and returns it as the manifest has it. */
+  async #dump(dump: DatabaseDump, path: string): Promise<DatabaseDump> {
+    const { signal, tell } = this.#run
+    const meter = (): TransferListener => transferMeter(`dumping "${dump.service}"`, tell)
+    let server: ServerFiles | undefined
+    if (serverScriptsOf(dump) !== undefined)
+      await this.#spool.writeLarge(
+        keptFilesOf(path),
+        async (write) => {
+          server = await this.#copy.saveServerFiles(dump, write, signal)
+        },
+        meter(),
+      )
+    await this.#spool.writeLarge(path, (write) => this.#copy.dump(dump, write, signal), meter())
+    return { ...dump, ...(server && { server }) }
+  }
+
   /** Spools the manifest, and returns all that a pass reads. */
-  async #filesOf({ items: selected, excludes }: BackupSelection, places: DataLocations): Promise<PassFiles> {
+  async #filesOf(
+    selection: BackupSelection,
+    places: DataLocations,
+    dumps: readonly DatabaseDump[] = [],
+  ): Promise<PassFiles> {
+    const { items: selected, excludes } = selection
     const { storage, node } = this.#host
     const parts: ResticPart[] = []
     for (const { key, path } of outermost(selected).filter(({ isExcluded }) => !isExcluded)) {
@@ -192,8 +229,10 @@ class ProjectBackup {
       ...(firstKeyOf(item.key, own) !== item.key && { sameAs: firstKeyOf(item.key, own) }),
       isFile: parts.some(({ path, isFile }) => isFile && path === item.path),
     }))
+    const { oddLinks, warnings } = await surveyOf(this.#host, selection, parts, this.#run.signal)
+    this.#warnings.push(...warnings)
     await spoolManifest(this.#host, this.#spool, this.#project, {
-      ...this.#choices,
+      ...{ ...this.#choices, dumps, ...(oddLinks.length > 0 && { oddLinks }) },
       node: this.#dataHost,
       version: this.#version,
       items,
@@ -208,13 +247,21 @@ class ProjectBackup {
     await store.refresh({ signal: this.#run.signal }).catch(() => {})
     const essence = ({ current, rollout, move, outcomes, wanted }: Partial<Project> = {}) => [
       current,
-      rollout,
+      // The share of a canary may change meanwhile.
+      rollout && [rollout.to, rollout.step, rollout.phase],
       move,
       outcomes,
       wanted,
     ]
     if (!isDeepStrictEqual(essence(store.projects.values.get(this.#project.name)), essence(this.#project)))
       throw new ProjectError('PRJ_BUSY', 'a change of the project has interrupted it')
+  }
+
+  get #keys(): readonly string[] {
+    return localKeysOf(
+      this.#version.shape,
+      this.#project.homes.find(({ node }) => node === this.#dataHost),
+    )
   }
 
   get #dataHost(): string {

@@ -1,6 +1,8 @@
 /* Where a backup reads the data. These functions throw ProjectError, PoolError or DockerError. */
 
 import { posix } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isDiscarded } from '../../../pools/errors.ts'
 import type { DataLocations } from '../../data/places.ts'
 import { demandCurrent, demandMounted, demandPresent } from '../../data/presence.ts'
 import { homeOf, settle } from '../../data/settle.ts'
@@ -39,11 +41,13 @@ export async function withSnapshotPlaces(
   read: (places: DataLocations) => Promise<void>,
 ): Promise<void> {
   const { pool, receiver } = host.standbys().keeperOf(project)
-  const snapshot = await (dataHolderOf(project) === host.node
-    ? pool.alone(signal, () =>
-        pool.activate(project, signal).then(() => pool.present(project, epochOf(project), signal)),
-      )
-    : receiver.pull(project, false, signal))
+  const take = (): Promise<string> =>
+    dataHolderOf(project) === host.node
+      ? pool.alone(signal, () =>
+          pool.activate(project, signal).then(() => pool.present(project, epochOf(project), signal)),
+        )
+      : receiver.pull(project, false, signal)
+  const snapshot = await untilKept(take, signal)
   pool.backedUp = snapshot
   try {
     const index = Object.entries(await readIndex(pool, `snapshots/${snapshot}`, signal))
@@ -57,4 +61,18 @@ export async function withSnapshotPlaces(
   } finally {
     pool.backedUp = null
   }
+}
+
+/** Takes a snapshot again while a busy holder discards it. The pauses add up to a minute. */
+export async function untilKept(
+  take: () => Promise<string>,
+  signal: AbortSignal,
+  pausesMs: readonly number[] = [1_000, 4_000, 10_000, 15_000, 30_000],
+): Promise<string> {
+  for (const pauseMs of pausesMs) {
+    const snapshot = await take().catch((error) => (isDiscarded(error) ? null : Promise.reject(error)))
+    if (snapshot !== null) return snapshot
+    await sleep(pauseMs, null, { signal })
+  }
+  return take()
 }

@@ -19,6 +19,13 @@ export interface BackupPass extends Pick<SaveOrder, 'parts' | 'excludes' | 'atMs
   readonly doing: string
 }
 
+/** What the passes have written. */
+export interface WrittenBackup extends Pick<BackupFacts, 'version' | 'method'> {
+  readonly fingerprint?: string | undefined
+  /** What the user should know although the backup has succeeded. */
+  readonly warnings?: readonly string[]
+}
+
 /** The part of a backup that goes to one target. */
 interface Upload {
   readonly task: BackupTask
@@ -51,7 +58,7 @@ export class Uploads {
    */
   async perform(
     tasks: readonly BackupTask[],
-    write: () => Promise<Pick<BackupFacts, 'version' | 'method'>>,
+    write: () => Promise<WrittenBackup>,
   ): Promise<ReadonlyMap<string, TaskOutcome>> {
     const { tell, signal } = this.#run
     try {
@@ -132,7 +139,7 @@ export class Uploads {
     this.#active.add({ task, repository, earlier, passes: [] })
   }
 
-  async #complete(upload: Upload, facts: Pick<BackupFacts, 'version' | 'method'>): Promise<void> {
+  async #complete(upload: Upload, { fingerprint, warnings = [], ...facts }: WrittenBackup): Promise<void> {
     const { task, repository, earlier, passes } = upload
     const { id, signal } = this.#run
     const added = passes.reduce((sum, { addedBytes }) => sum + addedBytes, 0)
@@ -154,9 +161,18 @@ export class Uploads {
     const problem = await this.#tidy(upload, false)
     // `backupIdIn` reads this text.
     const text = `backup ${id} has ${sizeText(bytes)}, of which ${sizeText(Math.min(added, bytes))} were new`
+    const warning = [
+      ...warnings,
+      ...(problem === null ? [] : [`old backups were not removed: ${problem}`]),
+    ].join('; ')
     this.#outcomes.set(task.key, {
       isOk: true,
-      text: problem === null ? text : `${text}; old backups were not removed: ${problem}`,
+      text: warning === '' ? text : `${text}; ${warning}`,
+      facts: {
+        version: `${facts.version}`,
+        ...(fingerprint && { fingerprint }),
+        ...(warning && { warning }),
+      },
     })
   }
 

@@ -12,7 +12,7 @@ export async function spoolManifest(
   { store }: BackupHost,
   spool: BackupSpool,
   { placement, healthyWithinMs, standby }: Project,
-  contents: Pick<BackupManifest, 'node' | 'version' | 'items' | 'dumps' | 'excludes' | 'split'>,
+  contents: Pick<BackupManifest, 'node' | 'version' | 'items' | 'dumps' | 'excludes' | 'split' | 'oddLinks'>,
 ): Promise<void> {
   const { version } = contents
   const unreadable = (): never => {

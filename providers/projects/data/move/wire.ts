@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { CodedError, messageOf } from '../../../../runtime/errors.ts'
 import { FRAMES, FramedSocket } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
+import { ResticError } from '../../../restic/errors.ts'
 import { ProjectError } from '../../errors.ts'
 import type { DataPlace } from '../../project.ts'
 import { STALL_MS } from '../storage.ts'
@@ -81,5 +82,6 @@ export class Wire extends FramedSocket {
 /** Whether another try would end the same way. */
 export function isLasting(error: unknown): boolean {
   if (error instanceof PoolError) return error.code === 'POOL_UNSUPPORTED' || error.code === 'POOL_NO_ROOM'
+  if (error instanceof ResticError) return error.code === 'RESTIC_DAMAGED'
   return error instanceof ProjectError && error.code !== 'PRJ_FAILED'
 }

@@ -2,13 +2,15 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import t from 'tap'
+import { requireExcludable } from '../../../../providers/projects/backups/exclusions.ts'
 import type { DatabaseDump } from '../../../../providers/projects/backups/policy.ts'
 import {
   localKeysOf,
-  requireExcludable,
   selectionOf,
+  unmatchedIn,
   withMounts,
 } from '../../../../providers/projects/backups/selection.ts'
+import { surveyParts } from '../../../../providers/restic/helper/survey.ts'
 import { shapeOf } from '../data/records.ts'
 
 const SHAPE = await shapeOf({
@@ -44,9 +46,31 @@ t.test('an item is excluded as a whole only if a pattern names it', async (t) =>
   t.same(excluded('cache/*', 'files/**', 'media', './up1'), [])
   t.notOk(select(['./']).excludes.includes('folders'), 'restic would leave out every file of that name')
   for (const pattern of ['/data/tmp', './other', ' ', 'a\nb'])
-    t.throws(() => requireExcludable(pattern, KEYS), /names no data/)
+    t.throws(() => requireExcludable([pattern], KEYS), /names no data/)
   for (const pattern of ['/srv/*/tmp', 'files/tmp', '*.log'])
-    t.doesNotThrow(() => requireExcludable(pattern, KEYS))
+    t.doesNotThrow(() => requireExcludable([pattern], KEYS))
+})
+
+t.test('what restic would not do as it was meant is refused', async (t) => {
+  const refusals = [
+    [['files/[a'], /is malformed/],
+    [['*.log,*.tmp'], /looks like a list/],
+    [['*.{log,tmp}'], /looks like a list/],
+    [['!files/a', 'files/*'], /must follow the pattern/],
+    [['files/a', '!files/a/b'], /left out as a whole/],
+  ] as const
+  for (const [patterns, message] of refusals) t.throws(() => requireExcludable(patterns, KEYS), message)
+  t.doesNotThrow(() => requireExcludable(['files/a/*', '!files/a/b', '*.log', '!keep.log', 'a\\,*'], KEYS))
+})
+
+t.test('a server that has said where its files are leaves out only those', async (t) => {
+  const dump = (...folders: string[]) => ({
+    ...dumpOf('db'),
+    recipe: 'postgres',
+    server: { folders, kept: [] },
+  })
+  t.same(select([], dump('/var/lib/postgresql/data/pgdata', '/tmp/wal')).dumpedFolders, ['volumes/db/pgdata'])
+  t.throws(() => select([], dump('/var/lib/postgresql/18/docker')), /mount a volume there/)
 })
 
 t.test('a dump stands only for the folder of its database', async (t) => {
@@ -101,8 +125,12 @@ t.test(
       ],
       ...[
         'volumes/files/app.db',
-        'volumes/files/whatX',
-        'volumes/files/a/.constellation-x',
+        'volumes/files/what',
+        'volumes/files/whyX',
+        'volumes/files/.constellation-notes',
+        'volumes/files/log.c',
+        'volumes/files/video/family/a',
+        'volumes/files/keep.json',
         'folders/up[1]/a',
         'paths/srv/media/a/b/thumbs/c',
       ],
@@ -114,7 +142,10 @@ t.test(
         'volumes/db/base/1',
         'volumes/files/tmp/a',
         'volumes/files/a*.db',
-        'volumes/files/what?',
+        'volumes/files/whatX',
+        'volumes/files/why?',
+        'volumes/files/log.1',
+        'volumes/files/video/films/a',
       ],
       ...[
         'volumes/files/$HOME',
@@ -125,7 +156,7 @@ t.test(
       ],
       ...[
         'paths/srv/media/a/thumbs/c',
-        'paths/srv/media/.constellation-kept/a',
+        'paths/srv/media/.constellation-replaced-1/a',
         'volumes/keys/x.bak',
         'volumes/keys/a/b/x.bak',
       ],
@@ -143,12 +174,19 @@ t.test(
       'dumps',
       'media',
       'what?',
+      'why\\?',
+      'log.[0-9]',
+      'files/video/*',
+      '!files/video/family',
+      '!keep.json',
       '$HOME',
-      './up[1]/old/**',
+      './up\\[1]/old/**',
       '/srv/media/*/thumbs',
       'keys/**/*.bak',
     ]
-    const { excludes } = select(patterns, dumpOf('db'), dumpOf('web', '/data/a*.db'))
+    const selection = select(patterns, dumpOf('db'), dumpOf('web', '/data/a*.db'))
+    const { excludes } = selection
+    t.same(unmatchedIn(selection, (await surveyParts(excludes, root)).matched), ['media'])
     const env = {
       PATH: process.env.PATH,
       RESTIC_PASSWORD: 'p',
@@ -157,7 +195,7 @@ t.test(
     const restic = (...args: string[]) =>
       execFileSync('restic', ['--no-cache', ...args], { env, encoding: 'utf8' })
     restic('init')
-    restic('backup', ...excludes.map((pattern) => `--exclude=${root}/${pattern}`), root)
+    restic('backup', ...excludes.map((pattern) => `--exclude=${pattern.replace(/^!?/, `$&${root}/`)}`), root)
     const saved = restic('ls', 'latest')
       .split('\n')
       .map((path) => relative(root, path))

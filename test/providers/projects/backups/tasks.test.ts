@@ -1,10 +1,12 @@
 import t from 'tap'
+import { DISCARDED } from '../../../../providers/pools/errors.ts'
 import {
   type BackupPolicy,
   CLUSTER_POLICY,
   type DatabaseDump,
 } from '../../../../providers/projects/backups/policy.ts'
 import { transferMeter } from '../../../../providers/projects/backups/progress.ts'
+import { untilKept } from '../../../../providers/projects/backups/save/sources.ts'
 import { backupsIn, tagsOf } from '../../../../providers/projects/backups/tags.ts'
 import { backupTasksOf, methodOf } from '../../../../providers/projects/backups/tasks.ts'
 import { removed, stopped } from '../../../../providers/projects/schedule/commands.ts'
@@ -51,7 +53,8 @@ t.test('a backup runs where the data are, once they match the version', async (t
   t.equal(hostsOf(model), 'version 1 is rolling out')
   t.equal(hostsOf(model.pass(15)), 'n1')
   t.equal(hostsOf(model.set('n1', 'off').pass(30)), 'n1 is away')
-  t.equal(hostsOf(model, {}, 'verify'), 'n2', 'a verification does not need that host')
+  const requested = withRequests(NEW_JOB, ['verify/t/'])
+  t.equal(hostsOf(model, {}, 'verify', requested), 'n2', 'a verification does not need that host')
   t.equal(hostsOf(model, { name: CLUSTER_POLICY }), 'n2')
   t.equal(hostsOf(model.wipe('n1').pass(10)), 'n1 lacks the data')
   t.equal(hostsOf(model.restore(backupOf(model.record), 1)), 'a restore is under way')
@@ -76,6 +79,17 @@ t.test('a verification waits for the first or a requested backup', async (t) => 
   const model = new Model().deploy(WITH_DATA).pass(15)
   t.equal(hostsOf(model, { targets: [{ ...TARGET, everyMs: 1 }] }, 'verify'), 'it waits for a backup')
   t.equal(hostsOf(model, {}, 'verify', withRequests(NEW_JOB, ['backup/t/'])), 'it waits for a backup')
+})
+
+t.test('a snapshot that was discarded is taken again, but no other failure is', async (t) => {
+  const attempts = async (...failures: string[]) => {
+    const take = async () => (failures.length > 0 ? Promise.reject(new Error(failures.shift())) : 'kept')
+    return untilKept(take, new AbortController().signal, [1, 1]).catch(({ message }) => message)
+  }
+  const discarded = `n1: ${DISCARDED}, because the disk was busy`
+  t.equal(await attempts(discarded, discarded), 'kept')
+  t.equal(await attempts(discarded, discarded, discarded), discarded)
+  t.equal(await attempts('the pool is full'), 'the pool is full')
 })
 
 t.test('only a running project with data is dumped', async (t) => {

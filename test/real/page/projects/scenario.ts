@@ -76,7 +76,7 @@ t.test('the pages of running projects', { timeout: 590_000 }, async (t) => {
     await until(async () => (await visit({ host: 'shop.example.com' })).status === 200)
     for (const path of ['/', '/', '/cgi-bin/fail', '/cgi-bin/fail'])
       await visit({ host: 'shop.example.com', path })
-    await cli('projects backup notes --to n1')
+    await cli('projects backup notes --to n1 --verify-every never')
     await visitor.open('Overview')
     await shows(
       t,

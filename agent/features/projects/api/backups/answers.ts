@@ -85,6 +85,9 @@ export const BackupRestoreRequest = Type.Object(
       }),
     ),
     on: Type.Optional(given('The host that receives the data')),
+    ignoresLoadErrors: Type.Optional(
+      flag('An error in a dump does not fail the restore, and is listed in its result'),
+    ),
     as: Type.Optional(given('The name of a new project, which takes no routes or ports')),
     dryRun: DryRun,
   },
@@ -111,6 +114,19 @@ const BackupTaskStatus = Type.Object({
   next: nullable(Time),
   last: Result,
   lastOk: Result,
+  standing: Type.Optional(
+    Type.Object(
+      {
+        state: Type.Enum(['unreadable', 'not-verified', 'partly-verified', 'verified']),
+        reason: nullable(Type.String()),
+      },
+      {
+        description:
+          'Of the last good backup. Absent if verifications are off and nothing is known to be wrong',
+      },
+    ),
+  ),
+  warning: Type.Optional(text('What the last good backup has found wrong')),
 })
 export type BackupTaskStatus = Static<typeof BackupTaskStatus>
 
@@ -145,6 +161,13 @@ export const BackupPlan = Type.Object({
   omitted: Type.Array(
     Type.Object({ key: Type.String(), reason: Type.Enum(['excluded', 'dumped', 'shared', 'disposable']) }),
   ),
+  leftOut: Type.Array(Type.Object({ what: Type.String(), why: Type.String() }), {
+    description: 'What is left out apart from whole data items and exclusions',
+  }),
+  repositories: Type.Array(
+    Type.Object({ address: Type.String(), location: text('Where the repository is') }),
+  ),
+  notes: Type.Array(text('A sentence')),
 })
 export type BackupPlan = Static<typeof BackupPlan>
 
@@ -183,3 +206,17 @@ export const BackedUpProjects = Type.Object({
   mayBeStale,
 })
 export type BackedUpProjects = Static<typeof BackedUpProjects>
+
+export const HeldBackupList = Type.Object({
+  node: Type.String(),
+  backups: Type.Array(
+    Type.Object({
+      name: text('Of the project, or _cluster'),
+      addresses: Type.Array(text('A target on that host')),
+      others: Type.Array(text('Another target that has backups')),
+      text: Type.String(),
+      remedy: nullable(text('The command that adds a target, if there is no other')),
+    }),
+  ),
+})
+export type HeldBackupList = Static<typeof HeldBackupList>

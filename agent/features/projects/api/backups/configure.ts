@@ -13,11 +13,16 @@ export async function configure(
   call: CallOptions,
 ): Promise<BackupPlan> {
   const dumps = body.dumps?.map(({ service, spec, load }) => dumpOf(service, spec, load))
-  const { policy, needsPassword, method, saved, omitted } = await context.backups.configure(
-    name,
-    { ...body, dumps },
-    call,
-  )
+  const {
+    policy,
+    needsPassword,
+    method,
+    saved,
+    omitted,
+    leftOut = [],
+    repositories = [],
+    notes = [],
+  } = await context.backups.configure(name, { ...body, dumps }, call)
   return {
     ...backupStatusOf(context, policy),
     target: body.to === undefined ? null : parseTarget(body.to.address).address,
@@ -26,5 +31,8 @@ export async function configure(
     method,
     saved: [...saved],
     omitted: [...omitted],
+    leftOut: [...leftOut],
+    repositories: [...repositories],
+    notes: [...notes],
   }
 }

@@ -1,9 +1,6 @@
-import {
-  type BackupPolicy,
-  backupJobOf,
-  CLUSTER_POLICY,
-} from '../../../../../providers/projects/backups/policy.ts'
-import { backupTasksOf, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
+import { standingOf } from '../../../../../providers/projects/backups/standing.ts'
+import { savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
 import { groupsOf } from '../../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { copiesOf, isRemoved } from '../../../../../providers/projects/record.ts'
@@ -14,9 +11,15 @@ import {
   serves,
 } from '../../../../../providers/projects/schedule/cluster.ts'
 import { standbyWithCopy } from '../../../../../providers/projects/schedule/standby/choosing.ts'
-import { NEW_JOB, nextRunMs, type TaskResult, taskStateOf } from '../../../../../providers/schedules/job.ts'
+import {
+  hasNewInput,
+  nextRunMs,
+  type TaskResult,
+  taskStateOf,
+} from '../../../../../providers/schedules/job.ts'
 import { byName } from '../../../../../runtime/text.ts'
 import type { ListedBackup } from '../../backups/operations.ts'
+import { backupRecordsOf } from '../../backups/records.ts'
 import type { ProjectsContext } from '../context.ts'
 import type { BackedUpProjects, BackupEntry, BackupStatus, BackupTaskStatus } from './answers.ts'
 
@@ -28,14 +31,18 @@ export function backupStatusOf(
   policy: BackupPolicy | undefined,
 ): BackupStatus {
   if (policy === undefined) return { targets: [], tasks: [], running: null, dumps: [], excludes: [] }
-  const [job, cluster] = [store.jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB, clusterOf()]
+  const cluster = clusterOf()
+  const records = backupRecordsOf(store, policy, cluster)
+  const { job } = records
   const { running } = job
-  const tasks = backupTasksOf(policy, job, cluster).map((task): BackupTaskStatus => {
+  const tasks = records.tasks.map((task): BackupTaskStatus => {
     const { key, kind, copy, group, obstacle, target } = task
     const state = taskStateOf(job, key)
     const nextMs = nextRunMs(task, state, cluster.nowMs)
-    // A new schedule asks for its first run at once.
-    const isRequested = state.isRequested || (state.last === null && nextMs !== null)
+    // A new schedule asks for its first run at once, and so does a new fingerprint.
+    const isNew = state.last === null || hasNewInput(task, state.last)
+    const isRequested = state.isRequested || (isNew && nextMs !== null)
+    const [standing, warning] = [standingOf(task, records, cluster), state.lastOk?.facts?.warning]
     return {
       ...{ key, kind, copy, obstacle, address: target.address },
       ...(group && { group }),
@@ -43,6 +50,8 @@ export function backupStatusOf(
       next: nextMs === null ? null : time(nextMs),
       last: resultOf(state.last),
       lastOk: resultOf(state.lastOk),
+      ...(standing && { standing }),
+      ...(warning && { warning }),
     }
   })
   return {

@@ -15,6 +15,7 @@ export interface ProjectRestoreOptions extends BackupSourceOptions {
   readonly on?: string
   readonly as?: string
   readonly all?: boolean
+  readonly ignoreLoadErrors?: boolean
 }
 
 /** Without an id, the agent takes the latest of that kind up to `--at`. */

@@ -24,7 +24,11 @@ export function backupCommand(io: CliIo): Command {
       '--verify',
       'restore the newest backup as an isolated project, wait until it is healthy, and remove it; --every then schedules that',
     )
-    .option('--verify-every <interval>', 'verify on this schedule, such as 7d or never', interval)
+    .option(
+      '--verify-every <interval>',
+      'verify after changes and on this schedule, such as 7d, or never (default for a new target: 30d)',
+      interval,
+    )
     .addOption(
       new Option(
         '--stop',
@@ -39,7 +43,7 @@ export function backupCommand(io: CliIo): Command {
     .option('--load <service=command>', 'the command that reads such a dump back; repeatable', servicePairs)
     .option(
       '--exclude <pattern>',
-      'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log; repeatable, and replaces the earlier list',
+      'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log, or keep !PATTERN; repeatable, and replaces the earlier list',
       (value, earlier?: readonly string[] | false) => repeated(value, earlier || []),
     )
     .option('--no-exclude', 'remove all exclusions')
@@ -51,7 +55,7 @@ export function backupCommand(io: CliIo): Command {
 export function backupsCommand(io: CliIo): Command {
   const command = about(
     'backups',
-    "List the backups of a project, its standby's snapshots, and its targets. Exit code 1 if a target cannot be read.",
+    "List the backups of a project, a summary of its standby's snapshots, and its targets. Exit code 1 if a target cannot be read.",
     'gitea',
     'gitea --from n3:/mnt/usb --password-file password.txt',
   )
@@ -75,7 +79,7 @@ export function restoreCommand(io: CliIo): Command {
     .addOption(
       new Option(
         '--at <time>',
-        'the last backup or snapshot up to this time: 10m (ago), 14:30, or a date and time',
+        'the last backup or snapshot up to this time: 10m (ago), 14:30, yesterday, a date, or a date and time',
       )
         .argParser((value) => pastMoment(value, Date.now()))
         .conflicts(['backup', 'snapshot']),
@@ -92,6 +96,7 @@ export function restoreCommand(io: CliIo): Command {
       'restore the backup as a new project, without routes or published ports',
       projectName,
     )
+    .option('--ignore-load-errors', 'go on after errors in a dump, and list them')
     .addOption(
       new Option(
         '--all',

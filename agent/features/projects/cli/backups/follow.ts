@@ -20,7 +20,7 @@ export interface FollowedTasks {
 }
 
 /**
- * Follows tasks unless `--detach`, prints the result of each, and sets the exit code.
+ * Follows tasks unless `--detach`, and then the verifications that they call for. It prints the result of each, and sets the exit code.
  * @param more fields for `--json`
  */
 export async function watchTasks(
@@ -38,15 +38,51 @@ export async function watchTasks(
       ? io.writeJson({ ...more, requested: keys })
       : tell([`The cluster goes on by itself; ${howFar}.`])
   await untilSignal(async ({ signal }) => {
-    const followed = await followTasks(api, subject, keys, tell, signal)
-    for (const task of followed.tasks) {
-      if (task.last?.isOk) tell([`Done: ${taskName(task)}: ${task.last.text}`])
-      else io.note(`Failed: ${taskName(task)}: ${task.last?.text ?? 'it has not run'}`)
+    const follow = async (some: readonly string[]): Promise<FollowedTasks> => {
+      const followed = await followTasks(api, subject, some, tell, signal)
+      for (const task of followed.tasks) {
+        if (task.last?.isOk) tell([`Done: ${taskName(task)}: ${task.last.text}`])
+        else io.note(`Failed: ${taskName(task)}: ${task.last?.text ?? 'it has not run'}`)
+      }
+      if (followed.text !== null) io.note(`Not done: ${followed.text}; ${howFar}`)
+      return followed
     }
-    if (followed.text !== null) io.note(`Not done: ${followed.text}; ${howFar}`)
-    if (options.json === true) io.writeJson({ ...more, ...followed })
-    io.exitCode = EXIT_CODES[followed.result]
+    const followed = await follow(keys)
+    const saved = followed.tasks.filter(({ kind, last }) => kind === 'backup' && last?.isOk)
+    const due = saved.some(isUnproved) ? await dueVerifications(api, subject, saved, signal) : []
+    if (due.length > 0) tell(['A restore now proves that the backup works. Ctrl-C ends only the watching.'])
+    const proof = due.length > 0 ? await follow(due) : null
+    for (const task of saved.filter(isUnproved))
+      if (!proof?.tasks.some(({ address }) => address === task.address))
+        io.note(
+          `warning: the ${taskName(task)} is not verified${proof ? ' yet' : `: ${task.standing?.reason}`}`,
+        )
+    if (options.json === true)
+      io.writeJson({ ...more, ...followed, ...(proof && { verifications: proof.tasks }) })
+    io.exitCode =
+      EXIT_CODES[followed.result === 'done' && proof?.result === 'failed' ? 'failed' : followed.result]
   })
+}
+
+function isUnproved({ standing }: BackupTaskStatus): boolean {
+  return standing?.state === 'not-verified'
+}
+
+/** Returns the keys of the verifications that these backups have called for. One that has just ended counts too. */
+async function dueVerifications(
+  api: ApiClient,
+  subject: BackupSubject,
+  saved: readonly BackupTaskStatus[],
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const status = await look(api, subject, signal)
+  return (typeof status === 'string' ? [] : status.tasks).flatMap(
+    ({ kind, key, address, state, obstacle, last }) => {
+      const backup = saved.find((each) => each.address === address)
+      if (kind !== 'verify' || backup === undefined) return []
+      return (state === 'idle' ? (last?.at ?? '') > (backup.last?.at ?? '') : obstacle === null) ? key : []
+    },
+  )
 }
 
 /**

@@ -1,6 +1,7 @@
 import { isInFuture } from '../../../../../providers/projects/backups/dates.ts'
 import { withAddress } from '../../../../../providers/projects/wording.ts'
-import { abridged, compareText, sizeText } from '../../../../../runtime/text.ts'
+import { abridged, sizeText } from '../../../../../runtime/text.ts'
+import { counted } from '../../../../../runtime/words.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { printPossiblyStale } from '../../../../cli/no-leader.ts'
@@ -19,7 +20,7 @@ export function runProjectBackups(io: CliIo, name: string, options: BackupSource
   return runBackups(io, projectSubject(name), options, (api) => snapshotsOf(api, name))
 }
 
-/** Lists backups and snapshots by time, and the targets. The exit code is 1 if a target cannot be read. */
+/** Lists the backups, then the snapshots, and the targets. The exit code is 1 if a target cannot be read. */
 export async function runBackups(
   io: CliIo,
   subject: BackupSubject,
@@ -27,7 +28,7 @@ export async function runBackups(
   readSnapshots?: (api: ApiClient) => Promise<DataSnapshotList | null>,
 ): Promise<void> {
   const [api, from] = await connectWithTarget(io, options, 'from')
-  const [status, list, pools] = await Promise.all([
+  const [known, list, pools] = await Promise.all([
     call<BackupStatusAnswer>(api, `${subject.path}/policy`),
     from === undefined
       ? call<BackupList>(api, subject.path, { timeoutMs: CHANGE_TIMEOUT_MS })
@@ -35,12 +36,17 @@ export async function runBackups(
     from === undefined ? readSnapshots?.(api) : null,
   ])
   const { snapshots = [], silent = [] } = pools ?? {}
+  const status = from === undefined ? withProblems(known, list) : known
   const targets =
     status.targets.length > 0
       ? backupStatusLines(status)
       : [`none; add one with \`${subject.command('backup')} --to TARGET\`, or read one with --from`]
   printPossiblyStale(io, options, { ...list, snapshots, silent, ...status }, () =>
-    paragraphs([tableOf(list, snapshots), from === undefined ? section('Targets', targets) : []]),
+    paragraphs([
+      tableOf(list, snapshots),
+      periodicLines(subject, snapshots),
+      from === undefined ? section('Targets', targets) : [],
+    ]),
   )
   io.note([
     ...problemLines(list),
@@ -60,6 +66,25 @@ export async function snapshotsOf(api: ApiClient, name: string): Promise<DataSna
 
 export function problemLines({ problems }: BackupList): readonly string[] {
   return problems.map((problem) => `warning: some backups are not listed: ${withAddress(problem)}`)
+}
+
+/** The targets were read just now, so this is newer than their last check. */
+function withProblems(status: BackupStatusAnswer, { problems }: BackupList): BackupStatusAnswer {
+  const tasks = status.tasks.map((task) => {
+    const problem =
+      task.kind === 'backup' && task.lastOk && problems.find(({ address }) => address === task.address)
+    return problem ? { ...task, standing: { state: 'unreadable' as const, reason: problem.text } } : task
+  })
+  return { ...status, tasks }
+}
+
+function periodicLines({ name }: BackupSubject, snapshots: DataSnapshotList['snapshots']): readonly string[] {
+  const times = snapshots.flatMap(({ kind, at }) => (kind === 'copy' ? localTime(at) : []))
+  if (times.length === 0) return []
+  const span = times.length === 1 ? `of ${times[0]}` : `from ${times[0]} to ${times.at(-1)}`
+  return [
+    `${counted(times.length, 'periodic snapshot')} ${span}; \`constellation projects snapshots ${name}\` lists them.`,
+  ]
 }
 
 function futureLines(entries: readonly { readonly id: string; readonly at: string }[]): readonly string[] {
@@ -82,13 +107,15 @@ function tableOf(
       size: sizeText(each.bytes),
       where: each.places.map(({ address }) => address),
     })),
-    ...snapshots.map((each) => ({
-      ...each,
-      kind: `snapshot, ${SNAPSHOT_KINDS[each.kind]}`,
-      size: '-',
-      where: each.places.map(({ node }) => node),
-    })),
-  ].sort((a, b) => compareText(a.at, b.at))
+    ...snapshots
+      .filter(({ kind }) => kind !== 'copy')
+      .map((each) => ({
+        ...each,
+        kind: `snapshot, ${SNAPSHOT_KINDS[each.kind]}`,
+        size: '-',
+        where: each.places.map(({ node }) => node),
+      })),
+  ]
   return renderTable(
     ['TIME', 'KIND', 'VERSION', 'SIZE', 'ID', 'WHERE'],
     rows.map(({ at, kind, version, size, id, where }) => [

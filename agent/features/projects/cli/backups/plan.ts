@@ -1,13 +1,12 @@
 import { itemText } from '../../../../../providers/projects/data/changes.ts'
 import { fingerprintOf, parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
 import { shellQuote } from '../../../../../runtime/shell-quote.ts'
-import { localTime, section } from '../../../../cli/table.ts'
+import { section } from '../../../../cli/table.ts'
 import type { BackupPlan } from '../../api/backups/answers.ts'
 import type { NamedTarget } from '../../backups/operations.ts'
 import type { BackupSubject } from './subject.ts'
-import { intervalText, retentionText } from './words.ts'
+import { intervalText, retentionText, scheduleText } from './words.ts'
 
-const DAY_MS = 86_400_000
 const OMISSIONS: Readonly<Record<BackupPlan['omitted'][number]['reason'], string>> = {
   excluded: 'excluded',
   dumped: 'the dump stands for its files',
@@ -32,20 +31,34 @@ const METHODS: Readonly<Record<NonNullable<BackupPlan['method']>, readonly strin
 
 /** Describes what the backups of a policy will do, for people. */
 export function backupPlanLines(subject: BackupSubject, plan: BackupPlan): readonly string[] {
-  const { targets, target, method, saved, omitted, dumps, excludes } = plan
+  const { targets, target, method, saved, omitted, dumps, excludes, leftOut = [], notes = [] } = plan
+  // A server says itself which folder its dump stands for, so the guess at its volume would mislead.
+  const asksServers = leftOut.length > 0 && dumps.every(({ recipe }) => recipe !== 'command')
+  const [whole, partly] = asksServers
+    ? [
+        omitted.filter(({ reason }) => reason !== 'dumped'),
+        omitted.filter(({ reason }) => reason === 'dumped'),
+      ]
+    : [omitted, []]
   return [
     ...section('Backup', [subject.name]),
     ...targets.flatMap((each) => (target === null || each.address === target ? targetLines(each, plan) : [])),
     ...section('Saves', [
       ...saved.map(itemText),
+      ...partly.map(({ key }) => `${itemText(key)}, without the server's own files`),
       ...(method === 'dump' ? dumps : []).map(({ service, recipe }) => `a dump of "${service}" (${recipe})`),
       subject.contents,
     ]),
     ...section('Omits', [
-      ...omitted.map(({ key, reason }) => [itemText(key), OMISSIONS[reason]]),
-      ...excludes.map((pattern) => [pattern, '--exclude']),
+      ...whole.map(({ key, reason }) => [itemText(key), OMISSIONS[reason]]),
+      ...leftOut.map(({ what, why }) => [what, why]),
+      ...excludes.map((pattern) => [
+        pattern,
+        pattern.startsWith('!') ? 'an exception, which is saved' : '--exclude',
+      ]),
     ]),
     ...section('Method', method === null ? [] : METHODS[method]),
+    ...section('Notes', notes),
   ]
 }
 
@@ -66,15 +79,19 @@ function fromFlags(address: string, secret: string | undefined): string {
 
 function targetLines(
   target: BackupPlan['targets'][number],
-  { anchorMs, method }: BackupPlan,
+  { anchorMs, method, repositories = [] }: BackupPlan,
 ): readonly string[] {
   const { address, secret, hostKey, everyMs, verifyEveryMs, keep } = target
-  const at =
-    everyMs !== null && everyMs % DAY_MS === 0
-      ? ` at ${localTime(new Date(anchorMs).toISOString()).slice(11, 16)}`
-      : ''
+  const location = repositories.find((each) => each.address === address)?.location
+  const verified =
+    verifyEveryMs === null
+      ? 'verified on request'
+      : `verified by a restore at first, after changes, and ${intervalText(verifyEveryMs)}`
   return [
-    ...section('Target', [secret === null ? address : `${address}, with the secret "${secret}"`]),
+    ...section('Target', [
+      secret === null ? address : `${address}, with the secret "${secret}"`,
+      ...(location === undefined ? [] : [`the repository is ${location}`]),
+    ]),
     ...section(
       'Host key',
       (hostKey === null ? [] : parseHostKeys(hostKey)).map(
@@ -82,7 +99,8 @@ function targetLines(
       ),
     ),
     ...section('Schedule', [
-      `${intervalText(everyMs)}${at}${method === null ? '' : `; verified ${intervalText(verifyEveryMs)}`}`,
+      scheduleText(everyMs, anchorMs, Date.now()),
+      ...(method === null ? [] : [verified]),
     ]),
     ...section('Keeps', [`${retentionText(keep)} backups, and all of the last 24 hours`]),
   ]

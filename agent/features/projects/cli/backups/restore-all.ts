@@ -35,6 +35,7 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
     postRestore(api, name, {
       ...order,
       on: options.on,
+      ignoresLoadErrors: options.ignoreLoadErrors,
       groups: projects.find((each) => each.name === name)?.groups,
     }).catch((error) => {
       if (!(error instanceof CliError)) throw error

@@ -27,7 +27,13 @@ export async function runRestore(io: CliIo, address: string, options: ProjectRes
       atMs,
       snapshot: id,
     })
-  const order = { from, on: options.on, as: options.as, groups: service === undefined ? undefined : [record] }
+  const order = {
+    from,
+    on: options.on,
+    as: options.as,
+    ignoresLoadErrors: options.ignoreLoadErrors,
+    groups: service === undefined ? undefined : [record],
+  }
   // Each request reads the targets, so there is a dry run only for a person who is asked.
   const dryRun = options.yes !== true
   const preview = await postRestore(api, name, { ...order, backup: id, atMs, dryRun })

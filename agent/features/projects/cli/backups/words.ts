@@ -1,7 +1,10 @@
 import type { Retention } from '../../../../../providers/restic/snapshot.ts'
 import { counted, listed } from '../../../../../runtime/words.ts'
+import { localTime } from '../../../../cli/table.ts'
 import type { BackupTaskStatus } from '../../api/backups/answers.ts'
 
+const DAY_MS = 86_400_000
+const TIMES_LISTED_MAX = 6
 const UNITS = [
   ['week', 604_800_000],
   ['day', 86_400_000],
@@ -13,6 +16,27 @@ export function intervalText(ms: number | null): string {
   if (ms === null) return 'on request'
   const [unit, unitMs] = UNITS.find(([, each]) => ms % each === 0) ?? ['minute', 60_000]
   return `every ${ms === unitMs ? unit : counted(Math.round(ms / unitMs), unit)}`
+}
+
+/** "every day at 03:00 (Europe/Berlin)", "every week on Sunday at 03:00 (UTC)", "every 5 hours, next on 2026-01-31 at 03:00 (UTC)". */
+export function scheduleText(everyMs: number | null, anchorMs: number, nowMs: number): string {
+  if (everyMs === null) return intervalText(everyMs)
+  const nextMs = anchorMs + (Math.floor((nowMs - anchorMs) / everyMs) + 1) * everyMs
+  const [date, time] = [(ms: number) => iso(ms).slice(0, 10), (ms: number) => iso(ms).slice(11, 16)]
+  const timesPerDay = DAY_MS / everyMs
+  const times = (): string[] =>
+    Array.from({ length: timesPerDay }, (_, at) => time(nextMs + at * everyMs)).sort()
+  const when =
+    everyMs === 7 * DAY_MS
+      ? ` on ${new Date(nextMs).toLocaleDateString('en', { weekday: 'long' })} at ${time(nextMs)}`
+      : Number.isInteger(timesPerDay) && timesPerDay <= TIMES_LISTED_MAX
+        ? ` at ${listed(times())}`
+        : `, next on ${date(nextMs)} at ${time(nextMs)}`
+  return `${intervalText(everyMs)}${when} (${Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'local time'})`
+}
+
+function iso(ms: number): string {
+  return localTime(new Date(ms).toISOString())
 }
 
 /** "7 daily, 4 weekly and 6 monthly". */

@@ -1,18 +1,21 @@
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
 import {
-  areAllOn,
-  type BackupTask,
-  backupTasksOf,
-  savedGroupsOf,
-} from '../../../../../providers/projects/backups/tasks.ts'
+  type BackupRecords,
+  failedVerificationOf,
+  lastingLossOf,
+  standingOf,
+} from '../../../../../providers/projects/backups/standing.ts'
+import { areAllOn, type BackupTask, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
 import { projectOf } from '../../../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { ProjectStore } from '../../../../../providers/projects/store.ts'
 import { withAddress } from '../../../../../providers/projects/wording.ts'
 import { type JobState, overdueMs, taskStateOf } from '../../../../../providers/schedules/job.ts'
 import { lasting, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding, hint, type Summary } from '../../../../findings/finding.ts'
+import { backupRecordsOf } from '../../backups/records.ts'
 import { finding } from '../codes.ts'
 import { withNames } from './with-names.ts'
 
@@ -23,9 +26,15 @@ const CODES = {
 } as const
 
 /** Reports what is wrong with the backups of one policy. The findings name no node, because notifications keep silent about an absent one. */
-export function policyFindings(policy: BackupPolicy, job: JobState, cluster: Cluster): readonly Finding[] {
+export function policyFindings(
+  policy: BackupPolicy,
+  store: Parameters<typeof backupRecordsOf>[0],
+  cluster: Cluster,
+): readonly Finding[] {
+  const records = backupRecordsOf(store, policy, cluster)
   return [
-    ...backupTasksOf(policy, job, cluster).flatMap((task) => taskFinding(policy, task, job, cluster) ?? []),
+    ...records.tasks.flatMap((task) => taskFinding(policy, task, records.job, cluster) ?? []),
+    ...unreadable(policy, records),
     ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy)),
   ].map((each) => withNames(each, policy.name))
 }
@@ -43,6 +52,29 @@ export function backupHints(
     ...Map.groupBy(new Set(originals.map(projectOf)), (name) => backupGapOf(policies.get(name), 'NAME')),
   ].flatMap(([gap, same]) =>
     gap === null ? [] : hint('projects', `${listed(same.map((name) => `"${name}"`))}: ${gap}`),
+  )
+}
+
+/** Returns the hints of `doctor` about backups that nobody has restored, or whose application has not been seen to run. */
+export function verificationHints(
+  store: Pick<ProjectStore, 'backups' | 'jobs'>,
+  cluster: Cluster,
+): readonly Summary[] {
+  const gaps = [...store.backups.values.values()].flatMap((policy) => {
+    const records = backupRecordsOf(store, policy, cluster)
+    const isOff = ({ kind, target }: BackupTask): boolean =>
+      kind === 'verify' && target.verifyEveryMs === null && !target.declinesVerification
+    const isPartial = (task: BackupTask): boolean =>
+      standingOf(task, records, cluster)?.state === 'partly-verified'
+    return [
+      records.tasks.some(isOff) &&
+        'nothing shows that the backups restore; `constellation projects backup NAME --verify --every 30d` proves it now and every month',
+      records.tasks.some(isPartial) &&
+        'the backups restore, but the application does not get healthy in isolation; try it with `constellation projects restore NAME --as COPY`',
+    ].flatMap((gap) => (gap ? { gap, name: `"${policy.name}"` } : []))
+  })
+  return [...Map.groupBy(gaps, ({ gap }) => gap)].map(([gap, same]) =>
+    hint('projects', `${listed(same.map(({ name }) => name))}: ${gap}`),
   )
 }
 
@@ -65,7 +97,8 @@ function taskFinding(
   { nowMs }: Cluster,
 ): Finding | null {
   const { kind, key, copy, group, target, obstacle } = task
-  const { last, lastOk } = taskStateOf(job, key)
+  const { lastOk, last: latest } = taskStateOf(job, key)
+  const last = kind === 'verify' ? failedVerificationOf(task, job) : latest
   const lateMs = overdueMs(task, job, nowMs)
   const codes = CODES[name === CLUSTER_POLICY ? 'cluster' : kind]
   const owner =
@@ -95,6 +128,23 @@ function taskFinding(
       `${what} is ${lasting(lateMs)} overdue${why}, and ${good}`,
       `the target is ${target.address}${run}`,
     ),
+  })
+}
+
+function unreadable({ name, targets }: BackupPolicy, records: BackupRecords): readonly Finding[] {
+  return targets.flatMap((target) => {
+    const tasks = records.tasks.filter((task) => task.kind === 'backup' && task.target === target)
+    const [reason] = tasks.flatMap((task) => lastingLossOf(task, records) ?? [])
+    if (reason === undefined) return []
+    const isOfCluster = name === CLUSTER_POLICY
+    return finding(isOfCluster ? 'cluster-backup-unreadable' : 'project-backup-unreadable', {
+      node: null,
+      subject: `${name}:${target.id}`,
+      ...explained(
+        `the backups of ${isOfCluster ? 'the cluster' : `the project "${name}"`} in ${target.address} cannot be read`,
+        reason,
+      ),
+    })
   })
 }
 

@@ -48,14 +48,21 @@ export async function clusterWithTargets(
       })),
     }
   }
+  /** The version of restic that each host reports; null if it has none. */
+  const restics = new Map<string, string | null>()
+  const askAll = async () => ({
+    answers: new Map(
+      [...restics].map(([name, version]) => [{ name }, { version, dataDir: '/srv/projects' }]),
+    ),
+  })
   const context = {
     ...server.context,
     node: 'n1',
     membership: { members: () => [] },
-    reports: { ask },
+    reports: { ask, askAll },
   } as unknown as BackupsContext
   return {
-    ...{ ...server, ...backupOperations(() => context), store, repositories },
+    ...{ ...server, ...backupOperations(() => context), store, repositories, restics },
     /** Adds a backup of the newest version of `shop` to the target n3, whose password is `right`. */
     async backUp(record = server.record(), more = {}): Promise<void> {
       const { manifests } = repositories.getOrInsert('n3/shop', { password: 'right', manifests: [] })

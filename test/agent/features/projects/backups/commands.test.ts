@@ -6,6 +6,7 @@ import { ApiClient } from '../../../../../agent/cli/api-client.ts'
 import { ProjectDetail } from '../../../../../agent/features/projects/api/answers.ts'
 import { followTasks } from '../../../../../agent/features/projects/cli/backups/follow.ts'
 import { projectSubject } from '../../../../../agent/features/projects/cli/backups/subject.ts'
+import { scheduleText } from '../../../../../agent/features/projects/cli/backups/words.ts'
 import { until } from '../../../../until.ts'
 import { requestOf, WITH_DB } from '../api/server.ts'
 import { PLACES, poolWith } from '../standby/site.ts'
@@ -32,6 +33,18 @@ t.test('the first target shows the plan and a password, and later targets share 
   t.ok(Check(ProjectDetail, detail.json()))
   t.notMatch(second.out + detail.body, new RegExp(`${password}|hunter2`))
   t.match((await cli('shop')).out, /Backups: +n3:\/mnt\/usb: every day.*\n +backup: succeeded .*next: due/)
+})
+
+t.test('a schedule says at which times it runs', async (t) => {
+  const at = (day: number, hour: number) => new Date(2026, 11, day, hour).getTime()
+  const text = (hours: number) =>
+    scheduleText(hours * 3_600_000, at(20, 3), at(23, 12)).replace(/ \(.+\)$/, '')
+  t.same([24, 12, 168, 5].map(text), [
+    'every day at 03:00',
+    'every 12 hours at 03:00 and 15:00',
+    'every week on Sunday at 03:00',
+    'every 5 hours, next on 2026-12-23 at 16:00',
+  ])
 })
 
 t.test('the host key whose fingerprint was shown is committed', async (t) => {
@@ -129,7 +142,7 @@ t.test('backups and snapshots are one list and one restore', async (t) => {
   script.backups = [backupAt('aaaaaaaa', '2020-01-01'), backupAt('bbbbbbbb', '2020-01-03')]
   t.match(await cli('backups shop'), {
     code: 0,
-    out: /aaaaaaaa.*\n.*snapshot, periodic.*\n.*bbbbbbbb.*\n\nTargets: +n3/,
+    out: /aaaaaaaa.*\n.*bbbbbbbb.*\n\n1 periodic snapshot of 2020-01-02.*\n\nTargets: +n3/,
   })
   const chosen = async (flags: string) =>
     /(?:the backup|\(snapshot) ([\w-]+)/.exec((await cli(`restore shop ${flags}`.trim())).err)?.[1]

@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
 import type { PolicyChange } from '../../../../../agent/features/projects/backups/operations.ts'
+import { unsealed } from '../../../../../providers/projects/backups/access.ts'
 import { requestOf, WEB, WITH_DB } from '../api/server.ts'
 import { clusterWithTargets } from './cluster-with-targets.ts'
 
@@ -60,6 +61,41 @@ t.test('a change keeps what it does not name', async (t) => {
       { everyMs: 86_400_000, verifyEveryMs: 5 },
     ],
   })
+})
+
+t.test('a new target is verified every month, unless the user declines', async (t) => {
+  const { set } = await setUp(t)
+  const targetAfter = async (change: PolicyChange, name?: string) =>
+    (await set(change, name)).policy.targets[0]
+  t.has(await targetAfter({ to: N3 }), { verifyEveryMs: 30 * 86_400_000 })
+  t.has(await targetAfter({ verifyEveryMs: null }), { verifyEveryMs: null, declinesVerification: true })
+  t.has(await targetAfter({ to: N3 }), { verifyEveryMs: null, declinesVerification: true })
+  t.notOk((await targetAfter({ verifyEveryMs: 5 }))?.declinesVerification)
+  t.has(await targetAfter({ to: N3 }, '_cluster'), { verifyEveryMs: null })
+})
+
+t.test('the plan says where each repository is, and what may keep it from working', async (t) => {
+  const { set, restics } = await setUp(t)
+  restics.set('n1', null).set('n2', '0.12.1').set('n3', '0.14.0')
+  await set({ to: N3 })
+  await set({ to: { address: 'n2:/mnt/usb' } })
+  const { repositories, notes } = await set({ to: { address: '/mnt/nas' }, everyMs: 60_000, dryRun: true })
+  t.match(
+    repositories?.map(({ location }) => location),
+    ['/srv/projects/.backups/shop on n3', '/mnt/usb/shop on n2', '/mnt/nas/shop on the host with the data'],
+  )
+  t.match(notes, [/^n1 has no restic/, /restic of n2 is too old \(0\.12\.1\)/, /m means minutes/])
+})
+
+t.test('the commands of a dump are stored sealed, and outlast a change', async (t) => {
+  const { set, store } = await setUp(t)
+  const dump = { service: 'db', recipe: 'command', command: 'dump -phunter2', load: 'load', files: [] }
+  await set({ to: N3, dumps: [dump] })
+  await set({ keep: { daily: 1 } })
+  const policy = store.backups.values.get('shop')
+  t.notMatch(JSON.stringify(policy), /hunter2/)
+  t.has(unsealed(store, policy.dumps[0]), dump)
+  t.same([...store.usage.unused], [])
 })
 
 t.test('what cannot work is refused', async (t) => {

@@ -39,6 +39,16 @@ t.test('a backup is chosen by its id or its time', async (t) => {
   )
 })
 
+t.test('a restore says if the restic of its host is too old for the backup', async (t) => {
+  const { restore, backUp, restics, record } = await setUp(t)
+  const plan = (order = {}) => restore('shop', { by, dryRun: true, on: 'n2', ...order }, {})
+  restics.set('n1', '0.14.0').set('n2', '0.14.0').set('n3', '0.18.1')
+  t.notMatch((await plan()).notes.join(), /restic/)
+  await backUp(record(), { oddLinks: ['volumes/db/odd'] })
+  t.match((await plan()).notes.join(), /The restic of n2 is too old \(0\.14\.0\) for links/)
+  t.equal((await plan({ on: undefined, as: 'copy' })).project.move?.to, 'n3', 'it prefers a host that can')
+})
+
 for (const isRolledOut of [true, false])
   t.test(
     `restored data keep their secret until it is set again, ${isRolledOut ? 'after' : 'before'} the rollout of a new value`,

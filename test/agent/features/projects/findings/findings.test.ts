@@ -414,7 +414,8 @@ const ran = (kind: string, isOk: boolean, job = NEW_JOB) =>
 
 t.test('failed, overdue and unverified backups, and those beside their data', async (t) => {
   const world = new World().deploy('a', {}, [VOLUME])
-  const found = (job: JobState, policy = policyOf()) => policyFindings(policy, job, world.cluster)
+  const found = (job: JobState, policy = policyOf()) =>
+    policyFindings(policy, { jobs: { values: new Map([[`backup/${policy.name}`, job]]) } }, world.cluster)
   const [good, home = ''] = [ran('backup', true), world.project?.homes[0]?.node]
   t.same([found(NEW_JOB), found(good)], [[], []])
   const failed = found(ran('backup', false, good))

@@ -1,0 +1,76 @@
+/* The backups that lie on a host of the cluster, for everybody who is about to do without that host. */
+
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../providers/projects/backups/policy.ts'
+import { standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import { taskStateOf } from '../../../../providers/schedules/job.ts'
+import { byName } from '../../../../runtime/text.ts'
+import { listed } from '../../../../runtime/words.ts'
+import { backupRecordsOf } from './records.ts'
+
+/** The backups of one policy on some hosts. */
+export interface HeldBackups {
+  /** Of the project, which may have been removed, or `CLUSTER_POLICY`. */
+  readonly name: string
+  /** Its targets on those hosts. */
+  readonly addresses: readonly string[]
+  /** Its other targets that have backups and are not known to be unreadable. */
+  readonly others: readonly string[]
+  /** One line for people. */
+  readonly text: string
+  /** The command that adds a target; null if there is another one. */
+  readonly remedy: string | null
+}
+
+/** Reads only the records, and asks no target. A path without a host counts as a disk of the host that has last written to it. */
+export function backupsHeldBy(
+  store: Pick<ProjectStore, 'backups' | 'jobs'>,
+  cluster: Cluster,
+  nodes: ReadonlySet<string>,
+): readonly HeldBackups[] {
+  return [...store.backups.values.values()].sort(byName).flatMap((policy): HeldBackups | [] => {
+    const records = backupRecordsOf(store, policy, cluster)
+    const targets = policy.targets.flatMap(({ id, address }) => {
+      // The results outlast the tasks of a removed project.
+      const keys = Object.keys(records.job.tasks).filter((key) => key.startsWith(`backup/${id}/`))
+      const writers = keys.flatMap((key) => taskStateOf(records.job, key).lastOk?.node ?? [])
+      const hosts = address.startsWith('/') ? writers : [parseTarget(address).node ?? []].flat()
+      const isReadable =
+        writers.length > 0 &&
+        !hosts.some((node) => isLost(cluster, node)) &&
+        !records.tasks.some(
+          (task) => keys.includes(task.key) && standingOf(task, records, cluster)?.state === 'unreadable',
+        )
+      return { address, isHeld: hosts.some((node) => nodes.has(node)), isReadable }
+    })
+    const addresses = targets.flatMap(({ address, isHeld }) => (isHeld ? address : []))
+    const others = targets.flatMap(({ address, isHeld, isReadable }) =>
+      !isHeld && isReadable ? address : [],
+    )
+    return addresses.length === 0
+      ? []
+      : { name: policy.name, addresses, others, ...wordsFor(policy, addresses, others) }
+  })
+}
+
+function wordsFor(
+  { name }: BackupPolicy,
+  addresses: readonly string[],
+  others: readonly string[],
+): Pick<HeldBackups, 'text' | 'remedy'> {
+  const [owner, command] =
+    name === CLUSTER_POLICY ? ['the cluster', 'snapshot backup'] : [`"${name}"`, `projects backup ${name}`]
+  const where = listed(
+    addresses.map((each) =>
+      each.startsWith('/') ? `${each} (unless that is mounted from elsewhere)` : each,
+    ),
+  )
+  return others.length === 0
+    ? {
+        text: `the only backups of ${owner}, in the target ${where}`,
+        remedy: `sudo constellation ${command} --to TARGET`,
+      }
+    : { text: `backups of ${owner}, in the target ${where}; others are in ${listed(others)}`, remedy: null }
+}

@@ -1,0 +1,118 @@
+/* What the backups of a policy will save and leave out, for the plan. */
+
+import { serverScriptsOf } from '../../../../providers/projects/backups/dumps/recipes.ts'
+import { requireExcludable } from '../../../../providers/projects/backups/exclusions.ts'
+import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
+import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/backups/policy.ts'
+import { selectionOf } from '../../../../providers/projects/backups/selection.ts'
+import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { liveVersions, mountedBy } from '../../../../providers/projects/record.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import type { Version } from '../../../../providers/projects/version.ts'
+import { NEW_JOB } from '../../../../providers/schedules/job.ts'
+import { lasting } from '../../../../runtime/words.ts'
+import type { BackupsContext, ResticHost } from './context.ts'
+import type { PolicyChange, PolicyOutline } from './operations.ts'
+import { locationOf, resticGapOf } from './restic-hosts.ts'
+
+/** The plan names the first of these that any group uses. */
+const METHODS = ['stop', 'dump', 'snapshot', 'version'] as const
+const NOTED_HOSTS_MAX = 5
+/** Somebody who gives a shorter interval may mean months, as `m` does in `--keep`. */
+const SHORT_MS = 13 * 60_000
+
+/** Returns what is saved and left out. @throws ProjectError `PRJ_REFUSED` if the dumps or the new exclusions do not fit the project */
+export function outlineOf(
+  { store }: BackupsContext,
+  policy: BackupPolicy,
+  change: PolicyChange,
+): Omit<PolicyOutline, 'needsPassword'> {
+  const groups = savedGroupsOf(policy.name, store.projects.values.values())
+  if (groups.length === 0) return { policy, method: null, saved: [], omitted: [] }
+  requireExcludable(change.excludes ?? [], groups.flatMap(presentKeysOf))
+  const outlines = groups.map((each) =>
+    outlineOfGroup(each, choicesFor(each, groups, policy), policy, change),
+  )
+  const versions = groupsOf(policy.name, store.projects.values.values()).flatMap((each) =>
+    liveVersions(each).slice(0, 1),
+  )
+  const unsaved = versions
+    .flatMap(({ shape }) => shape.data)
+    .flatMap(({ key, scope }) => (scope === 'local' ? [] : [[key, { key, reason: scope }] as const]))
+  return {
+    policy,
+    method: METHODS.find((method) => outlines.some((each) => each.method === method)) ?? null,
+    saved: outlines.flatMap(({ saved }) => saved),
+    omitted: [...outlines.flatMap(({ omitted }) => omitted), ...new Map(unsaved).values()],
+    leftOut: [
+      ...(outlines.some(({ method }) => method === 'dump') ? policy.dumps.flatMap(standsFor) : []),
+      ...mountedBy(versions).map((name) => ({
+        what: `the source "${name}"`,
+        why: '`snapshot backup` saves pushed sources',
+      })),
+    ],
+  }
+}
+
+function outlineOfGroup(
+  project: Project,
+  choices: Pick<BackupPolicy, 'dumps' | 'excludes'>,
+  policy: BackupPolicy,
+  change: PolicyChange,
+): Pick<PolicyOutline, 'method' | 'saved' | 'omitted'> {
+  const { shape } = liveVersions(project)[0] as Version
+  const method = methodOf({ ...project, wanted: 'running' }, policy)
+  if (method !== 'dump' && change.dumps && choices.dumps.length > 0)
+    throw refused(
+      `"${project.name}" ${method === 'snapshot' ? 'is read from a snapshot of its standby' : 'has no local data'}, and needs no dump; leave out --dump`,
+    )
+  const keys = presentKeysOf(project)
+  const dumps = method === 'dump' && change.remove === undefined ? choices.dumps : []
+  const { items, dumpedFolders } = selectionOf(shape, keys, { ...choices, dumps })
+  const omitted: PolicyOutline['omitted'] = [
+    ...items.flatMap(({ key, isExcluded }) => (isExcluded ? { key, reason: 'excluded' as const } : [])),
+    ...items.flatMap(({ key, path }) =>
+      dumpedFolders.includes(path) ? { key, reason: 'dumped' as const } : [],
+    ),
+  ]
+  return { method, saved: keys.filter((key) => !omitted.some((each) => each.key === key)), omitted }
+}
+
+/** Returns where the repositories are, and what could keep them from working. */
+export function targetOutlineOf(
+  { clusterOf }: BackupsContext,
+  policy: BackupPolicy,
+  change: PolicyChange,
+  hosts: ReadonlyMap<string, ResticHost>,
+): Pick<PolicyOutline, 'repositories' | 'notes'> {
+  const tasks = backupTasksOf(policy, NEW_JOB, clusterOf()).filter(({ kind }) => kind === 'backup')
+  const repositories = policy.targets.map(({ address }) => {
+    const writers = tasks.flatMap(({ target, node }) => (target.address === address && node) || [])
+    return { address, location: locationOf(address, policy.name, hosts, [...new Set(writers)]) }
+  })
+  const gaps = [...hosts].flatMap(([node, host]) => resticGapOf(node, host) ?? [])
+  const short = [change.everyMs, change.verifyEveryMs].find((ms) => ms && ms < SHORT_MS)
+  const notes = [
+    ...gaps.slice(0, NOTED_HOSTS_MAX),
+    gaps.length > NOTED_HOSTS_MAX &&
+      `${gaps.length - NOTED_HOSTS_MAX} more hosts have no restic or an old one.`,
+    short && `The interval is ${lasting(short)}, because m means minutes there. For a month, write 30d.`,
+    /^s3:.*\.backblazeb2\.com\b/.test(change.to?.address ?? '') &&
+      'Backblaze only hides deleted files. Set the lifecycle of the bucket to keep only the last version, or --keep frees no space.',
+  ]
+  return { repositories, notes: notes.flatMap((note) => note || []) }
+}
+
+/** Names what a dump stands for where that is not a whole volume or folder. */
+function standsFor(dump: DatabaseDump): NonNullable<PolicyOutline['leftOut']> {
+  const {
+    service,
+    files: [file],
+  } = dump
+  if (file !== undefined)
+    return [{ what: `${file} of "${service}"`, why: 'the dump stands for it and its journals' }]
+  const why = 'the dump stands for it; its configuration files and all files beside it are saved'
+  return serverScriptsOf(dump) ? [{ what: `the data folder of the server "${service}"`, why }] : []
+}

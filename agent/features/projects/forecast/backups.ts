@@ -1,0 +1,20 @@
+import { CLUSTER_POLICY } from '../../../../providers/projects/backups/policy.ts'
+import type { Consequence } from '../../../contract/consequence.ts'
+import type { Forecast } from '../../../contract/forecast.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { backupsHeldBy } from '../backups/held.ts'
+
+/** Names the backups that the lost hosts hold. */
+export function backupForecast({ store, clusterOf }: ProjectsContext): Forecast {
+  const cluster = clusterOf()
+  return ({ lost }) =>
+    backupsHeldBy(store, cluster, lost).map(
+      ({ name, text, remedy }): Consequence => ({
+        kind: 'backups',
+        name: name === CLUSTER_POLICY ? 'the cluster' : name,
+        outcome: 'reduced',
+        text: `out of reach: ${text}`,
+        ...(remedy !== null && { remedy: `add a target elsewhere: \`${remedy}\`` }),
+      }),
+    )
+}

@@ -1,0 +1,120 @@
+/*
+ * Checks: twice an hour, and after each backup, a host looks whether a repository still opens and has the last backup. They are a job of
+ * their own, so that a long backup to one target hides nothing about another.
+ */
+
+import { ResticError } from '../../restic/errors.ts'
+import { parseTarget } from '../../restic/target.ts'
+import {
+  type JobState,
+  type JobTask,
+  type TaskOutcome,
+  type TaskResult,
+  taskStateOf,
+} from '../../schedules/job.ts'
+import { failureOf } from '../../schedules/job-runner.ts'
+import { type Cluster, isLost, statusOf } from '../schedule/cluster.ts'
+import { whyDown } from '../schedule/eligibility.ts'
+import { backupIdIn, withAddress } from '../wording.ts'
+import { repositoryAccessOf } from './access.ts'
+import type { BackupHost } from './backup-host.ts'
+import { backupsIn, type StoredBackup } from './tags.ts'
+import { type BackupTask, upHostsOf } from './tasks.ts'
+
+/** It has the key of the backup task that it is about. */
+export interface CheckTask extends JobTask, Pick<BackupTask, 'target' | 'copy' | 'group'> {
+  readonly kind: 'check'
+  /** The result of the last good backup. */
+  readonly saved: TaskResult
+}
+
+const CHECK_MS = 30 * 60_000
+const RETRY_MS = 60_000
+
+/** Returns the name of the job that checks the targets of a policy. */
+export function checkJobOf(policy: string): string {
+  return `backup-check/${policy}`
+}
+
+/** Returns a check for each backup task that has ever succeeded. @param state of the job of the backups */
+export function checkTasksOf(
+  tasks: readonly BackupTask[],
+  state: JobState,
+  cluster: Cluster,
+): readonly CheckTask[] {
+  return tasks.flatMap(({ kind, key, target, copy, group }): CheckTask | [] => {
+    const saved = taskStateOf(state, key).lastOk
+    if (kind !== 'backup' || saved === null) return []
+    const peer = parseTarget(target.address).node
+    const status = peer === null ? '' : statusOf(cluster, peer)
+    // Another host may have something else at that path.
+    const others = target.address.startsWith('/') || status === 'away' ? [] : upHostsOf(cluster)
+    const node = [peer ?? saved.node, ...others].find((each) => statusOf(cluster, each) === 'up') ?? null
+    return {
+      ...{ key, kind: 'check', target, copy, saved, node, ...(group && { group }) },
+      schedule: { everyMs: CHECK_MS, anchorMs: saved.endedMs },
+      sinceMs: saved.endedMs,
+      retryMs: RETRY_MS,
+      obstacle: null,
+      // A host that returns under the same name may have an empty disk.
+      input: `${saved.startedMs} ${status}`,
+    }
+  })
+}
+
+/** Returns the outcome of each check, and never rejects. Its facts are `saved`, which names the backup, and `isLasting`. */
+export async function checkTargets(
+  host: Pick<BackupHost, 'restic' | 'store'>,
+  name: string,
+  tasks: readonly CheckTask[],
+  { cluster, signal }: { readonly cluster: Cluster; readonly signal: AbortSignal },
+): Promise<ReadonlyMap<string, TaskOutcome>> {
+  const outcomes = new Map<string, TaskOutcome>()
+  for (const [target, same] of Map.groupBy(tasks, (each) => each.target)) {
+    const { address, node: peer } = parseTarget(target.address)
+    const read = async (): Promise<readonly StoredBackup[]> => {
+      if (peer !== null && isLost(cluster, peer))
+        throw new ResticError(
+          statusOf(cluster, peer) === 'gone' ? 'RESTIC_MISSING' : 'RESTIC_AWAY',
+          whyDown(cluster, peer) ?? '',
+        )
+      return backupsIn(await host.restic.open(repositoryAccessOf(host.store, name, target)).snapshots(signal))
+    }
+    const reading = read()
+    for (const task of same) {
+      const outcome = await reading.then(
+        (backups) => outcomeOf(task, backups),
+        (error) => failedBy(error, address),
+      )
+      outcomes.set(task.key, { ...outcome, facts: { ...outcome.facts, saved: `${task.saved.startedMs}` } })
+    }
+  }
+  return outcomes
+}
+
+/** A later backup may have replaced the last known one meanwhile. */
+function outcomeOf({ saved, copy, group, target }: CheckTask, backups: readonly StoredBackup[]): TaskOutcome {
+  const id = backupIdIn(saved.text)
+  const own = backups.filter((each) => each.copy === copy && each.group === group)
+  if (own.some((each) => each.id === id || each.atMs > saved.endedMs))
+    return { isOk: true, text: `${target.address} has the last backup` }
+  return {
+    isOk: false,
+    text: `${target.address} no longer has the last backup, ${id}`,
+    facts: { isLasting: 'true' },
+  }
+}
+
+function failedBy(error: unknown, address: string): TaskOutcome {
+  const code = error instanceof ResticError ? error.code : 'RESTIC_FAILED'
+  const isLasting = ['RESTIC_MISSING', 'RESTIC_WRONG_PASSWORD', 'RESTIC_DAMAGED'].includes(code)
+  const text = failureOf(error).text.replace(
+    /it has no repository of this name;.*/,
+    'its repository has vanished',
+  )
+  return {
+    isOk: false,
+    text: withAddress({ address, text }),
+    ...(isLasting && { facts: { isLasting: 'true' } }),
+  }
+}

@@ -1,0 +1,47 @@
+import { hash } from 'node:crypto'
+import type { Version } from '../version.ts'
+import type { BackupItem } from './manifest.ts'
+import type { DatabaseDump } from './policy.ts'
+
+const DATABASE_IMAGE =
+  /postgres|postgis|pgvect|timescale|mysql|mariadb|percona|mongo|redis|valkey|couchdb|clickhouse|influxdb|cassandra|elasticsearch|opensearch|mssql|etcd/i
+const DATABASE_TARGET = /^\/((var\/lib|bitnami)\/(postgresql|pgsql|mysql|mariadb)|pgdata|data\/db)(\/|$)/
+
+/**
+ * Returns a digest of what decides whether a backup can be restored: the mounts, the dumps and the images of the databases. A
+ * verification vouches for later backups as long as this stays the same. Other images change too often for a download each time.
+ * @param dumps as the policy stores them, so that no sealed command goes into the digest
+ */
+export function fingerprintOf(
+  { shape, images }: Version,
+  items: readonly Pick<BackupItem, 'key' | 'isExcluded'>[],
+  dumps: readonly DatabaseDump[],
+): string {
+  const keys = items.map(({ key }) => key)
+  const services = shape.services.flatMap(({ name, image, mounts = [] }) => {
+    const own = mounts.filter(({ key }) => key !== null && keys.includes(key))
+    const isDatabase =
+      dumps.some(({ service }) => service === name) ||
+      DATABASE_IMAGE.test(image) ||
+      own.some(({ target }) => DATABASE_TARGET.test(target))
+    return [
+      ...own.map(({ key, target, subpath = '' }) => [name, key, target, subpath]),
+      ...(isDatabase ? [[name, images[image]?.reference]] : []),
+    ]
+  })
+  const facts = [
+    ...items.map(({ key, isExcluded }) => [key, isExcluded]),
+    ...services,
+    ...dumps.map(({ service, recipe, files, sealed, command, load }) => [
+      [service, recipe, files],
+      recipe === 'command' && (sealed ?? [command, load]),
+    ]),
+  ]
+  return hash(
+    'sha256',
+    facts
+      .map((each) => JSON.stringify(each))
+      .sort()
+      .join(),
+  ).slice(0, 16)
+}

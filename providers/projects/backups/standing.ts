@@ -1,0 +1,92 @@
+/* What may be said about the last good backup on a target, from the records of its checks and verifications. */
+
+import { parseTarget } from '../../restic/target.ts'
+import { hasNewInput, type JobState, type TaskResult, taskStateOf } from '../../schedules/job.ts'
+import { type Cluster, isLost } from '../schedule/cluster.ts'
+import { whyDown } from '../schedule/eligibility.ts'
+import type { BackupTask } from './tasks.ts'
+
+/** The worst comes first. `partly-verified`: the files were compared and the dumps were loaded, but the application did not get healthy. */
+export const STANDINGS = ['unreadable', 'not-verified', 'partly-verified', 'verified'] as const
+
+export interface BackupStanding {
+  readonly state: (typeof STANDINGS)[number]
+  /** One line; null if it is verified. */
+  readonly reason: string | null
+}
+
+/** The records about one policy. */
+export interface BackupRecords {
+  readonly tasks: readonly BackupTask[]
+  /** The state of the job of its backups and verifications. */
+  readonly job: JobState
+  /** The state of the job of its checks. */
+  readonly checks: JobState
+}
+
+/** The failures in a row after which a target that is merely out of reach is a fault. With the pauses between them, that is 15 minutes. */
+const FAILURES_TOLERATED = 4
+
+/** Returns null before the first backup, and if verifications are off and nothing is known to be wrong. */
+export function standingOf(
+  task: BackupTask,
+  records: BackupRecords,
+  cluster: Cluster,
+): BackupStanding | null {
+  const { tasks, job } = records
+  if (task.kind !== 'backup' || taskStateOf(job, task.key).lastOk === null) return null
+  const peer = parseTarget(task.target.address).node
+  const unreadable =
+    peer !== null && isLost(cluster, peer) ? whyDown(cluster, peer) : failedCheckOf(task, records)?.text
+  if (unreadable) return { state: 'unreadable', reason: unreadable }
+  const standings = tasks.flatMap((each) => (each.covers?.includes(task.key) && verifiedBy(each, job)) || [])
+  return standings.sort((a, b) => STANDINGS.indexOf(a.state) - STANDINGS.indexOf(b.state))[0] ?? null
+}
+
+/** Returns why the last backup of a task cannot be read, once that is certain or has lasted; otherwise null. */
+export function lastingLossOf(task: BackupTask, records: BackupRecords): string | null {
+  const check = failedCheckOf(task, records)
+  const { failures } = taskStateOf(records.checks, task.key)
+  return check && (check.facts?.isLasting || failures > FAILURES_TOLERATED) ? check.text : null
+}
+
+/** Returns the failure of a verification unless it is out of date: the backups have changed, or the user has turned verifications off since. */
+export function failedVerificationOf(task: BackupTask, job: JobState): TaskResult | null {
+  const { last } = taskStateOf(job, task.key)
+  if (last === null || last.isOk) return null
+  return task.schedule === null && (hasNewInput(task, last) || last.startedMs < task.target.sinceMs)
+    ? null
+    : last
+}
+
+/** A check of an earlier backup says nothing about a later one, and a check that was interrupted once says nothing at all. */
+function failedCheckOf({ key }: BackupTask, { job, checks }: BackupRecords): TaskResult | null {
+  const { last, failures } = taskStateOf(checks, key)
+  if (last === null || last.isOk) return null
+  const saved = last.facts?.saved
+  return (saved === undefined ? failures > 1 : saved === `${taskStateOf(job, key).lastOk?.startedMs}`)
+    ? last
+    : null
+}
+
+function verifiedBy(task: BackupTask, job: JobState): BackupStanding | null {
+  const { last } = taskStateOf(job, task.key)
+  const failure = failedVerificationOf(task, job)
+  if (failure !== null && !hasNewInput(task, failure))
+    return { state: 'not-verified', reason: `the verification has failed: ${failure.text}` }
+  if (last?.isOk && !hasNewInput(task, last)) {
+    const reason = last.facts?.unhealthy
+    return reason === undefined
+      ? { state: 'verified', reason: null }
+      : {
+          state: 'partly-verified',
+          reason: `its data restore, but it does not get healthy in isolation: ${reason}`,
+        }
+  }
+  if (task.schedule === null) return null
+  const change = last === null ? '' : 'its mounts, dumps or database images have changed, and '
+  const now = job.running?.tasks.includes(task.key)
+    ? 'is under way'
+    : `is due${task.obstacle ? `, but ${task.obstacle}` : ''}`
+  return { state: 'not-verified', reason: `${change}the verification ${now}` }
+}

@@ -1,0 +1,195 @@
+import t from 'tap'
+import { backupsHeldBy } from '../../../../agent/features/projects/backups/held.ts'
+import { backupRecordsOf } from '../../../../agent/features/projects/backups/records.ts'
+import {
+  policyFindings,
+  verificationHints,
+} from '../../../../agent/features/projects/findings/rules/backups.ts'
+import { checkTargets, checkTasksOf } from '../../../../providers/projects/backups/checks.ts'
+import { fingerprintOf } from '../../../../providers/projects/backups/fingerprint.ts'
+import { standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { tagsOf } from '../../../../providers/projects/backups/tags.ts'
+import { ResticError } from '../../../../providers/restic/errors.ts'
+import {
+  NEW_JOB,
+  nextRunMs,
+  taskStateOf,
+  withRunBegun,
+  withRunEnded,
+} from '../../../../providers/schedules/job.ts'
+import { safety } from '../../../safety.ts'
+import { shapeOf } from '../data/records.ts'
+import { content, Model, VOLUME } from '../schedule/model.ts'
+
+const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000]
+
+/** The project `shop` on n1 with the target n3. It plays the runs of the real tasks at the model's time. */
+function setUp(fields = {}) {
+  const model = new Model().deploy(content('a', { data: [VOLUME] })).pass(15)
+  const access = { id: 't', address: 'n3', secret: null, hostKey: null, password: 'p', keep: {} }
+  const target = {
+    ...access,
+    everyMs: DAY_MS,
+    verifyEveryMs: 30 * DAY_MS,
+    sinceMs: model.cluster.nowMs,
+    ...fields,
+  }
+  const policy = {
+    name: 'shop',
+    targets: [target],
+    password: 'p',
+    anchorMs: target.sinceMs,
+    dumps: [],
+    excludes: [],
+  }
+  const jobs = new Map()
+  const store = {
+    backups: { values: new Map([['shop', policy]]) },
+    jobs: { values: jobs },
+    secretValue: () => 'p',
+  }
+  const repository = { snapshots: [], failure: null }
+  const clock = { aheadMs: 0 }
+  const cluster = () => ({ ...model.cluster, nowMs: model.cluster.nowMs + clock.aheadMs })
+  const records = () => backupRecordsOf(store, policy, cluster())
+  const taskOf = (kind: string) =>
+    [...records().tasks, ...checkTasksOf(records().tasks, records().job, cluster())].find(
+      (each) => each.kind === kind,
+    )
+  const jobOf = (kind: string) => (kind === 'check' ? 'backup-check/shop' : 'backup/shop')
+  const end = (kind: string, outcome: object) => {
+    const { key, input } = taskOf(kind)
+    clock.aheadMs += 1_000
+    const { nowMs } = cluster()
+    const run = { id: 'r', node: 'n1', tasks: [key], startedMs: nowMs, text: '' }
+    const begun = withRunBegun(jobs.get(jobOf(kind)) ?? NEW_JOB, run)
+    jobs.set(
+      jobOf(kind),
+      withRunEnded(begun, () => ({ text: 'words', ...outcome, input }), nowMs),
+    )
+  }
+  const snapshots = async () =>
+    repository.failure ? Promise.reject(repository.failure) : repository.snapshots
+  return {
+    ...{ model, policy, store, repository, clock, cluster, end },
+    backUp(fingerprint = 'f') {
+      const id = `0000000${repository.snapshots.length}`
+      end('backup', { isOk: true, text: `backup ${id} has 1 kB`, facts: { version: '1', fingerprint } })
+      const tags = tagsOf({ id, version: 1, method: 'stop', copy: '', bytes: 1 })
+      repository.snapshots.push({ id, atMs: cluster().nowMs, host: 'shop', tags })
+    },
+    async check() {
+      const [task, host] = [taskOf('check'), { store, restic: { open: () => ({ snapshots }) } }]
+      end('check', (await checkTargets(host, 'shop', [task], { cluster: cluster() })).get(task.key))
+    },
+    /** In minutes; null if it waits for a request. */
+    dueIn(kind: string) {
+      const [task, { nowMs }] = [taskOf(kind), cluster()]
+      const nextMs = nextRunMs(task, taskStateOf(jobs.get(jobOf(kind)) ?? NEW_JOB, task.key), nowMs)
+      return nextMs === null ? null : Math.round((nextMs - nowMs) / MINUTE_MS)
+    },
+    standing: () => standingOf(taskOf('backup'), records(), cluster()),
+    findings: () => policyFindings(policy, store, cluster()).map(({ code }) => code),
+  }
+}
+
+t.test('a backup is not verified until a restore has proved its fingerprint', async (t) => {
+  const { backUp, end, standing, dueIn, findings } = setUp()
+  t.equal(standing(), null)
+  backUp()
+  t.has([standing(), dueIn('verify')], [{ state: 'not-verified', reason: 'the verification is due' }, 0])
+  end('verify', { isOk: false, text: 'n2 has too little room' })
+  t.match(standing(), { state: 'not-verified', reason: /too little room/ })
+  t.same(findings(), ['project-backup-unverified'])
+  end('verify', { isOk: true })
+  backUp()
+  t.same([standing()?.state, dueIn('verify'), findings()], ['verified', 30 * 24 * 60, []])
+  backUp('another')
+  t.match(
+    [standing(), dueIn('verify')],
+    [{ state: 'not-verified', reason: /have changed/ }, 0],
+    safety('no proof'),
+  )
+  end('verify', { isOk: true, facts: { unhealthy: 'no GPU' } })
+  t.match(standing(), { state: 'partly-verified', reason: /no GPU/ })
+})
+
+t.test('a target without verifications gets a hint, unless the user has declined them', async (t) => {
+  const hints = (fields: object) => {
+    const { backUp, standing, dueIn, store, cluster } = setUp({ verifyEveryMs: null, ...fields })
+    backUp()
+    t.same([standing(), dueIn('verify')], [null, null])
+    return verificationHints(store, cluster())
+  }
+  t.match(hints({}), [{ message: /^"shop": nothing shows that the backups restore/ }])
+  t.same(hints({ declinesVerification: true }), [])
+})
+
+t.test('what a check finds is never shown as a success, and is a finding within the hour', async (t) => {
+  const spoilers = {
+    'its repository has vanished': new ResticError(
+      'RESTIC_MISSING',
+      'it has no repository of this name; check',
+    ),
+    'wrong password': new ResticError('RESTIC_WRONG_PASSWORD', 'wrong password'),
+    'no longer has the last backup': null,
+    'cannot be reached': new ResticError('RESTIC_AWAY', 'it cannot be reached'),
+  }
+  for (const [reason, failure] of Object.entries(spoilers)) {
+    const { backUp, check, standing, dueIn, findings, repository, clock } = setUp({ verifyEveryMs: null })
+    backUp()
+    await check()
+    const [kept, sinceMs] = [repository.snapshots, clock.aheadMs]
+    Object.assign(repository, { snapshots: [], failure })
+    for (let checks = 0; checks < 20 && findings().length === 0; checks++) {
+      clock.aheadMs += dueIn('check') * MINUTE_MS
+      await check()
+      t.match(standing(), { state: 'unreadable', reason })
+    }
+    t.same(findings(), ['project-backup-unreadable'])
+    t.ok(clock.aheadMs - sinceMs < 60 * MINUTE_MS, safety(reason))
+    Object.assign(repository, { snapshots: kept, failure: null })
+    await check()
+    t.same([standing(), findings()], [null, []])
+  }
+})
+
+t.test('the host of a target holds the backups, and its absence counts at once', async (t) => {
+  const { model, policy, store, cluster, backUp, check, standing, dueIn } = setUp()
+  const held = (node: string) => backupsHeldBy(store, cluster(), new Set([node]))
+  backUp()
+  await check()
+  policy.targets.push({ ...policy.targets[0], id: 'u', address: 'n2' })
+  t.match(held('n3'), [{ text: 'the only backups of "shop", in the target n3', remedy: /--to TARGET/ }])
+  t.match(held('n2'), [{ text: /others are in n3/, remedy: null }])
+  t.same(held('n1'), [])
+  model.set('n3', 'off').pass(30)
+  t.has([standing(), dueIn('check')], [{ state: 'unreadable' }, 0])
+  t.match(held('n2'), [{ text: /the only backups/ }])
+})
+
+t.test('the fingerprint changes with the mounts, the dumps and the images of databases', async (t) => {
+  const of = async ({ db = 'db:/var/lib/mysql', changed = '', dumps = [], isExcluded = false }) => {
+    const shape = await shapeOf({ db: [db], web: ['files:/files'] })
+    const services = shape.services.map((each) => ({ ...each, image: each.name }))
+    const images = Object.fromEntries(
+      services.map(({ name }) => [name, { reference: `${name === changed}` }]),
+    )
+    return fingerprintOf(
+      { shape: { ...shape, services }, images },
+      shape.data.map(({ key }) => ({ key, isExcluded })),
+      dumps,
+    )
+  }
+  const dumps = [{ service: 'db', recipe: 'mariadb', files: [] }]
+  const changes = [
+    {},
+    { db: 'other:/var/lib/mysql' },
+    { db: 'db:/data/db' },
+    { changed: 'db' },
+    { dumps },
+    { isExcluded: true },
+  ]
+  t.equal(new Set(await Promise.all(changes.map(of))).size, changes.length)
+  t.equal(await of({ changed: 'web' }), await of({}))
+})
