@@ -72,7 +72,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const ownBackups: (() => OwnBackups) | null =
     data.own && runner && setUpOwnBackups(host, backups, { data: data.own, runner, images })
   setUpJobs(host, context, runner)
-  setUpExec(host, context, runner)
+  setUpExec(host, context, runner, ownBackups && (() => ownBackups().host))
   setUpFigures(host, context, data.ownPools)
   host.reports.offer(CANARY_REPORT, async (_question, _from, signal) =>
     (await import('./canary/own-counters.ts')).ownCounters(host, signal),
@@ -82,6 +82,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   host.forecasts.set('project', async (signal) =>
     (await import('./forecast/forecast.ts')).projectForecast(host, context, signal),
   )
+  host.forecasts.set('backups', async () => (await import('./forecast/backups.ts')).backupForecast(context))
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)
   setUpNetworkMetrics(host, () => runner?.clusterNetworks ?? null)

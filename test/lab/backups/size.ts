@@ -1,6 +1,9 @@
 /* A large project is backed up and restored beside plain restic, on the same host and to the same server. */
+
+import type { Host } from '../../real/hosts/host.ts'
+import { median } from '../../real/thirty/table.ts'
 import { api } from '../contenders/constellation.ts'
-import { PROJECTS_DIR } from '../lab.ts'
+import { PROJECTS_DIR, quoted } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
 import { forgetPeak, memory } from '../projects/agents.ts'
 import type { ProjectSite } from '../projects/site.ts'
@@ -10,6 +13,7 @@ import { LONG_MS, PEER, ProjectBackups } from './backups.ts'
 import { Nas, S3, S3_VARIABLES } from './nas.ts'
 
 const RATIO_MAX = 1.3
+const ONE_FILE_RATIO_MAX = 2
 const EXTRA_MEGABYTES_MAX = 100
 const COMPOSE = { services: { store: { image: 'nginx', volumes: ['data:/data'] } }, volumes: { data: {} } }
 const ENTER = `cd $(docker inspect -f '{{(index .Mounts 0).Source}}' $(docker ps -q -f label=com.docker.compose.project=large))`
@@ -61,15 +65,36 @@ export const SIZE: Scene<ProjectSite> = {
     await n2.must(`rm -r ${SCRATCH}`)
     const [termBefore, before] = await Promise.all([term(), Promise.all(lab.hosts.map(forgetPeak))])
     const problems: string[] = []
-    const compare = (what: string, ownMs: number, plainMs: number): void => {
+    const compare = (what: string, ownMs: number, plainMs: number, ratioMax = RATIO_MAX): void => {
       const text = `${what}: ${seconds(ownMs)}, plain restic ${seconds(plainMs)}, ${(ownMs / plainMs).toFixed(2)} times`
       options.tell(text)
-      if (ownMs > RATIO_MAX * plainMs) problems.push(text)
+      if (ownMs > ratioMax * plainMs) problems.push(text)
+    }
+    /** Both run on `host`, which has the repository if that is on a disk. They take turns, and each has its cache. */
+    const fetchFiles = async (from: string, host: Host, repository: string): Promise<void> => {
+      const restic = `${S3_VARIABLES.join(' ')} RESTIC_PASSWORD=${quoted(backups.nas.password)} restic -q --cache-dir ${SCRATCH}/cache`
+      const run = (command: string) =>
+        host.must(`mkdir -p ${SCRATCH}; cd ${SCRATCH}; ${command}`, '', LONG_MS)
+      for (const [what, path] of Object.entries({ '20 kB': '50/ab', '1 GB': 'big' })) {
+        const [own, plain]: number[][] = [[], []]
+        for (let turn = 0; turn < 3; turn++) {
+          plain.push(
+            await timed(() =>
+              run(`${restic} -r ${repository} dump latest /backup/volumes/data/${path} >plain`),
+            ),
+          )
+          own.push(await timed(() => run(`constellation projects cp large store:/data/${path} own --at 0s`)))
+          await run('cmp plain own && rm plain own')
+        }
+        compare(`one file of ${what} from ${from}`, median(own), median(plain), ONE_FILE_RATIO_MAX)
+      }
     }
     compare('first backup to S3', await timed(() => backups.add(S3)), plainBackup)
     compare('restore from S3', await restored(S3.address), plainRestore)
+    await fetchFiles('S3', n2, `${S3.address}/large`)
     options.tell(`first backup to a peer: ${seconds(await timed(() => backups.add(PEER)))}`)
     options.tell(`restore from a peer: ${seconds(await restored(PEER.address))}`)
+    await fetchFiles('a peer', lab.host(PEER.address), `${PROJECTS_DIR}/.backups/large`)
 
     const extra = await Promise.all(
       lab.hosts.map(async (host, at) => (await memory(host, 'VmHWM')) - (before[at] ?? 0)),

@@ -8,7 +8,7 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
 import { ENDING_SIGNALS, onSignals } from '../../../process/signals.ts'
-import { FRAME_BYTES_MAX, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from '../exec/frames.ts'
+import { FRAME_BYTES_MAX, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send, sendBytes } from '../exec/frames.ts'
 import { unlessSilent } from '../logs/lines.ts'
 import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from './calls.ts'
 import { terminalOf } from './terminal.ts'
@@ -93,9 +93,7 @@ function variableOf(given: string, { env }: CliIo): string {
 }
 
 async function sendInput(input: AsyncIterable<Buffer>, to: Writable): Promise<void> {
-  for await (const chunk of input)
-    for (let at = 0; at < chunk.length; at += FRAME_BYTES_MAX)
-      await send(to, KINDS.data, chunk.subarray(at, at + FRAME_BYTES_MAX))
+  for await (const chunk of input) await sendBytes(to, chunk)
   await send(to, KINDS.end)
 }
 

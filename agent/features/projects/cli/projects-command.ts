@@ -5,6 +5,7 @@ import { type ClientOptions, clientCommand, newCommand } from '../../../cli/clie
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { dataCommand } from '../account/command.ts'
+import { cpCommand, filesCommand } from '../files/commands.ts'
 import { releaseCommand } from '../release/command.ts'
 import { about, changing, forGroup, YES_OPTION } from './about.ts'
 import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
@@ -49,6 +50,8 @@ export function projectsCommand(io: CliIo): Command {
     restoreCommand,
     execCommand,
     runCommand,
+    filesCommand,
+    cpCommand,
     forwardCommand,
     restartCommand,
     stopCommand,

@@ -45,8 +45,9 @@ export function hostFor(
   )
   if (services.size === 0) throw refusal(`no version of "${name}" has started yet; ${see}`)
   if (service !== undefined && !services.has(service)) throw noService(name, service, services)
+  const needsContainer = verb !== 'run' && verb !== 'files'
   if (
-    verb !== 'run' &&
+    needsContainer &&
     liveVersions(project).every(({ shape }) =>
       shape.services.some((each) => each.name === service && each.schedule),
     )
@@ -54,7 +55,7 @@ export function hostFor(
     throw refusal(
       `"${service}" is a scheduled job, and has no lasting container; use \`constellation projects run\`, or \`constellation projects jobs ${projectOf(project)} ${service} --now\``,
     )
-  if (wanted === 'stopped' && verb !== 'run')
+  if (wanted === 'stopped' && needsContainer)
     throw refusal(`"${name}" is stopped; run \`constellation projects start ${projectOf(project)}\``)
   const hosts = assignments
     .filter(({ role, version }) => (wanted === 'stopped' ? role === undefined : version !== null))

@@ -7,7 +7,7 @@ import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
  * The same frames travel between the client and its agent, and between that agent and the host. The client sends `request`, then
  * `data`, `resize` and `end`. The host sends `accepted`, then `data` and `stderr`, and last `result` or `error`. The end of a
  * connection stands for none of these, so neither side takes a cut stream for a whole one. For `forward` the host also sends `end`,
- * and `result` once both directions have ended.
+ * and `result` once both directions have ended. For `cp` the `data` are a tar, and each `stderr` is a warning.
  */
 export const KINDS = { ...FRAMES, stderr: 5, end: 6, resize: 7, accepted: 8, heartbeat: 9 } as const
 export const HEARTBEAT_MS = 2_000
@@ -39,6 +39,12 @@ export function fieldsIn({ body }: ExecFrame): Readonly<Record<string, unknown>>
 export function send(to: Writable, kind: number, content: object = Buffer.alloc(0)): Promise<void> {
   const body = Buffer.isBuffer(content) ? content : Buffer.from(JSON.stringify(content))
   return write(to, Buffer.concat([frameHead(kind, body.length), body]))
+}
+
+/** Sends bytes as `data`, in as many frames as they need. */
+export async function sendBytes(to: Writable, bytes: Buffer): Promise<void> {
+  for (let at = 0; at < bytes.length; at += FRAME_BYTES_MAX)
+    await send(to, KINDS.data, bytes.subarray(at, at + FRAME_BYTES_MAX))
 }
 
 /** Sends what a socket receives as `data`, and then `end`. The socket stays open for writing. @throws what the socket throws */

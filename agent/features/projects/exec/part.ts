@@ -1,12 +1,13 @@
 import { type Duplex, duplexPair } from 'node:stream'
 import type { PeerId } from '../../../../discovery/mesh/types.ts'
+import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { addExecRoutes } from './routes.ts'
-import type { CopyOf } from './serve.ts'
+import type { CopyOf, FilesServer } from './serve.ts'
 
 const serveModule = onFirstUse<typeof import('./serve.ts')>(import.meta, './serve.ts')
 
@@ -15,12 +16,17 @@ const ORDERS_MAX = 16
 /** Each takes one of the 64 sockets that two nodes may have between them, and tunnels and moves need some too. */
 const FORWARDS_MAX = 48
 
-/** Any node takes `exec`, `run`, `forward` and `restart` from its clients, and the host of the copy carries them out. Nothing runs at rest. */
-export function setUpExec(host: Host, context: ProjectsContext, runner: Runner | null): void {
+/** Any node takes `exec`, `run`, `forward`, `restart`, `files` and `cp` from its clients, and the host of the copy carries them out. Nothing runs at rest. */
+export function setUpExec(
+  host: Host,
+  context: ProjectsContext,
+  runner: Runner | null,
+  backupHost: (() => BackupHost) | null,
+): void {
   const { node: self, mesh, membership } = host
   const connections = new Map<Duplex, PeerId>()
   const [commands, forwards] = [new Set<Duplex>(), new Set<Duplex>()]
-  const admit = (socket: Duplex, ...[project, verb]: Parameters<CopyOf>): ReturnType<CopyOf> => {
+  const count = (socket: Duplex, verb: Parameters<CopyOf>[1]): void => {
     if (verb === 'forward' && forwards.add(socket).size > FORWARDS_MAX)
       throw new ProjectError(
         'PRJ_BUSY',
@@ -28,6 +34,16 @@ export function setUpExec(host: Host, context: ProjectsContext, runner: Runner |
       )
     if (verb !== 'forward' && commands.add(socket).size > ORDERS_MAX)
       throw new ProjectError('PRJ_BUSY', `it runs ${ORDERS_MAX} commands already; end one of them`)
+  }
+  const filesFor =
+    (socket: Duplex): FilesServer =>
+    async (...order) => {
+      count(socket, 'files')
+      if (backupHost === null) throw new ProjectError('PRJ_REFUSED', 'it runs no projects')
+      await (await import('../../../../providers/projects/files/files.ts')).serveFiles(backupHost(), ...order)
+    }
+  const admit = (socket: Duplex, ...[project, verb]: Parameters<CopyOf>): ReturnType<CopyOf> => {
+    count(socket, verb)
     const copy = runner?.copyOf(project)
     if (copy !== undefined) return copy
     throw new ProjectError(
@@ -41,7 +57,7 @@ export function setUpExec(host: Host, context: ProjectsContext, runner: Runner |
   }
   const serve = (peer: PeerId, socket: Duplex): void => {
     void serveModule()
-      .serve(watched(peer, socket), (project, verb) => admit(socket, project, verb))
+      .serve(watched(peer, socket), (project, verb) => admit(socket, project, verb), filesFor(socket))
       .finally(() => commands.delete(socket) || forwards.delete(socket))
   }
   mesh.sockets.accept(PURPOSE, (peer, socket) => serve(peer, socket.setNoDelay()))

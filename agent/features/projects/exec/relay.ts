@@ -31,10 +31,10 @@ export interface CopyHosts {
   connect(node: string, signal: AbortSignal): Promise<Duplex>
 }
 
-type StreamVerb = Exclude<ExecOrder['verb'], 'restart'>
+type StreamVerb = Exclude<ExecOrder['verb'], 'restart' | 'files'>
 
 /** An order that its host has answered. */
-interface Placed {
+export interface Placed {
   readonly node: string
   readonly socket: Duplex
   readonly first: ExecFrame
@@ -64,14 +64,28 @@ export async function relayStreams(
   hosts: CopyHosts,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
-  const { request } = reply
+  const { asked, input } = await openingOf(reply)
+  return carry(await place(orderOf(verb, nameIn(reply.request), asked), context, hosts, reply), input, reply)
+}
+
+/** Reads the first frame of a request, and returns its fields, or false, with the further frames. */
+export async function openingOf({
+  request,
+}: FastifyReply): Promise<{ readonly asked: unknown; readonly input: AsyncIterable<ExecFrame> }> {
   const input = framesOf(request.raw.iterator({ destroyOnReturn: false }))
   const opening = (await input.next().catch(() => null))?.value
-  const order = orderOf(verb, nameIn(request), opening?.kind === KINDS.request && fieldsIn(opening))
-  liftTimeLimit(request.raw)
-  const { node, socket, rest } = await place(order, context, hosts, reply)
+  return { asked: opening?.kind === KINDS.request && fieldsIn(opening), input }
+}
+
+/** Carries the frames between a host and the client. @param more further fields of the frame `accepted` */
+export function carry(
+  { node, socket, rest }: Placed,
+  input: AsyncIterable<ExecFrame>,
+  reply: FastifyReply,
+  more: object = {},
+): FastifyReply {
   const body = new PassThrough()
-  void send(body, KINDS.accepted, { node })
+  void send(body, KINDS.accepted, { node, ...more })
   const sent = forward(input, socket, [KINDS.end]).then((hasEnded) => hasEnded || socket.destroy())
   const received = forward(rest, body, [KINDS.result, KINDS.error], () => socket.destroy()).then(
     (hasEnded) => (hasEnded ? undefined : send(body, KINDS.error, { message: LOST })),
@@ -94,7 +108,8 @@ function orderOf(verb: StreamVerb, project: string, asked: unknown): ExecOrder {
   return { verb, project, asked }
 }
 
-const LOST = 'the connection to its agent broke off, so the outcome is unknown; see `constellation status`'
+export const LOST =
+  'the connection to its agent broke off, so the outcome is unknown; see `constellation status`'
 
 /** Copies frames until their stream ends, and answers whether one of the `last` kinds was among them. */
 async function forward(
@@ -117,21 +132,33 @@ async function forward(
 }
 
 /** Sends an order to the right host, and waits for its first answer. The connection ends with the reply. */
-async function place(
+export async function place(
   order: ExecOrder,
   context: ProjectsContext,
   hosts: CopyHosts,
   reply: FastifyReply,
 ): Promise<Placed> {
-  const { server, trail } = reply.request
   const named = projectAt(context, order.project, !(await isCurrent(context, leaderCall(reply))))
   const project = groupFor(named, order.asked.service, context.store.projects.values.values())
   const isReady = (node: string): boolean =>
     context.store.reportsOf(project.name).get(node)?.state === 'ready'
   const node = hostFor(project, order, { ...hosts, isReady })
-  const port = order.verb === 'forward' ? String(order.asked.port) : []
+  const more =
+    order.verb === 'forward' ? String(order.asked.port) : order.verb === 'files' ? order.asked.action : []
   // Any word of the command may be a secret, so the audit log gets only names that the cluster knows.
-  trail?.transact([order.asked.service ?? [], node, port].flat(), true)
+  reply.request.trail?.transact([order.asked.service ?? [], node, more].flat(), true)
+  return sendTo(node, { ...order, project: project.name }, hosts, reply)
+}
+
+/** As `place`, for a host that is already chosen. */
+export async function sendTo(
+  node: string,
+  order: object,
+  hosts: CopyHosts,
+  reply: FastifyReply,
+): Promise<Placed> {
+  const { server, raw } = reply.request
+  liftTimeLimit(raw)
   // With Fastify's own for a streamed answer, there are more than the ten listeners at which Node warns of a leak.
   reply.raw.setMaxListeners(20)
   server.streams.enterStream(reply, clientSignal(reply))
@@ -147,7 +174,7 @@ async function place(
     .connect(node, closed.signal)
     .catch((error) => Promise.reject(unreachable(node, error)))
   addAbortSignal(closed.signal, socket).on('error', () => {})
-  void send(socket, KINDS.request, { ...order, project: project.name })
+  void send(socket, KINDS.request, order)
   const rest = framesOf(unlessSilent(socket, SILENT_MS_MAX))
   for (;;) {
     const first = (await rest.next().catch(() => null))?.value

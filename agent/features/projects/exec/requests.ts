@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { FilesOrderSchema } from '../files/requests.ts'
 
 const CLOSED = { additionalProperties: false } as const
 const Name = Type.String({ pattern: '^[\\w.-]{1,128}$' })
@@ -40,5 +41,6 @@ export const ExecOrder = Type.Union([
   Type.Object({ verb: Type.Enum(['exec', 'run']), project: Type.String(), asked: ProcessRequest }),
   Type.Object({ verb: Type.Literal('forward'), project: Type.String(), asked: ForwardRequest }),
   Type.Object({ verb: Type.Literal('restart'), project: Type.String(), asked: RestartRequest }),
+  Type.Object({ verb: Type.Literal('files'), project: Type.String(), asked: FilesOrderSchema }),
 ])
 export type ExecOrder = Static<typeof ExecOrder>

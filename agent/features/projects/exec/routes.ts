@@ -1,6 +1,7 @@
 import type { Routes } from '../../../http/route-table.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { answering } from '../api/requests.ts'
+import { FileList, FileListRequest } from '../files/requests.ts'
 import type { CopyHosts } from './relay.ts'
 import { RestartAnswer, RestartRequest } from './requests.ts'
 
@@ -16,7 +17,7 @@ const SUMMARIES = {
   forward: 'Open one TCP connection to a port of a healthy container of a service.',
 } as const
 
-/** Adds the routes that act on the containers of one copy. */
+/** Adds the routes that act on the containers and the files of one copy. */
 export function addExecRoutes(routes: Routes, context: ProjectsContext, hosts: CopyHosts): void {
   for (const verb of ['exec', 'run', 'forward'] as const)
     routes.add({
@@ -33,6 +34,31 @@ export function addExecRoutes(routes: Routes, context: ProjectsContext, hosts: C
         (await import('./relay.ts')).relayStreams(verb, context, hosts, reply),
       ),
     })
+  routes.add({
+    method: ['POST'],
+    url: '/api/v1/projects/:name/files',
+    permission: 'project:write',
+    summary: 'List a folder in the data of a service, in a snapshot or in a backup.',
+    body: FileListRequest,
+    responses: { 200: { description: 'OK', json: FileList }, ...REFUSALS },
+    answer: answering(async (_, reply) =>
+      (await import('../files/relay.ts')).relayList(context, hosts, reply),
+    ),
+  })
+  routes.add({
+    method: ['POST'],
+    url: '/api/v1/projects/:name/cp',
+    permission: 'project:write',
+    summary: 'Read or write the files of a service as a tar. Both bodies are streams of frames.',
+    streamsBody: true,
+    responses: {
+      200: { description: 'The archive of a read, and then the result', media: 'application/octet-stream' },
+      ...REFUSALS,
+    },
+    handler: answering(async (_, reply) =>
+      (await import('../files/relay.ts')).relayCopy(context, hosts, reply),
+    ),
+  })
   routes.add({
     method: ['POST'],
     url: '/api/v1/projects/:name/restart',

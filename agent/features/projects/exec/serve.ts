@@ -4,8 +4,10 @@ import { Check } from 'typebox/value'
 import type { ContainerProcess, TerminalSize } from '../../../../providers/docker/engine/process.ts'
 import { copyOutput } from '../../../../providers/docker/engine/process-output.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { FilesClient, FilesOrder } from '../../../../providers/projects/files/order.ts'
 import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
+import { filesClientOf } from '../files/serve.ts'
 import {
   type ExecFrame,
   fieldsIn,
@@ -25,6 +27,9 @@ export type CopyOf = (
   verb: ExecOrder['verb'],
 ) => Pick<Copy, 'execute' | 'restart' | 'connect'>
 
+/** Carries out an order about files, for which the host need not run the project. @throws as `serveFiles` */
+export type FilesServer = (project: string, order: FilesOrder, client: FilesClient) => Promise<void>
+
 /** What takes the input of a client: a process, or a connection to a port. */
 type Receiver = Pick<ContainerProcess, 'socket'> & Partial<Pick<ContainerProcess, 'resize'>>
 
@@ -32,7 +37,7 @@ type Receiver = Pick<ContainerProcess, 'socket'> & Partial<Pick<ContainerProcess
  * Carries out the order that arrives on a connection, and resolves when nothing is left of it. It never rejects. The other end closes
  * the connection: closing it here while input is on its way would reset it, and lose the end of the output.
  */
-export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
+export async function serve(socket: Duplex, copyOf: CopyOf, files: FilesServer): Promise<void> {
   const gone = new AbortController()
   const late = setTimeout(() => socket.destroy(), SILENT_MS_MAX)
   // While a process reads no input, only a write shows that the client has gone.
@@ -57,6 +62,11 @@ export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
     const order: unknown = first?.value && fieldsIn(first.value)
     if (!Check(ExecOrder, order))
       throw new ProjectError('PRJ_REFUSED', 'its agent does not understand the request; upgrade it')
+    if (order.verb === 'files') {
+      const client = filesClientOf(socket, gone.signal, (input) => started.resolve({ socket: input }))
+      await files(order.project, order.asked, client)
+      return await send(socket, KINDS.result, {})
+    }
     const copy = copyOf(order.project, order.verb)
     if (order.verb === 'restart')
       return await send(socket, KINDS.result, { services: await copy.restart(order.asked.service) })

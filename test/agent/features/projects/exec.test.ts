@@ -2,7 +2,7 @@ import { type Duplex, PassThrough } from 'node:stream'
 import t, { type Test } from 'tap'
 import { hostFor } from '../../../../agent/features/projects/exec/choice.ts'
 import { loopback } from '../../../../agent/features/projects/exec/part.ts'
-import { type CopyOf, serve } from '../../../../agent/features/projects/exec/serve.ts'
+import { type CopyOf, type FilesServer, serve } from '../../../../agent/features/projects/exec/serve.ts'
 import { MeshError } from '../../../../discovery/mesh/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { until } from '../../../until.ts'
@@ -28,11 +28,16 @@ async function setUp(t: Test) {
       return attend({ socket, resize: async () => {}, isRunning: async () => true, exitCode: async () => 5 })
     },
   })
+  const files: FilesServer = async (_project, order, client) => {
+    host.orders.push(order)
+    await client.accept()
+    await client.list([])
+  }
   const connect = async (): Promise<Duplex> => {
     if (host.failure) throw host.failure
     return loopback((socket) => {
       host.sockets.push(socket)
-      void serve(socket, copyOf)
+      void serve(socket, copyOf, files)
     })
   }
   const server = await projectServer(t, { copyHosts: { self: 'n1', isAlive: () => true, connect } } as object)
@@ -61,7 +66,11 @@ async function setUp(t: Test) {
 
 t.test('the commands need the right to deploy, for as long as they run', async (t) => {
   const { cli, logIn, host, root } = await setUp(t)
-  const lines = ['exec shop web sh', 'run shop web', 'forward shop web 0:80', 'restart shop --node n1']
+  const lines = [
+    ...['exec shop web sh', 'run shop web', 'forward shop web 0:80', 'restart shop --node n1'],
+    ...['files shop web:/data', 'files shop web:/data --at 1h', 'cp shop web:/data/a - --backup 3fa9c210'],
+    `cp shop ${import.meta.filename} web:/data/`,
+  ]
   for (const line of lines) t.match(await cli(line), { code: 1, err: /Permission denied.*sudo/ }, line)
   await logIn('read')
   for (const line of lines)
@@ -99,6 +108,13 @@ t.test('the command line, and what goes wrong on the way', async (t) => {
     ['forward shop web 127.0.0.1:80:80', 64, /PORT or LOCAL:PORT/],
     ['forward shop db 0:80', 1, /no service "db"/],
     ['forward shop web 0:80', 1, /n1: nothing listens/],
+    ['files shop /data', 64, /must begin with a service/],
+    ['files shop web:/data --at 1h --backup 3fa9c210', 64, /cannot be used with/],
+    ['files shop web:/data --backup 3fa9c210', 1, /has no target for backups/],
+    ['files shop web:/data --at 1h', 1, /no backup or snapshot of "shop" is that old/],
+    ['cp shop a b', 64, /must be SERVICE:\/PATH/],
+    ['cp shop a web:/data --at 1h', 64, /are about the source/],
+    ['cp shop /no/such/file web:/data', 1, /cannot read "\/no\/such\/file"/],
     ['exec shpo web sh', 1, /did you mean "shop"/],
     ['exec shop db sh', 1, /no service "db"; it has "web"/],
   ] as const)

@@ -31,7 +31,11 @@ t.test('the real command, routes and frames before a TCP server', async (t) => {
   const toHost = async () =>
     loopback((socket) => {
       served++
-      void serve(socket, () => copy as never).then(() => served--)
+      void serve(
+        socket,
+        () => copy as never,
+        async () => {},
+      ).then(() => served--)
     })
   const server = await projectServer(t, {
     copyHosts: { self: 'n1', isAlive: () => true, connect: toHost },

@@ -1,20 +1,9 @@
 import type { Socket } from 'node:net'
-import { PassThrough, type Writable } from 'node:stream'
-import { type ApiClient, readAll } from '../../../../cli/api-client.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
-import {
-  type ExecFrame,
-  FRAME_BYTES_MAX,
-  fieldsIn,
-  framesOf,
-  KINDS,
-  SILENT_MS_MAX,
-  send,
-  sendStream,
-  write,
-} from '../../exec/frames.ts'
-import { unlessSilent } from '../../logs/lines.ts'
-import { hostRefusalOf, pathOf } from '../calls.ts'
+import { fieldsIn, KINDS, SILENT_MS_MAX, sendStream, write } from '../../exec/frames.ts'
+import { pathOf } from '../calls.ts'
+import { BROKEN, type Connection, withStreams } from '../streams.ts'
 
 /** Where connections go. */
 export interface ForwardTarget {
@@ -24,44 +13,19 @@ export interface ForwardTarget {
   readonly node?: string | undefined
 }
 
-/** A connection that a container has accepted. */
-export interface Connection {
-  /** The host of the container. */
-  readonly node: string
-  readonly outgoing: Writable
-  readonly frames: AsyncIterable<ExecFrame>
-}
-
-const BROKEN = 'a connection broke off: the agent has stopped, the network has failed, or the token has ended'
-
 /** Opens one connection through the agent, lets `use` have it, and closes it. @throws CliError; what `use` throws */
-export async function withConnection<T>(
+export function withConnection<T>(
   api: ApiClient,
   { project, ...asked }: ForwardTarget,
   stopping: AbortSignal,
   use: (connection: Connection) => Promise<T>,
 ): Promise<T> {
-  const outgoing = new PassThrough()
-  const ending = new AbortController()
-  const signal = AbortSignal.any([stopping, ending.signal])
-  void send(outgoing, KINDS.request, asked)
-  try {
-    const { status, body } = await api.stream(pathOf(project, 'forward'), {
-      method: 'POST',
-      body: { chunks: outgoing },
-      timeoutMs: SILENT_MS_MAX,
-      signal,
-    })
-    if (status !== 200) throw hostRefusalOf(api, { status, body: await readAll(body, FRAME_BYTES_MAX) })
-    body.socket.setNoDelay()
-    const frames = framesOf(unlessSilent(body, 2 * SILENT_MS_MAX))
-    const accepted = (await frames.next().catch(() => null))?.value
-    if (accepted === undefined) throw new CliError('CLI_FAILED', BROKEN)
-    return await use({ node: String(fieldsIn(accepted).node), outgoing, frames })
-  } finally {
-    ending.abort()
-    outgoing.destroy()
-  }
+  return withStreams(
+    api,
+    { path: pathOf(project, 'forward'), asked, timeoutMs: SILENT_MS_MAX },
+    stopping,
+    use,
+  )
 }
 
 /** Copies bytes both ways at the pace of each reader, until both sides have ended. @throws CliError if the connection breaks */

@@ -10,7 +10,8 @@ import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { connectPrivately } from '../../../../cli/private-line.ts'
 import { untilSignal } from '../../../../process/signals.ts'
-import { type Connection, carry, type ForwardTarget, withConnection } from './connection.ts'
+import type { Connection } from '../streams.ts'
+import { carry, type ForwardTarget, withConnection } from './connection.ts'
 
 export interface ForwardOptions extends ClientOptions {
   readonly node?: string

@@ -1,0 +1,137 @@
+/* Decides which backup or snapshot an order reads, and on which host. */
+
+import { misdatedIn } from '../../../../providers/projects/backups/dates.ts'
+import { standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { savedGroupsOf, upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { FilesOrder } from '../../../../providers/projects/files/order.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { misdatedAt, snapshotAt, snapshotsIn } from '../../../../providers/projects/snapshots.ts'
+import { backupIdIn, withAddress } from '../../../../providers/projects/wording.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import { taskStateOf } from '../../../../providers/schedules/job.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { listSnapshots } from '../api/snapshots.ts'
+import { backupRecordsOf } from '../backups/records.ts'
+import { dataHostsOf } from '../backups/targets.ts'
+import type { FilesRequest } from './requests.ts'
+
+/** The past that an order reads. */
+export interface ChosenPast extends Pick<FilesOrder, 'snapshot' | 'backup'> {
+  readonly node: string
+}
+
+interface PastSearch {
+  readonly context: ProjectsContext
+  /** Of the project. */
+  readonly name: string
+  /** The group that has the service; undefined if the project was removed. */
+  readonly record: Project | undefined
+  readonly asked: FilesRequest
+  readonly signal: AbortSignal
+}
+
+interface DatedBackup {
+  readonly id: string
+  readonly atMs: number
+}
+
+/** @throws ProjectError */
+export async function choosePast(search: PastSearch): Promise<ChosenPast> {
+  const { context, name, record, asked, signal } = search
+  const { backup: id, atMs = 0 } = asked
+  if (id !== undefined && snapshotsIn([id]).length === 0) return backupOf(search, id)
+  const listing = record && isPooled(record) ? await listSnapshots(context, record, signal) : null
+  const snapshots = snapshotsIn(listing?.snapshots.map((each) => each.id) ?? [])
+  const isDated = misdatedAt(snapshots, atMs, context.clusterOf().nowMs).length === 0
+  const snapshot =
+    id === undefined
+      ? isDated
+        ? snapshotAt(snapshots, atMs)
+        : undefined
+      : snapshots.find((each) => each.name === id)
+  const backup = id === undefined ? await backupAt(search, atMs, snapshot !== undefined) : undefined
+  if (backup !== undefined && backup.atMs > (snapshot?.atMs ?? -1)) return backupOf(search, backup.id)
+  const [place] = listing?.snapshots.find((each) => each.id === snapshot?.name)?.places ?? []
+  if (snapshot !== undefined && place !== undefined) return { node: place.node, snapshot: snapshot.name }
+  throw new ProjectError(
+    'PRJ_NOT_FOUND',
+    `no backup or snapshot of "${name}" ${id === undefined ? 'is that old' : `has the id ${JSON.stringify(id)}`}; \`constellation projects backups ${name}\` lists them`,
+  )
+}
+
+/** @param hasSnapshot a target that cannot be read is then no failure */
+async function backupAt(
+  search: PastSearch,
+  atMs: number,
+  hasSnapshot: boolean,
+): Promise<DatedBackup | undefined> {
+  const { context, name, record, asked, signal } = search
+  const [policy, cluster] = [context.store.backups.values.get(name), context.clusterOf()]
+  if (policy === undefined) return undefined
+  const hasCopies = record !== undefined && modeOf(record).hasDataPerCopy
+  if (hasCopies && asked.node === undefined)
+    throw refused(`each copy of "${name}" has its own data and backups; choose one with --node`)
+  const hasOwn = savedGroupsOf(name, cluster.projects).some((each) => each.name === record?.name)
+  const isMeant = ({
+    copy,
+    group = name,
+  }: {
+    readonly copy: string
+    readonly group?: string | undefined
+  }): boolean => (!hasOwn || group === record?.name) && (!hasCopies || copy === asked.node)
+  // The records know the last backup, which saves reading the targets.
+  const records = backupRecordsOf(context.store, policy, cluster)
+  const [last] = records.tasks
+    .filter(
+      (task) =>
+        task.kind === 'backup' && isMeant(task) && standingOf(task, records, cluster)?.state !== 'unreadable',
+    )
+    .flatMap(({ key }) => taskStateOf(records.job, key).lastOk ?? [])
+    .sort((a, b) => b.startedMs - a.startedMs)
+  const id = last && last.endedMs <= atMs && backupIdIn(last.text)
+  if (last && id) return { id, atMs: last.startedMs }
+  const { backups, problems } = await context.backups.list(name, undefined, signal)
+  const wrong = misdatedIn(backups, cluster.nowMs)
+  const found = backups.findLast((each) => isMeant(each) && each.atMs <= atMs && !wrong.includes(each))
+  if (found === undefined && problems.length > 0 && !hasSnapshot)
+    throw refused(problems.map(withAddress).join('; '))
+  return found
+}
+
+/** The host of a target reads it, if there is one, since restic reads much more than it hands out. */
+function backupOf({ context, name }: PastSearch, id: string): ChosenPast {
+  const { store, clusterOf, node: self } = context
+  const [policy, cluster] = [store.backups.values.get(name), clusterOf()]
+  if (!policy?.targets.length)
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `"${name}" has no target for backups; \`constellation projects backup ${name} --to TARGET\` names one`,
+    )
+  const { job } = backupRecordsOf(store, policy, cluster)
+  const writers = Object.values(job.tasks).flatMap(({ lastOk }) => lastOk?.node ?? [])
+  const all = policy.targets
+    .flatMap(({ id: target, address }) =>
+      (address.startsWith('/')
+        ? [...new Set([...dataHostsOf(store, name), ...writers])].map((node) => `${node}:${address}`)
+        : [address]
+      ).map((each) => ({ id: target, address: each, peer: parseTarget(each).node })),
+    )
+    .sort((a, b) => Number(a.peer === null) - Number(b.peer === null))
+  const up = upHostsOf(cluster)
+  const targets = all.filter(({ peer }) => peer === null || up.includes(peer))
+  const node = targets[0]?.peer ?? (up.includes(self) ? self : up[0])
+  if (targets.length === 0 || node === undefined)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `no target of "${name}" can be read: ${whyDown(cluster, all[0]?.peer ?? self) ?? 'no host has one'}`,
+    )
+  return {
+    node,
+    backup: { id, targets: targets.map(({ id: target, address }) => ({ id: target, address })) },
+  }
+}

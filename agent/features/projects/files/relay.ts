@@ -1,0 +1,91 @@
+import type { FastifyReply } from 'fastify'
+import { Check } from 'typebox/value'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { LISTED_MAX } from '../../../../providers/restic/file-entry.ts'
+import { byName } from '../../../../runtime/text.ts'
+import { bodyOf, nameIn } from '../../../http/base/api-requests.ts'
+import { badRequest } from '../../../http/base/errors.ts'
+import { leaderCall } from '../../../http/base/leader-call.ts'
+import { clientSignal } from '../../../http/base/replies.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { projectName } from '../api/project-routes.ts'
+import { isCurrent } from '../deploy/records.ts'
+import { groupFor } from '../exec/choice.ts'
+import { fieldsIn, KINDS } from '../exec/frames.ts'
+import { type CopyHosts, carry, LOST, openingOf, type Placed, place, sendTo } from '../exec/relay.ts'
+import { choosePast } from './choice.ts'
+import { CopyRequest, type FileList, FileListRequest, type FilesRequest } from './requests.ts'
+
+/** Has a host list a folder. @throws ProjectError, HttpError */
+export async function relayList(
+  context: ProjectsContext,
+  hosts: CopyHosts,
+  reply: FastifyReply,
+): Promise<FileList> {
+  const asked = await bodyOf(reply.request, FileListRequest)
+  const { node, source, rest } = await placeFiles({ ...asked, action: 'list' }, context, hosts, reply)
+  const [entries, warnings]: [FileList['entries'], string[]] = [[], []]
+  for await (const frame of rest) {
+    if (frame.kind === KINDS.data) entries.push(...(fieldsIn(frame).entries as FileList['entries']))
+    else if (frame.kind === KINDS.stderr) warnings.push(frame.body.toString())
+    else if (frame.kind === KINDS.error)
+      throw new ProjectError('PRJ_REFUSED', `${node}: ${fieldsIn(frame).message}`)
+    else if (frame.kind === KINDS.result) {
+      if (entries.length > LISTED_MAX) warnings.push(`only ${LISTED_MAX} of the entries are listed`)
+      return { node, source, entries: entries.slice(0, LISTED_MAX).sort(byName), warnings }
+    }
+  }
+  throw new ProjectError('PRJ_FAILED', `${node}: ${LOST}`)
+}
+
+/** Has a host send or take an archive, and carries the frames between it and the client. @throws ProjectError, HttpError */
+export async function relayCopy(
+  context: ProjectsContext,
+  hosts: CopyHosts,
+  reply: FastifyReply,
+): Promise<FastifyReply> {
+  const { asked, input } = await openingOf(reply)
+  if (!Check(CopyRequest, asked))
+    throw badRequest('the body does not begin with a frame that holds a valid request')
+  const { source, ...placed } = await placeFiles(asked, context, hosts, reply)
+  return carry(placed, input, reply, { source })
+}
+
+async function placeFiles(
+  asked: FilesRequest,
+  context: ProjectsContext,
+  hosts: CopyHosts,
+  reply: FastifyReply,
+): Promise<Placed & { readonly source: string }> {
+  const { backup: id, atMs, ...order } = asked
+  if (id !== undefined && atMs !== undefined) throw badRequest('backup and atMs exclude each other')
+  if (id === undefined && atMs === undefined)
+    return {
+      ...(await place(
+        { verb: 'files', project: nameIn(reply.request), asked: order },
+        context,
+        hosts,
+        reply,
+      )),
+      source: '',
+    }
+  await isCurrent(context, leaderCall(reply))
+  const { values } = context.store.projects
+  const named = values.get(projectName(reply.request))
+  const name = named?.partOf ?? projectName(reply.request)
+  // The backup may have a service that the project has dropped since.
+  const record = named && orElse(() => groupFor(named, asked.service, values.values()), named)
+  const { node, ...past } = await choosePast({ context, name, record, asked, signal: clientSignal(reply) })
+  const source = past.snapshot ?? past.backup?.id ?? ''
+  reply.request.trail?.transact([asked.service, node, asked.action, source], true)
+  const sent = { verb: 'files', project: record?.name ?? name, asked: { ...order, ...past } } as const
+  return { ...(await sendTo(node, sent, hosts, reply)), source }
+}
+
+function orElse<T>(find: () => T, fallback: T): T {
+  try {
+    return find()
+  } catch {
+    return fallback
+  }
+}

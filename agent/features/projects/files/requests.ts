@@ -1,0 +1,76 @@
+import { type Static, Type } from 'typebox'
+
+const CLOSED = { additionalProperties: false } as const
+const flag = (description: string) => Type.Optional(Type.Boolean({ description }))
+
+const PATH = {
+  service: Type.String({ pattern: '^[\\w.-]{1,128}$' }),
+  path: Type.String({
+    maxLength: 4096,
+    pattern: '^[^\\u0000]*$',
+    description: 'As the container of the service sees it',
+  }),
+  node: Type.Optional(Type.String({ minLength: 1, maxLength: 256, description: 'The host of the copy' })),
+}
+const PAST = {
+  backup: Type.Optional(
+    Type.String({ pattern: '^[\\w-]{1,64}$', description: 'The id of a backup or of a snapshot' }),
+  ),
+  atMs: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      description: 'Instead: the last backup or snapshot up to this time, in milliseconds since 1970',
+    }),
+  ),
+}
+const WRITE = {
+  isContents: flag('The entries of the top folder go into the destination'),
+  keepsOwners: flag('The files keep the owners of the archive'),
+}
+
+export const FileListRequest = Type.Object({ ...PATH, ...PAST }, CLOSED)
+
+/** The first frame of `cp`. */
+export const CopyRequest = Type.Union([
+  Type.Object({ action: Type.Literal('read'), ...PATH, ...PAST }, CLOSED),
+  Type.Object({ action: Type.Literal('write'), ...PATH, ...WRITE }, CLOSED),
+])
+
+/** What a client asks for in either route. */
+export type FilesRequest = Static<typeof FileListRequest> & {
+  readonly action: 'list' | 'read' | 'write'
+  readonly isContents?: boolean
+  readonly keepsOwners?: boolean
+}
+
+/** `FilesOrder`, as it travels to the host. */
+export const FilesOrderSchema = Type.Object({
+  action: Type.Enum(['list', 'read', 'write']),
+  ...PATH,
+  ...WRITE,
+  snapshot: Type.Optional(Type.String()),
+  backup: Type.Optional(
+    Type.Object({
+      id: Type.String(),
+      targets: Type.Array(Type.Object({ id: Type.String(), address: Type.String() })),
+    }),
+  ),
+})
+
+export const FileList = Type.Object({
+  node: Type.String({ description: 'The host that has read them' }),
+  source: Type.String({ description: 'The id of the backup or snapshot; empty for the live data' }),
+  entries: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      type: Type.Enum(['file', 'folder', 'link', 'other']),
+      bytes: Type.Number(),
+      mode: Type.Integer({ description: 'The permission bits' }),
+      uid: Type.Integer(),
+      gid: Type.Integer(),
+      modified: Type.String({ description: 'ISO 8601; empty for a folder above the data' }),
+    }),
+  ),
+  warnings: Type.Array(Type.String()),
+})
+export type FileList = Static<typeof FileList>

@@ -1,0 +1,91 @@
+/* Pure steps on the archives of a copy, which the host and the command line share. */
+
+import { posix } from 'node:path'
+import type { FileEntry } from '../../restic/file-entry.ts'
+import { type TarMember, TYPES } from '../data/tar.ts'
+import { ProjectError } from '../errors.ts'
+
+type Members = AsyncIterable<TarMember>
+
+const COPIED_TYPES: readonly string[] = Object.values(TYPES)
+
+/** Returns a text with one character for each byte, as archives have their names. */
+export function bytesOf(text: string): string {
+  return Buffer.from(text).toString('latin1')
+}
+
+/** The reverse of `bytesOf`. */
+export function textOf(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString()
+}
+
+/** Returns the head of a member for an entry. */
+export function memberOf(name: string, { type, bytes, mode, uid, gid, modified }: FileEntry): TarMember {
+  const modifiedSeconds = Math.floor(Date.parse(modified) / 1000)
+  const head = { name: bytesOf(name), size: bytes, mode, uid, gid, linkTo: '', modifiedSeconds, content: [] }
+  return { ...head, type: type === 'folder' ? TYPES.folder : TYPES.file }
+}
+
+/**
+ * Moves the members below one name to below another, and leaves out devices, sockets and named pipes.
+ * @param from in bytes, like `to`; "" for an archive without a top folder
+ * @throws ProjectError `PRJ_REFUSED` for a name that lies elsewhere
+ */
+export async function* moved(
+  members: Members,
+  from: string,
+  to: string,
+  warn: (text: string) => void,
+): AsyncGenerator<TarMember> {
+  const rename = (name: string): string => {
+    const names = name.split('/').filter((each) => each !== '' && each !== '.')
+    const top = from === '' ? [] : from.split('/')
+    if (names.includes('..') || top.some((each, at) => names[at] !== each))
+      throw new ProjectError(
+        'PRJ_REFUSED',
+        `the archive has the entry ${JSON.stringify(textOf(name))}, which leads out of it`,
+      )
+    return [to, ...names.slice(top.length)].join('/')
+  }
+  for await (const member of members) {
+    const { name, type, linkTo } = member
+    if (COPIED_TYPES.includes(type))
+      yield { ...member, name: rename(name), linkTo: type === TYPES.hardLink ? rename(linkTo) : linkTo }
+    else if (type !== 'g') warn(`${JSON.stringify(textOf(name))} is a device or a pipe, and is not copied`)
+  }
+}
+
+/** Returns the first member, and all members including that one. @throws ProjectError `PRJ_REFUSED` if there is none */
+export async function withTop(members: Members): Promise<readonly [TarMember, Members]> {
+  const rest = members[Symbol.asyncIterator]()
+  const { done, value: top } = await rest.next()
+  if (done) throw new ProjectError('PRJ_REFUSED', 'there is nothing to copy')
+  async function* all(): AsyncGenerator<TarMember> {
+    yield top
+    yield* { [Symbol.asyncIterator]: () => rest }
+  }
+  return [top, all()]
+}
+
+/**
+ * Returns the path that the top entry of a copy gets, by the rules of `docker cp`.
+ * @param found what the destination is now; null if it does not exist
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function destinationOf(
+  top: Pick<TarMember, 'name' | 'type'>,
+  isContents: boolean,
+  given: string,
+  found: FileEntry['type'] | null,
+): string {
+  const [isFolder, shown] = [top.type === TYPES.folder, JSON.stringify(given)]
+  const refuse = (why: string): never => {
+    throw new ProjectError('PRJ_REFUSED', `${shown} ${why}`)
+  }
+  if (/^\.{0,2}$|\//.test(top.name)) refuse('cannot take an archive without one top entry')
+  if (found === 'folder') return isFolder && isContents ? given : posix.join(given, textOf(top.name))
+  if (found === 'other') refuse('is neither a file nor a folder')
+  if (found !== null && isFolder) refuse(`is a ${found}, and cannot take a folder`)
+  if (!isFolder && given.endsWith('/')) refuse('is not a folder')
+  return given
+}

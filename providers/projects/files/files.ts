@@ -1,0 +1,158 @@
+import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { BackupHost } from '../backups/backup-host.ts'
+import { livePlacesOf } from '../backups/save/sources.ts'
+import { localKeysOf } from '../backups/selection.ts'
+import { savedVersionOf } from '../backups/tasks.ts'
+import { homeOf } from '../data/settle.ts'
+import { readIndex } from '../data/standby/layout.ts'
+import { ProjectError } from '../errors.ts'
+import { addressOf, projectOf } from '../groups/records.ts'
+import { epochOf, isPooled } from '../pooled.ts'
+import type { DataPlace, Project } from '../project.ts'
+import { isRemoved, liveVersions, versionOf } from '../record.ts'
+import { refused } from '../schedule/placement-change.ts'
+import type { Version } from '../version.ts'
+import { readBackup } from './in-backup.ts'
+import { copyInContainer } from './in-container.ts'
+import { readPlace, writePlace } from './in-place.ts'
+import { ServiceMounts } from './mounts.ts'
+import type { FilesClient, FilesOrder } from './order.ts'
+
+/**
+ * Carries out an order on this host.
+ * @param name of the record that has the service; for a backup of a removed project, that of the project
+ * @throws ProjectError, ResticError, PoolError, DockerError
+ */
+export async function serveFiles(
+  host: BackupHost,
+  name: string,
+  order: FilesOrder,
+  client: FilesClient,
+): Promise<void> {
+  const project = host.store.projects.values.get(name)
+  const version = project && (versionOf(project, savedVersionOf(project)) ?? liveVersions(project)[0])
+  const home = project && (homeOf(project, host.node) ?? project.homes[0])
+  const mounts = version && new ServiceMounts(version.shape, localKeysOf(version.shape, home), order.service)
+  if (order.backup !== undefined)
+    return readBackup(
+      host,
+      { name: project ? projectOf(project) : name, present: mounts ?? null },
+      order,
+      client,
+    )
+  if (!project || !version || !mounts)
+    throw new ProjectError('PRJ_BUSY', `its agent does not know "${name}" yet`)
+  if (order.snapshot !== undefined) return readSnapshot(host, project, version, order, client)
+  const shown = posix.resolve('/', order.path)
+  const found = mounts.find(shown)
+  if (found === null) return serveOutsideData(host, project, mounts, order, client)
+  const open = async (signal: AbortSignal) => ({
+    ...{ ...found, shown, where: `in "${order.service}"` },
+    place: await livePlaceOf(host, project, found.key, signal),
+  })
+  if (order.action !== 'write') return readPlace(host, await open(client.signal), order.action, client)
+  const requireInPlace = (): Promise<void> => requireUnmoved(host, project, client.signal)
+  await requireInPlace()
+  await writePlace(host, await open(client.signal), order, client, requireInPlace)
+  await requireInPlace().catch((error) => {
+    throw new ProjectError('PRJ_FAILED', `the files were copied, but may not last: ${error.message}`)
+  })
+}
+
+async function serveOutsideData(
+  { runner, storage }: BackupHost,
+  project: Project,
+  mounts: ServiceMounts,
+  order: FilesOrder,
+  client: FilesClient,
+): Promise<void> {
+  const shown = posix.resolve('/', order.path)
+  if (order.action === 'list')
+    return mounts.listAbove(
+      shown,
+      client,
+      `For other folders, use \`constellation projects exec ${projectOf(project)} ${order.service} -- ls\``,
+    )
+  const id = await runner.copyOf(project.name)?.containerOf(order.service, client.signal)
+  if (id === undefined) throw mounts.outside(shown, 'Other files need a running container')
+  await copyInContainer(storage, id, shown, order, client)
+}
+
+async function livePlaceOf(
+  host: BackupHost,
+  project: Project,
+  key: string,
+  signal: AbortSignal,
+): Promise<DataPlace> {
+  const lacking = (): never => {
+    throw refused(
+      `it has no data of "${addressOf(project)}" yet; see \`constellation projects ${projectOf(project)}\``,
+    )
+  }
+  if (!isPooled(project)) return (await livePlacesOf(host, project, [key], signal))[key] ?? lacking()
+  const { pool } = host.standbys().keeperOf(project)
+  await pool.alone(signal, () => pool.activate(project, signal))
+  return {
+    path: posix.join(pool.files.path, 'live', (await readIndex(pool, 'live', signal))[key] ?? lacking()),
+  }
+}
+
+/** A move, a restore or a takeover would leave a write behind. Only a standby can take over unknown to a host without a quorum. */
+async function requireUnmoved({ store }: BackupHost, project: Project, signal: AbortSignal): Promise<void> {
+  const name = addressOf(project)
+  await store.refresh({ signal }).catch(() => {
+    if (isPooled(project))
+      throw new ProjectError(
+        'PRJ_BUSY',
+        `without a leader, it cannot tell whether the standby of "${name}" has taken over`,
+      )
+  })
+  const now = store.projects.values.get(project.name)
+  const essence = (each: Project): unknown => [
+    epochOf(each),
+    each.homes.map(({ node, restoredBy, movedBy }) => [node, restoredBy, movedBy]),
+  ]
+  if (
+    now === undefined ||
+    isRemoved(now) ||
+    now.move !== null ||
+    !isDeepStrictEqual(essence(now), essence(project))
+  )
+    throw new ProjectError('PRJ_BUSY', `"${name}" is being moved, restored or removed; try again afterwards`)
+}
+
+async function readSnapshot(
+  host: BackupHost,
+  project: Project,
+  current: Version,
+  order: FilesOrder,
+  client: FilesClient,
+): Promise<void> {
+  const { snapshot: name = '', action, service } = order
+  const { signal } = client
+  const gone = (): ProjectError => new ProjectError('PRJ_NOT_FOUND', `it no longer has the snapshot ${name}`)
+  if (!isPooled(project) || action === 'write') throw gone()
+  const { pool } = host.standbys().keeperOf(project)
+  // Pruning spares a snapshot that is being sent.
+  const reading = { name, parent: null }
+  pool.sending.add(reading)
+  try {
+    const snapshot = await pool.alone(signal, () => pool.find(name))
+    if (snapshot === undefined) throw gone()
+    const index = await readIndex(pool, `snapshots/${name}`, signal)
+    const shown = posix.resolve('/', order.path)
+    const mountsOf = ({ shape }: Version): ServiceMounts =>
+      new ServiceMounts(shape, Object.keys(index), service)
+    const own = mountsOf(versionOf(project, snapshot.version) ?? current)
+    const found = own.find(shown) ?? mountsOf(current).find(shown)
+    if (found === null && action === 'list')
+      return await own.listAbove(shown, client, 'A snapshot has only those')
+    if (found === null) throw own.outside(shown, 'A snapshot has only those')
+    const place = { path: posix.join(pool.files.path, 'snapshots', name, index[found.key] ?? '') }
+    await readPlace(host, { ...found, place, shown, where: `in the snapshot ${name}` }, action, client)
+    if (!(await pool.alone(signal, () => pool.find(name)))) throw gone()
+  } finally {
+    pool.sending.delete(reading)
+  }
+}

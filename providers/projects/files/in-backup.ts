@@ -1,0 +1,211 @@
+/* Files in a backup. These functions throw ProjectError, ResticError or DockerError. */
+
+import { posix } from 'node:path'
+import { ByteReader } from '../../../runtime/byte-reader.ts'
+import type { FileEntry } from '../../restic/file-entry.ts'
+import {
+  type Repository,
+  type RepositoryAccess,
+  SNAPSHOT_ROOT,
+  type SnapshotChoice,
+} from '../../restic/repository.ts'
+import { repositoryAccessOf } from '../backups/access.ts'
+import type { BackupHost } from '../backups/backup-host.ts'
+import { type BackupManifest, dumpFilesOf, keptFilesOf, MANIFEST_PATH } from '../backups/manifest.ts'
+import { TAGS } from '../backups/tags.ts'
+import { entriesOf, type TarMember } from '../data/tar.ts'
+import { ProjectError } from '../errors.ts'
+import { refused } from '../schedule/placement-change.ts'
+import { pathBelow } from '../spec/mounts.ts'
+import { bytesOf, memberOf, moved } from './archives.ts'
+import { ServiceMounts, warnOfCovered } from './mounts.ts'
+import { type FilesClient, type FilesOrder, noSuchPath } from './order.ts'
+
+/** A path in one backup on one target. */
+interface Reading {
+  readonly host: BackupHost
+  readonly access: RepositoryAccess
+  readonly repository: Repository
+  readonly snapshot: SnapshotChoice
+  readonly order: FilesOrder
+  /** In the container, absolute and tidy. */
+  readonly shown: string
+  readonly client: FilesClient
+}
+
+/**
+ * Lists or sends a path from the first target that has the backup.
+ * @param name of the policy
+ * @param present the mounts of the current version, if there is one
+ */
+export async function readBackup(
+  host: BackupHost,
+  { name, present }: { readonly name: string; readonly present: ServiceMounts | null },
+  order: FilesOrder,
+  client: FilesClient,
+): Promise<void> {
+  const { id = '', targets = [] } = order.backup ?? {}
+  const shown = posix.resolve('/', order.path)
+  let [failure, hasBegun]: [unknown, boolean] = [null, false]
+  const accept = (): Promise<void> => {
+    hasBegun = true
+    return client.accept()
+  }
+  for (const { id: targetId, address } of targets) {
+    const target = host.store.backups.values.get(name)?.targets.find((each) => each.id === targetId)
+    if (target === undefined) continue
+    try {
+      const access = repositoryAccessOf(host.store, name, { ...target, address })
+      const snapshot = { tags: [TAGS.complete, `id=${id}`] }
+      const reading = { host, access, repository: host.restic.open(access), snapshot, order, shown }
+      if (await readTarget({ ...reading, client: { ...client, accept } }, present)) return
+    } catch (error) {
+      if (hasBegun || error instanceof ProjectError || client.signal.aborted) throw error
+      failure ??= error
+    }
+  }
+  throw (
+    failure ??
+    new ProjectError(
+      'PRJ_NOT_FOUND',
+      `no backup of "${name}" has the id ${JSON.stringify(id)}; \`constellation projects backups ${name}\` lists them`,
+    )
+  )
+}
+
+/** Returns false if the target lacks the backup. Each run of restic takes most of a second, so a single file needs no manifest. */
+async function readTarget(reading: Reading, present: ServiceMounts | null): Promise<boolean> {
+  const { host, access, repository, snapshot, order, shown, client } = reading
+  const guess = order.action === 'read' ? present?.find(shown)?.path : undefined
+  const unneeded = new AbortController()
+  const content =
+    guess === undefined
+      ? []
+      : begun(repository.read(snapshot, guess, AbortSignal.any([client.signal, unneeded.signal])))
+  try {
+    const look = await repository.lookAt(snapshot, guess ?? MANIFEST_PATH, client.signal)
+    if (look === null) return false
+    if (guess !== undefined && look.entry?.type === 'file') {
+      await client.accept()
+      await client.send([{ ...memberOf(posix.basename(shown), look.entry), content }])
+      return true
+    }
+  } finally {
+    unneeded.abort()
+  }
+  await readByManifest(reading, await host.readManifest(access, snapshot, client.signal))
+  return true
+}
+
+async function readByManifest(reading: Reading, manifest: BackupManifest): Promise<void> {
+  const { repository, snapshot, order, shown, client } = reading
+  const { service, action, backup } = order
+  const { shape } = manifest.version
+  if (!shape.services.some(({ name }) => name === service))
+    throw refused(
+      `the backup ${backup?.id} has no data of a service "${service}"; it has ${shape.services.map(({ name }) => `"${name}"`).join(', ')}`,
+    )
+  const mounts = new ServiceMounts(
+    shape,
+    manifest.items.map(({ key }) => key),
+    service,
+  )
+  const found = mounts.find(shown)
+  if (found === null && action === 'list') return mounts.listAbove(shown, client, 'A backup has only those')
+  if (found === null) throw mounts.outside(shown, 'A backup has only those')
+  if (action === 'read' && (await sendDumped(reading, manifest))) return
+  const { entry = null, entries = [] } = (await repository.lookAt(snapshot, found.path, client.signal)) ?? {}
+  const gaps = gapsAt(manifest, service, shown)
+  if (entry === null) throw noSuchPath(shown, [`in the backup ${backup?.id}`, ...gaps].join('; '))
+  const name = posix.basename(shown)
+  if (action === 'read' && entry.type !== 'file' && entry.type !== 'folder')
+    throw refused(
+      `${JSON.stringify(shown)} is ${entry.type === 'link' ? 'a link' : 'no file'}; copy its folder instead`,
+    )
+  await client.accept()
+  warnOfCovered(found, client)
+  if (entry.type === 'folder') for (const gap of gaps) client.warn(gap)
+  if (action === 'list') return client.list(entry.type === 'folder' ? entries : [{ ...entry, name }])
+  const content = repository.read(snapshot, found.path, client.signal)
+  async function* members(top: FileEntry, path: string): AsyncGenerator<TarMember> {
+    yield { ...memberOf(name, top), ...(top.type === 'file' && { content }) }
+    if (top.type === 'file') return
+    yield* moved(
+      entriesOf(content),
+      bytesOf(posix.join(SNAPSHOT_ROOT, path).slice(1)),
+      bytesOf(name),
+      client.warn,
+    )
+    // restic ends its archive before it reports a failure.
+    for await (const _rest of content);
+  }
+  await client.send(members(entry, found.path))
+}
+
+/** Sends a SQLite database, or a file that was saved beside the dump of a server. Returns false for any other path. */
+async function sendDumped(
+  { repository, snapshot, order, shown, client }: Reading,
+  { dumps }: BackupManifest,
+): Promise<boolean> {
+  const name = posix.basename(shown)
+  for (const [{ service, files, server }, path] of dumpFilesOf(dumps)) {
+    if (service !== order.service) continue
+    if (files[0] === shown) {
+      await client.accept()
+      await client.send([await databaseOf(name, repository.read(snapshot, path, client.signal))])
+      return true
+    }
+    if (server?.folders[0] !== posix.dirname(shown) || !server.kept.includes(name)) continue
+    async function* members(): AsyncGenerator<TarMember> {
+      for await (const entry of entriesOf(repository.read(snapshot, keptFilesOf(path), client.signal)))
+        if (pathBelow(bytesOf(name), entry.name) !== null) yield entry
+    }
+    await client.accept()
+    await client.send(members())
+    return true
+  }
+  return false
+}
+
+/** The dump of SQLite is one line with owner, mode and size, and then the database. */
+async function databaseOf(name: string, dump: AsyncIterable<Buffer>): Promise<TarMember> {
+  const reader = new ByteReader(dump)
+  let line = ''
+  while (!line.endsWith('\n') && line.length < 100) line += await reader.read(1)
+  const [uid = '', gid = '', mode = '', bytes = ''] = line.split(/[: \n]/)
+  const entry = {
+    name,
+    type: 'file',
+    bytes: Number(bytes),
+    mode: Number.parseInt(mode, 8),
+    uid: Number(uid),
+    gid: Number(gid),
+  } as const
+  return { ...memberOf(name, { ...entry, modified: new Date().toISOString() }), content: reader.rest() }
+}
+
+/** Names what the backup has left out at a path, or may have. */
+function gapsAt({ dumps, excludes }: BackupManifest, service: string, shown: string): readonly string[] {
+  const dumped = dumps
+    .filter((dump) => dump.service === service)
+    .flatMap(({ files, server, mounts = [] }) =>
+      files.length > 0 ? files.slice(0, 1) : (server?.folders ?? mounts),
+    )
+    .filter((path) => pathBelow(path, shown) !== null || pathBelow(shown, path) !== null)
+  return [
+    ...dumped.map(
+      (path) => `a dump stands for ${JSON.stringify(path)}, which a folder of the backup therefore lacks`,
+    ),
+    ...(excludes.length > 0 ? [`the backup has excluded ${excludes.join(', ')}`] : []),
+  ]
+}
+
+/** Starts a stream before anybody reads it. */
+function begun(stream: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  const pieces = stream[Symbol.asyncIterator]()
+  const first = pieces.next()
+  first.catch(() => {})
+  return (async function* () {
+    for (let piece = await first; !piece.done; piece = await pieces.next()) yield piece.value
+  })()
+}

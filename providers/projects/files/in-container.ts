@@ -1,0 +1,79 @@
+/* Files of a running container outside its local data, as `docker cp` has them. These functions throw ProjectError or DockerError. */
+
+import type { IncomingMessage } from 'node:http'
+import { posix } from 'node:path'
+import { refusalIn, unlessStatus } from '../../docker/engine/refusals.ts'
+import type { FileEntry } from '../../restic/file-entry.ts'
+import { pathStatOf, type Storage } from '../data/storage.ts'
+import { entriesOf, packed } from '../data/tar.ts'
+import { refused } from '../schedule/placement-change.ts'
+import { pathBelow, tidy } from '../spec/mounts.ts'
+import { bytesOf, destinationOf, moved, withTop } from './archives.ts'
+import { type FilesClient, type FilesOrder, noSuchPath } from './order.ts'
+
+/** Sends or takes the files at a path of a container. @param shown that path, absolute and tidy */
+export async function copyInContainer(
+  storage: Storage,
+  id: string,
+  shown: string,
+  { action, service, path, isContents = false }: FilesOrder,
+  client: FilesClient,
+): Promise<void> {
+  const { signal, warn } = client
+  const mounts = await mountsOf(storage, id, signal)
+  if (mounts.some(({ target, isInMemory }) => isInMemory && pathBelow(target, shown) !== null))
+    throw refused(
+      `Docker cannot reach ${JSON.stringify(shown)}, which is in memory; use \`constellation projects exec\``,
+    )
+  const found = await typeAt(storage, id, shown, signal)
+  if (action === 'read') {
+    if (found === null) throw noSuchPath(shown, `in "${service}"`)
+    if (shown === '/') throw refused('name a folder below /')
+    await client.accept()
+    const name = bytesOf(posix.basename(shown))
+    return storage.readContainer(id, shown, signal, (tar) =>
+      client.send(moved(entriesOf(tar), name, name, warn)),
+    )
+  }
+  if (found === 'link') throw refused(`${JSON.stringify(shown)} is a link; name the path that it leads to`)
+  await client.accept()
+  const [top, members] = await withTop(entriesOf(client.input))
+  const final = posix.resolve(destinationOf(top, isContents, shown + (path.endsWith('/') ? '/' : ''), found))
+  if (mounts.some(({ target }) => pathBelow(final, target) !== null))
+    throw refused(
+      `${JSON.stringify(final)} has a mount of "${service}" in it; copy to a path within that mount, or beside it`,
+    )
+  if (!mounts.some(({ target }) => pathBelow(target, final) !== null))
+    warn(`${JSON.stringify(final)} is in no volume, so the files last only as long as this container`)
+  const tar = packed(moved(members, top.name, bytesOf(posix.basename(final)), warn))
+  await storage.writeContainer(id, posix.dirname(final), tar, signal).catch((error) => {
+    throw refusalIn(error)?.status === 404 ? noSuchPath(posix.dirname(final), `in "${service}"`) : error
+  })
+}
+
+async function mountsOf(
+  storage: Storage,
+  id: string,
+  signal: AbortSignal,
+): Promise<readonly { readonly target: string; readonly isInMemory: boolean }[]> {
+  const { Mounts, HostConfig } = await storage.call(signal, (docker, abortSignal) =>
+    docker.getContainer(id).inspect({ abortSignal }),
+  )
+  const inMemory = [...Object.keys(HostConfig.Tmpfs ?? {}), '/dev', '/proc', '/sys']
+  return [
+    ...Mounts.map(({ Destination, Type }) => ({ target: tidy(Destination), isInMemory: Type === 'tmpfs' })),
+    ...inMemory.map((target) => ({ target: tidy(target), isInMemory: true })),
+  ]
+}
+
+async function typeAt(
+  storage: Storage,
+  id: string,
+  path: string,
+  signal: AbortSignal,
+): Promise<FileEntry['type'] | null> {
+  const answer = await storage
+    .call(signal, (docker, abortSignal) => docker.getContainer(id).infoArchive({ path, abortSignal }))
+    .catch(unlessStatus(404))
+  return answer === null ? null : pathStatOf(answer as IncomingMessage).type
+}

@@ -1,0 +1,143 @@
+/* Files in a volume or folder of this host. These functions throw ProjectError, ResticError or DockerError. */
+
+import { randomBytes } from 'node:crypto'
+import { posix } from 'node:path'
+import { ARRIVING, type FileEntry, type FileLook } from '../../restic/file-entry.ts'
+import type { BackupHost } from '../backups/backup-host.ts'
+import { TOP } from '../data/storage.ts'
+import { entriesOf, packed, type TarMember, TYPES } from '../data/tar.ts'
+import { ProjectError } from '../errors.ts'
+import type { DataPlace } from '../project.ts'
+import { refused } from '../schedule/placement-change.ts'
+import { pathBelow } from '../spec/mounts.ts'
+import { bytesOf, destinationOf, memberOf, moved, textOf, withTop } from './archives.ts'
+import { type DataPath, warnOfCovered } from './mounts.ts'
+import { type FilesClient, type FilesOrder, noSuchPath } from './order.ts'
+
+type PlaceHost = Pick<BackupHost, 'restic' | 'storage'>
+
+/** A path of a container, and where this host has it. */
+export interface PlacedPath extends DataPath {
+  readonly place: DataPlace
+  /** In the container, absolute and tidy. */
+  readonly shown: string
+  /** For errors, such as `in "web"`. */
+  readonly where: string
+}
+
+const CLEAN_UP_MS = 60_000
+
+/** Lists or sends what a place has at a path. */
+export async function readPlace(
+  { restic, storage }: PlaceHost,
+  found: PlacedPath,
+  action: 'list' | 'read',
+  client: FilesClient,
+): Promise<void> {
+  const { place, subpath, shown } = found
+  const { signal, warn } = client
+  const look = await restic.lookAt(place, subpath, action === 'list', signal)
+  const { entry, entries } = look
+  if (entry === null) throw missing(found, look)
+  await client.accept()
+  warnOfCovered(found, client)
+  const name = posix.basename(shown)
+  if (action === 'list') return client.list(entry.type === 'folder' ? entries : [{ ...entry, name }])
+  await storage.readWithin(place, subpath, signal, (tar) =>
+    client.send(moved(entriesOf(tar), bytesOf(posix.basename(subpath) || TOP), bytesOf(name), warn)),
+  )
+}
+
+/** Takes an archive into a place. @param beforeSwitch may throw to keep the files from taking their places */
+export async function writePlace(
+  { restic, storage }: PlaceHost,
+  found: PlacedPath,
+  { path, isContents = false, keepsOwners = false }: FilesOrder,
+  client: FilesClient,
+  beforeSwitch: () => Promise<void>,
+): Promise<void> {
+  const { place, subpath, shown, covered } = found
+  const { signal, warn } = client
+  const look = await restic.lookAt(place, subpath, false, signal)
+  const { entry, last } = look
+  if (entry === null && (last?.type !== 'folder' || last.path !== parentOf(subpath)))
+    throw missing(found, look)
+  if (entry?.type === 'link') throw linkError(shown)
+  if (subpath === '' && entry?.type !== 'folder')
+    throw refused(
+      `${JSON.stringify(shown)} is mounted as a single file, and cannot be replaced; write into it with \`constellation projects exec\``,
+    )
+  await client.accept()
+  const [top, members] = await withTop(entriesOf(client.input))
+  const final = posix.resolve(
+    destinationOf(top, isContents, shown + (path.endsWith('/') ? '/' : ''), entry?.type ?? null),
+  )
+  // The destination may be the root of the place, so the files wait inside it if it is a folder.
+  const folder = posix.join(
+    entry?.type === 'folder' ? subpath : parentOf(subpath),
+    ARRIVING + randomBytes(4).toString('hex'),
+  )
+  const staged = posix.join(folder, 'top')
+  async function* arriving(): AsyncGenerator<TarMember> {
+    yield memberOf(posix.join(TOP, folder), closedFolder())
+    const prefix = bytesOf(posix.join(TOP, staged))
+    for await (const member of moved(members, top.name, prefix, warn)) {
+      requireVisible(final + textOf(member.name.slice(prefix.length)), member, covered)
+      yield member
+    }
+  }
+  const order = { staged, takesOwners: !keepsOwners }
+  try {
+    await storage.write(place, packed(arriving()), signal)
+    await beforeSwitch()
+  } catch (error) {
+    await restic
+      .putInPlace(place, { ...order, subpath: null }, AbortSignal.timeout(CLEAN_UP_MS))
+      .catch(() => {})
+    throw error
+  }
+  // A client that leaves now must not stop the renaming half way.
+  const target = posix.join(subpath, posix.relative(shown, final))
+  await restic.putInPlace(place, { ...order, subpath: target }, new AbortController().signal)
+}
+
+/** The container would never see a file below another mount. */
+function requireVisible(path: string, { type }: TarMember, covered: readonly string[]): void {
+  const mount = covered.find(
+    (target) => pathBelow(target, path) || (target === path && type !== TYPES.folder),
+  )
+  if (mount !== undefined)
+    throw refused(
+      `something else is mounted at ${JSON.stringify(mount)}, so nothing was copied; copy that part by itself`,
+    )
+}
+
+function closedFolder(): FileEntry {
+  return {
+    name: '',
+    type: 'folder',
+    bytes: 0,
+    mode: 0o700,
+    uid: 0,
+    gid: 0,
+    modified: new Date().toISOString(),
+  }
+}
+
+function missing({ shown, subpath, where }: PlacedPath, { last }: FileLook): ProjectError {
+  const steps = posix.relative(`/${subpath}`, `/${last?.path ?? ''}`)
+  if (last?.type === 'link') return linkError(posix.join(shown, steps))
+  const first = pathBelow(last?.path || '.', subpath)?.split('/')[0] ?? ''
+  return noSuchPath(last?.type === 'folder' ? posix.join(shown, steps, first) : shown, where)
+}
+
+function linkError(path: string): ProjectError {
+  return new ProjectError(
+    'PRJ_REFUSED',
+    `${JSON.stringify(path)} is a link, and no link in the data is followed; name the path that it leads to`,
+  )
+}
+
+function parentOf(subpath: string): string {
+  return posix.dirname(`/${subpath}`).slice(1)
+}

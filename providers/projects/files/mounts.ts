@@ -1,0 +1,92 @@
+/* Finds the volume or folder behind a path of a service's container. */
+
+import { posix } from 'node:path'
+import type { FileEntry } from '../../restic/file-entry.ts'
+import { outermost } from '../backups/manifest.ts'
+import { type DataUse, useOf, usesOf } from '../backups/selection.ts'
+import { pathInPool } from '../data/standby/layout.ts'
+import { ProjectError } from '../errors.ts'
+import { pathBelow, tidy } from '../spec/mounts.ts'
+import type { ProjectShape } from '../version.ts'
+import type { FilesClient } from './order.ts'
+
+/** A path in the local data. */
+export interface DataPath {
+  /** Of the outermost item that has it. */
+  readonly key: string
+  /** Within that item; "" for the item itself. */
+  readonly subpath: string
+  /** Where a backup has it. */
+  readonly path: string
+  /** The paths of the container below it at which something else is mounted. */
+  readonly covered: readonly string[]
+}
+
+/** The mounts of one service in one version. */
+export class ServiceMounts {
+  readonly #service: string
+  readonly #keys: readonly string[]
+  readonly #uses: readonly DataUse[]
+  /** Including those that are not local data. */
+  readonly #targets: readonly string[]
+
+  /** @param keys of the local data */
+  constructor(shape: ProjectShape, keys: readonly string[], service: string) {
+    this.#service = service
+    this.#keys = keys
+    this.#uses = usesOf(shape, keys).filter((use) => use.service === service)
+    const { mounts = [] } = shape.services.find(({ name }) => name === service) ?? {}
+    this.#targets = [...new Set([...mounts, ...this.#uses].map(({ target }) => tidy(target)))]
+  }
+
+  /** Returns null if the local data do not have that path. @param path absolute and tidy */
+  find(path: string): DataPath | null {
+    const inData = this.#pathInData(path)
+    const items = outermost(this.#keys.map((key) => ({ key, path: pathInPool(key) })))
+    const item = inData === null ? undefined : items.find((each) => pathBelow(each.path, inData) !== null)
+    if (inData === null || item === undefined) return null
+    const covered = this.#targets.filter((target) => {
+      const below = pathBelow(path, target)
+      return below && this.#pathInData(target) !== posix.join(inData, below)
+    })
+    return { key: item.key, subpath: pathBelow(item.path, inData) ?? '', path: inData, covered }
+  }
+
+  /** Lists the folders below a path that lead to local data. @throws ProjectError as `outside` if there are none */
+  async listAbove(path: string, client: FilesClient, advice: string): Promise<void> {
+    const names = new Set(
+      this.#uses.flatMap(({ target }) => pathBelow(path, tidy(target))?.split('/')[0] || []),
+    )
+    if (names.size === 0) throw this.outside(path, advice)
+    await client.accept()
+    client.warn(`only what leads to the data is listed here: ${this.#list}`)
+    const blank = { type: 'folder', bytes: 0, mode: 0, uid: 0, gid: 0, modified: '' } as const
+    await client.list([...names].map((name): FileEntry => ({ name, ...blank })))
+  }
+
+  /** Returns the error for a path that is not in the local data. */
+  outside(path: string, advice: string): ProjectError {
+    const data = this.#uses.length === 0 ? 'it has none' : `those are at ${this.#list}`
+    return new ProjectError(
+      'PRJ_REFUSED',
+      `${JSON.stringify(path)} is not in the local data of "${this.#service}"; ${data}. ${advice}`,
+    )
+  }
+
+  get #list(): string {
+    return this.#uses.map(({ target }) => target).join(', ')
+  }
+
+  #pathInData(path: string): string | null {
+    const use = useOf(this.#service, path, this.#uses)
+    const isCovered = (target: string): boolean =>
+      pathBelow(target, path) !== null && Boolean(use && pathBelow(tidy(use.target), target))
+    return use === null || this.#targets.some(isCovered) ? null : posix.join(use.path, use.below)
+  }
+}
+
+/** Says that a listing or a copy of a folder lacks what is mounted within it. */
+export function warnOfCovered({ covered }: DataPath, { warn }: FilesClient): void {
+  for (const target of covered)
+    warn(`something else is mounted at ${JSON.stringify(target)}; name that path to get its files`)
+}

@@ -1,0 +1,44 @@
+/*
+ * Lists and copies the files of a service: in its live data, in a snapshot of its standby, or in a backup.
+ *
+ * A path is that of the service's container, and `mounts.ts` finds the volume or folder that has it. No link in the data is followed.
+ * Files travel as a tar whose one top entry has the last name of the path. They arrive in a folder of their own, and take their places
+ * only when the archive was whole, so a copy that breaks off changes nothing.
+ */
+
+import type { FileEntry } from '../../restic/file-entry.ts'
+import type { TarMember } from '../data/tar.ts'
+import { ProjectError } from '../errors.ts'
+
+/** What a host is to do. */
+export interface FilesOrder {
+  readonly action: 'list' | 'read' | 'write'
+  readonly service: string
+  /** As the user has typed it. A slash at the end of a destination demands a folder. */
+  readonly path: string
+  /** The name of the snapshot to read. */
+  readonly snapshot?: string
+  /** The id of the backup to read, and the targets that may have it, each by its id and with an address that any host can use. */
+  readonly backup?: { readonly id: string; readonly targets: readonly { id: string; address: string }[] }
+  /** Of a write: the entries of the top folder go into the destination, and not that folder itself. */
+  readonly isContents?: boolean
+  /** Of a write: the files keep the owners of the archive. */
+  readonly keepsOwners?: boolean
+}
+
+/** The other end of an order. */
+export interface FilesClient {
+  readonly signal: AbortSignal
+  /** Call it before anything is sent or received. */
+  accept(): Promise<void>
+  warn(text: string): void
+  list(entries: readonly FileEntry[]): Promise<void>
+  send(members: AsyncIterable<TarMember> | Iterable<TarMember>): Promise<void>
+  /** The archive of a write. */
+  readonly input: AsyncIterable<Buffer>
+}
+
+/** Returns the error for a path that is not there. @param where such as `in the backup 3fa9c210` */
+export function noSuchPath(path: string, where: string): ProjectError {
+  return new ProjectError('PRJ_NOT_FOUND', `there is no ${JSON.stringify(path)} ${where}`)
+}
