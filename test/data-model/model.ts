@@ -35,8 +35,8 @@ export interface Project extends Identity {
   isDisturbed: boolean
   /** The result of `projects stop` has said that `docker system prune` would delete its data. */
   isWarnedOfPrune: boolean
-  /** Its versions by number, oldest first, with the data as each has left them. */
-  readonly versions: Map<number, { readonly spec: Spec; left: Contents }>
+  /** Its versions by number, oldest first, with the data as each has left them, and when. */
+  readonly versions: Map<number, { readonly spec: Spec; left: Contents; leftAtMs: number }>
   readonly backups: Backup[]
   /** The stores that its dump command saves. */
   dumped: readonly string[]
@@ -51,6 +51,8 @@ export interface Backup {
   readonly spec: Spec
   readonly contents: Contents
   readonly dumped: readonly string[]
+  /** A wrong clock has dated it in the future, so a restore may pass it over. */
+  readonly isMisdated?: boolean
 }
 
 export class Model {

@@ -143,7 +143,8 @@ function resolveOn(host: Host, path: string): string {
   return done
 }
 
-function markersOf(files: readonly string[]): Markers {
+/** The markers among some file names. */
+export function markersOf(files: readonly string[]): Markers {
   const numbers = files.flatMap((file) => /^p\d+\.(\d+)$/.exec(file)?.[1] ?? []).map(Number)
   return numbers.sort((a, b) => a - b).join(' ')
 }

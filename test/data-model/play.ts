@@ -194,8 +194,8 @@ export class Play {
     project.hadPool ||= (detail.groups ?? [detail]).some(({ standby }) => standby !== undefined)
     const isNew = version !== null && !project.versions.has(version)
     const next = (isNew || isDone ? spec : undefined) ?? project.deployed ?? spec ?? project.file
-    if (isNew && last !== undefined) last.left = left
-    if (isNew) project.versions.set(version, { spec: next, left: new Map() })
+    if (isNew && last !== undefined) Object.assign(last, { left, leftAtMs: Date.now() })
+    if (isNew) project.versions.set(version, { spec: next, left: new Map(), leftAtMs: Date.now() })
     this.model.setDeployed(project, next)
   }
 

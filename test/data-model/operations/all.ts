@@ -4,6 +4,7 @@ import { BACKUPS } from './backups.ts'
 import { BY_HAND } from './by-hand.ts'
 import { CRASHES } from './crashes.ts'
 import { EDITS } from './edits.ts'
+import { FILES } from './files.ts'
 import { HOSTS } from './hosts.ts'
 import { PROJECTS } from './projects.ts'
 
@@ -11,6 +12,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...EDITS,
   ...PROJECTS,
   ...BACKUPS,
+  ...FILES,
   ...BY_HAND,
   ...ADVICE,
 }

@@ -2,6 +2,7 @@
 
 import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
 import type { DataSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
+import { isInFuture } from '../../../providers/projects/backups/dates.ts'
 import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
 
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
@@ -13,13 +14,14 @@ import { failingIf, holderOf, maybeFailing, otherHost } from './projects.ts'
 const SNAPSHOT_SLACK_MS = 10_000
 
 export const BACKUPS = {
-  /** `backup a files|dump|inside`. `inside` chooses a target within the project's own absolute path. */
+  /** `backup a files|dump|inside|verified`. `inside` chooses a target within the project's own absolute path. Only `verified` leaves the verifications on, since they take long. */
   backup: {
     isBasic: true,
     weight: ({ isDeployed, backups }) => when(isDeployed, backups === 0 ? 9 : 3),
     draw(sketch, dice) {
       const isFirst = sketch.backups++ === 0
       if (isFirst && storesIn(sketch, 'path').length > 0 && dice.chance(0.4)) return ['inside']
+      if (isFirst && dice.chance(0.25)) return ['verified']
       return [isFirst && !sketch.hasStandby && dice.chance(0.4) ? 'dump' : 'files']
     },
     run: (play, project, how) => project.deployed !== null && backUp(play, project, how),
@@ -33,7 +35,7 @@ export const BACKUPS = {
       return [dice.pick(['newest', 'newest', 'newest', 'first', 'elsewhere']), ...maybeFailing(dice, 0.12)]
     },
     async run(play, project, which, how) {
-      const backup = project.backups.at(which === 'first' ? 0 : -1)
+      const backup = which === 'first' ? project.backups[0] : await newestBackup(play, project)
       if (backup === undefined) return false
       const on = which === 'elsewhere' ? await otherHost(play, project, '1') : undefined
       const flags = which === 'first' ? `--backup ${backup.id}` : on === undefined ? '' : `--on ${on}`
@@ -77,6 +79,22 @@ export const BACKUPS = {
   },
 } satisfies Record<string, ProjectOperation>
 
+/** Returns the backup that a plain restore must take. It may pass over those that a wrong clock has dated, and only those. */
+export async function newestBackup(play: Play, project: Project): Promise<Backup | undefined> {
+  const { backups, name } = project
+  if (!backups.some(({ isMisdated }) => isMisdated)) return backups.at(-1)
+  // Without --yes and without a terminal, the command only shows its preview.
+  const { text } = await play.command(project, `projects restore ${name}`)
+  const chosen = /from the backup (\w+) of/.exec(text)?.[1] ?? 'none'
+  const allowed = backups.slice(
+    Math.max(
+      0,
+      backups.findLastIndex(({ isMisdated }) => !isMisdated),
+    ),
+  )
+  return allowed.find(({ id }) => id.includes(chosen)) ?? backups.at(-1)
+}
+
 /** Restores a backup, and checks that no backup is lost by that. */
 export async function restore(play: Play, project: Project, backup: Backup, flags: string): Promise<Result> {
   // A service starts empty before its dump is loaded.
@@ -101,7 +119,7 @@ export async function backUp(play: Play, project: Project, how: string): Promise
     )
     const isInside = how === 'inside' && path !== undefined
     if (isInside) await play.shell(play.cluster.host(holder), `mkdir -p ${path}`)
-    flags = `--to ${isInside ? path : await otherHost(play, project, '2')} --every never`
+    flags = `--to ${isInside ? path : await otherHost(play, project, '2')} --every never${how === 'verified' ? '' : ' --verify-every never'}`
   }
   const ofDb = mountsOf(project).filter(({ service }) => service === 'db')
   const isDumpable =
@@ -113,10 +131,14 @@ export async function backUp(play: Play, project: Project, how: string): Promise
     flags += ` --dump 'db=cd /data; tar -c $(ls -d ${dumped.join(' ')})' --load 'db=tar -x -C /data'`
   const contents = play.model.contentsOf(project)
   const result = await play.change(project, `projects backup ${name} --yes ${flags}`)
-  if ((await play.watch.detail(project))?.backups?.dumps.length) project.dumped = dumped
+  const { dumps = [], tasks = [] } = (await play.watch.detail(project))?.backups ?? {}
+  if (dumps.length > 0) project.dumped = dumped
+  const isMisdated = tasks.some(
+    ({ kind, lastOk }) => kind === 'backup' && isInFuture(Date.parse(lastOk?.at ?? ''), Date.now()),
+  )
   const ids = [...new Set(result.text.match(/(?<=backup )[0-9a-f]{8}\b/g))]
   if (result.isDone && ids.length > 0)
-    project.backups.push({ id: ids.join(), spec: deployed, contents, dumped: project.dumped })
+    project.backups.push({ id: ids.join(), spec: deployed, contents, dumped: project.dumped, isMisdated })
   // The newest backup may be one that the model does not know.
   else if (/^ {2}n\d {2}/m.test(result.text) || result.isDone) project.backups.length = 0
   return result

@@ -6,7 +6,7 @@ import { mountsOf, type Project } from '../model.ts'
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
 import { fits, judgeByHand, runs, violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
-import { restore } from './backups.ts'
+import { newestBackup, restore } from './backups.ts'
 import { buildImage, holderOf, otherHost, stop } from './projects.ts'
 
 export const BY_HAND = {
@@ -75,7 +75,7 @@ export const BY_HAND = {
       await untilStartedOrRefused(play, project)
       await play.check([])
       if (project.mustRun) return
-      const backup = project.backups.at(-1)
+      const backup = await newestBackup(play, project)
       if (backup?.contents.has(id) && (await restore(play, project, backup, '')).isDone) return
       const contents = new Map([[id, ['']]])
       const accept = () =>

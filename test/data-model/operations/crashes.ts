@@ -10,6 +10,7 @@ import type { Project } from '../model.ts'
 import { onHost } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Effect, Play } from '../play.ts'
+import { newestBackup } from './backups.ts'
 import { allowTakeover, forEach } from './hosts.ts'
 import { buildImage, holderOf, otherHost, standbyFlags } from './projects.ts'
 
@@ -75,7 +76,7 @@ async function begin(
 async function changeOf(play: Play, project: Project, host: Host, what: string): Promise<[string, Effect]> {
   const { name, file, deployed, desk } = project
   if ((await holderOf(play, project)) !== host.name) return [`projects move ${name} ${host.name}`, {}]
-  const backup = project.backups.at(-1)
+  const backup = await newestBackup(play, project)
   if (what === 'restore' && backup?.dumped.length === 0) return [`projects restore ${name} --yes`, backup]
   if (what !== 'convert' || !isDeepStrictEqual(file, deployed))
     return [`projects move ${name} ${await otherHost(play, project, '1')}`, {}]

@@ -10,7 +10,7 @@ import { type Cluster, FAKETIME } from '../cluster.ts'
 import type { Project } from '../model.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Play, Result } from '../play.ts'
-import { restore } from './backups.ts'
+import { newestBackup, restore } from './backups.ts'
 
 /** By then a standby must have noticed that it lacks an image or a port. */
 const NOTICE_MS = 75_000
@@ -193,7 +193,7 @@ async function restartAgent(
 /** Takes over from the lost host, or else restores the newest backup on another one. Null if neither is possible. */
 async function recover(play: Play, project: Project, lost: Host): Promise<Result | null> {
   const standby = (await play.watch.detail(project))?.standby
-  const backup = project.backups.at(-1)
+  const backup = await newestBackup(play, project)
   if (standby?.holder === lost.name && standby.node !== null) {
     if (!project.blocked.has(standby.node))
       return play.change(project, `projects takeover ${project.name} --yes`)

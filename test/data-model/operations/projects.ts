@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { HOST_NAMES, IMAGE_FILES } from '../cluster.ts'
 import { folderOf, hookFile, imageOf, markersDir } from '../compose.ts'
-import { isUser, mountsOf, type Project } from '../model.ts'
+import { either, heldBetween, isUser, mountsOf, type Project } from '../model.ts'
 import { markerFile, onHost, sightingsOf } from '../observe.ts'
 import { type Dice, type ProjectOperation, type Sketch, storesIn, when } from '../operation.ts'
 import { judge } from '../oracle.ts'
@@ -65,7 +65,16 @@ export const PROJECTS = {
       const [number, version] = [...project.versions].at(-1 - Number(steps)) ?? []
       if (version === undefined) return false
       const words = `projects rollback ${project.name} ${number} --yes${what === 'data' ? ' --with-data' : ''}`
-      const effect = { spec: version.spec, ...(what === 'data' && { contents: version.left }) }
+      // The pool goes back as a whole. What the version did not mount may then be as it was, or not exist yet.
+      const unmounted = play.model
+        .storesOf(project)
+        .filter(({ id }) => !version.spec.mounts.some(({ store }) => store === id))
+        .map((store) => {
+          const then = heldBetween(store, version.leftAtMs, version.leftAtMs)
+          return [store.id, either(store.possible, then.length > 0 ? then : [''])] as const
+        })
+      const contents = new Map([...unmounted, ...version.left])
+      const effect = { spec: version.spec, ...(what === 'data' && { contents }) }
       return failingIf(play, project, how, () => play.change(project, words, effect))
     },
   },
