@@ -1,5 +1,5 @@
 /*
- * Checks: twice an hour, and after each backup, a host looks whether a repository still opens and has the last backup. They are a job of
+ * Checks: twice an hour, and after each backup or failed run, a host looks whether a repository still opens and has the last backup. They are a job of
  * their own, so that a long backup to one target hides nothing about another.
  */
 
@@ -50,14 +50,18 @@ export function checkTasksOf(
     // Another host may have something else at that path.
     const others = target.address.startsWith('/') || status === 'away' ? [] : upHostsOf(cluster)
     const node = [peer ?? saved.node, ...others].find((each) => statusOf(cluster, each) === 'up') ?? null
+    const failedMs = tasks.flatMap((each) => {
+      const { last } = taskStateOf(state, each.key)
+      return each.target === target && last?.isOk === false ? last.endedMs : []
+    })
     return {
       ...{ key, kind: 'check', target, copy, saved, node, ...(group && { group }) },
       schedule: { everyMs: CHECK_MS, anchorMs: saved.endedMs },
       sinceMs: saved.endedMs,
       retryMs: RETRY_MS,
       obstacle: null,
-      // A host that returns under the same name may have an empty disk.
-      input: `${saved.startedMs} ${status}`,
+      // A host that returns under the same name may have an empty disk, and a run may have failed for lack of the repository.
+      input: [saved.startedMs, status, ...failedMs].join(' '),
     }
   })
 }

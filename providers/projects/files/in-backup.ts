@@ -111,8 +111,9 @@ async function readByManifest(reading: Reading, manifest: BackupManifest): Promi
     service,
   )
   const found = mounts.find(shown)
-  if (found === null && action === 'list') return mounts.listAbove(shown, client, 'A backup has only those')
-  if (found === null) throw mounts.outside(shown, 'A backup has only those')
+  const advice = `These were its mounts at the backup ${backup?.id}, which has nothing else`
+  if (found === null && action === 'list') return mounts.listAbove(shown, client, advice)
+  if (found === null) throw mounts.outside(shown, advice)
   if (action === 'read' && (await sendDumped(reading, manifest))) return
   const { entry = null, entries = [] } = (await repository.lookAt(snapshot, found.path, client.signal)) ?? {}
   const gaps = gapsAt(manifest, service, shown)

@@ -95,7 +95,7 @@ t.test('a file comes back from a backup by one command', SLOW, async (t) => {
   const at = new Date(atMs).toISOString()
   t.match(
     await run(`projects cp docs web:/data/docs/a web:/data/docs/a --at ${at}`),
-    `1 file (1 kB) from the backup ${backup}`,
+    `1 file (1 kB) from the backup ${backup} of 20`,
   )
   t.equal(await web("cat /data/docs/a; stat -c '%u %a' /data/docs/a"), 'one\n70 640')
   await run('projects stop docs')

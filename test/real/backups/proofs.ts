@@ -68,7 +68,7 @@ t.test('an application that cannot get healthy in isolation is partly verified',
   const dump = ['--dump', 'db=echo hunter2', '--load', 'db=busybox cat >/data/loaded']
   t.match(await site.protect('needy', ...dump), {
     code: 0,
-    out: /its dumps load, but it did not get healthy in isolation: "db"/,
+    out: /its data are whole, but it did not get healthy in isolation: "db"/,
   })
   t.match(await run('projects needy'), /backup: partly verified/)
   await run(`snapshot save ${site.file('state.tgz')}`)
@@ -141,6 +141,17 @@ t.test(
     t.equal(await standing(), 'not-verified', safety('a later backup shares the damaged data'))
   },
 )
+
+t.test('a verification reads an image that its host has already', SLOW, async (t) => {
+  await deploy('small', shop(), '--on', 'n1')
+  t.match(await site.protect('small'), { code: 0, out: /Done: verification/ })
+  const spoil =
+    'dd if=/dev/zero of="$(ls -S "$1"/data/*/* | head -n 1)" bs=1000 seek=300 count=10 conv=notrunc'
+  await sh(spoil, site.repositoryOf('small'))
+  const failure = { code: 1, err: /the repository is damaged/ }
+  t.match(await cli('projects backup small --verify'), failure, safety('the damage is found'))
+  await run('projects remove small --volumes --yes')
+})
 
 t.test('a wrong password and a lost repository are found without a backup', SLOW, async (t) => {
   // The check of a target follows at once when its host has been away. Otherwise it would take up to half an hour.

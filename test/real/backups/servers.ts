@@ -46,7 +46,7 @@ exec mariadbd $server`,
 mkdir -p /tmp/bin
 ln -sf /usr/src/clients/bin/mysql /tmp/bin/mariadb
 ln -sf /usr/src/clients/bin/mysqldump /tmp/bin/mariadb-dump
-server='--no-defaults --datadir=/data/my --socket=/tmp/mysql.sock --mysqlx=OFF --innodb-redo-log-capacity=8M'
+server='--defaults-file=/dev/null --datadir=/data/my --socket=/tmp/mysql.sock --mysqlx=OFF --innodb-redo-log-capacity=8M'
 if [ ! -d /data/my/mysql ]; then
   mysqld $server --initialize-insecure
   mysqld $server --skip-networking &

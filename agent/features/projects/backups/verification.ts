@@ -89,10 +89,13 @@ async function tryBackup(
     return failureOf(
       `${restored}, but unlike an earlier backup it did not get healthy: ${failure.text}. If the application can no longer start in isolation, give --verify-every again`,
     )
+  const hasExclusions = context.store.backups.values.get(name)?.excludes.length
+  const unhealthy =
+    failure.text + (hasExclusions ? '; check that --exclude leaves out nothing that it needs' : '')
   return {
     isOk: true,
-    text: `${restored}: its files are equal and its dumps load, but it did not get healthy in isolation: ${failure.text}`,
-    facts: { unhealthy: failure.text },
+    text: `${restored}: its data are whole, but it did not get healthy in isolation: ${unhealthy}`,
+    facts: { unhealthy },
   }
 }
 

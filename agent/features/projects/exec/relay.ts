@@ -192,10 +192,12 @@ export async function sendTo(
 
 function unreachable(node: string, error: unknown): ProjectError {
   const isOlder = error instanceof MeshError && (error.code === 'MSH_PROTOCOL' || isUnknownPurpose(error))
+  // The mesh would say that it has forgotten a peer, which reads like `constellation forget`.
+  const isClosed = error instanceof MeshError && error.code === 'MSH_CLOSED'
   return isOlder
     ? new ProjectError('PRJ_REFUSED', `the agent on ${node} is too old for this command; upgrade it`)
     : new ProjectError(
         'PRJ_BUSY',
-        `${node} cannot be reached: ${messageOf(error)}; see \`constellation status\``,
+        `${node} cannot be reached: ${isClosed ? 'the connection was lost' : messageOf(error)}; see \`constellation status\``,
       )
 }

@@ -23,6 +23,9 @@ import type { FilesRequest } from './requests.ts'
 /** The past that an order reads. */
 export interface ChosenPast extends Pick<FilesOrder, 'snapshot' | 'backup'> {
   readonly node: string
+  /** Its time, unless the user has named a backup. */
+  readonly atMs?: number
+  readonly warnings?: readonly string[]
 }
 
 interface PastSearch {
@@ -54,25 +57,29 @@ export async function choosePast(search: PastSearch): Promise<ChosenPast> {
         ? snapshotAt(snapshots, atMs)
         : undefined
       : snapshots.find((each) => each.name === id)
-  const backup = id === undefined ? await backupAt(search, atMs, snapshot !== undefined) : undefined
-  if (backup !== undefined && backup.atMs > (snapshot?.atMs ?? -1)) return backupOf(search, backup.id)
+  const { backup, problems = [] } = id === undefined ? await backupAt(search, atMs) : {}
+  if (backup === undefined && snapshot === undefined && problems.length > 0)
+    throw refused(problems.join('; '))
+  const warnings = problems.map((problem) => `a newer backup may be out of reach: ${problem}`)
+  if (backup !== undefined && backup.atMs > (snapshot?.atMs ?? -1))
+    return { ...backupOf(search, backup.id), atMs: backup.atMs, warnings }
   const [place] = listing?.snapshots.find((each) => each.id === snapshot?.name)?.places ?? []
-  if (snapshot !== undefined && place !== undefined) return { node: place.node, snapshot: snapshot.name }
+  if (snapshot !== undefined && place !== undefined)
+    return { node: place.node, snapshot: snapshot.name, atMs: snapshot.atMs, warnings }
   throw new ProjectError(
     'PRJ_NOT_FOUND',
     `no backup or snapshot of "${name}" ${id === undefined ? 'is that old' : `has the id ${JSON.stringify(id)}`}; \`constellation projects backups ${name}\` lists them`,
   )
 }
 
-/** @param hasSnapshot a target that cannot be read is then no failure */
+/** Returns the last backup up to a time, and why some targets could not be read. */
 async function backupAt(
   search: PastSearch,
   atMs: number,
-  hasSnapshot: boolean,
-): Promise<DatedBackup | undefined> {
+): Promise<{ readonly backup?: DatedBackup | undefined; readonly problems?: readonly string[] }> {
   const { context, name, record, asked, signal } = search
   const [policy, cluster] = [context.store.backups.values.get(name), context.clusterOf()]
-  if (policy === undefined) return undefined
+  if (policy === undefined) return {}
   const hasCopies = record !== undefined && modeOf(record).hasDataPerCopy
   if (hasCopies && asked.node === undefined)
     throw refused(`each copy of "${name}" has its own data and backups; choose one with --node`)
@@ -94,13 +101,11 @@ async function backupAt(
     .flatMap(({ key }) => taskStateOf(records.job, key).lastOk ?? [])
     .sort((a, b) => b.startedMs - a.startedMs)
   const id = last && last.endedMs <= atMs && backupIdIn(last.text)
-  if (last && id) return { id, atMs: last.startedMs }
+  if (last && id) return { backup: { id, atMs: last.startedMs } }
   const { backups, problems } = await context.backups.list(name, undefined, signal)
   const wrong = misdatedIn(backups, cluster.nowMs)
   const found = backups.findLast((each) => isMeant(each) && each.atMs <= atMs && !wrong.includes(each))
-  if (found === undefined && problems.length > 0 && !hasSnapshot)
-    throw refused(problems.map(withAddress).join('; '))
-  return found
+  return { backup: found, problems: problems.map(withAddress) }
 }
 
 /** The host of a target reads it, if there is one, since restic reads much more than it hands out. */

@@ -17,6 +17,7 @@ import { fieldsIn, KINDS, send, sendBytes } from '../exec/frames.ts'
 import { sourceText } from './list.ts'
 import { localMembers, writeLocal } from './local.ts'
 import type { CopyEnd, FilesOptions } from './options.ts'
+import type { FilesOrigin } from './requests.ts'
 
 type Members = AsyncIterable<TarMember>
 
@@ -63,11 +64,11 @@ export async function runCopy(
   await untilSignal(async ({ signal }) => {
     const copying = { io, api, name, options, signal, warn }
     try {
-      const source = await read(copying, from, (members) =>
+      const origin = await read(copying, from, (members) =>
         write(copying, to, metered(members, total, io, signal), { isContents, keepsOwners }),
       )
-      if (options.json === true) return io.writeJson({ ...total, source, warnings })
-      const done = `Copied ${counted(total.files, 'file')} (${sizeText(total.bytes)})${source && ` from ${sourceText(source)}`}.`
+      if (options.json === true) return io.writeJson({ ...total, ...origin, warnings })
+      const done = `Copied ${counted(total.files, 'file')} (${sizeText(total.bytes)})${origin.source && ` from ${sourceText(origin)}`}.`
       return isStream(to) ? io.note(done) : io.print(done)
     } catch (error) {
       if (!signal.aborted)
@@ -78,19 +79,21 @@ export async function runCopy(
   })
 }
 
-/** Gives `use` the members of the source, and returns the id of the backup or snapshot that they are from, or "". */
+/** Gives `use` the members of the source, and returns where they are from. */
 async function read(
   copying: Copying,
   from: CopyEnd,
   use: (members: Members) => Promise<void>,
-): Promise<string> {
+): Promise<FilesOrigin> {
   const { io, options, warn } = copying
   if (from.service !== null) {
     const asked = { action: 'read', ...from, backup: options.backup, atMs: options.at }
     return connected(copying, asked, async (connection) => {
+      const { source, at, warnings } = connection.accepted as FilesOrigin
+      for (const warning of warnings) warn(warning)
       await send(connection.outgoing, KINDS.end)
       await use(wholeOf(dataOf(connection, warn)))
-      return String(connection.accepted.source ?? '')
+      return { source, ...(at && { at }), warnings }
     })
   }
   if (isStream(from)) await use(underOneFolder(io.stdin, warn))
@@ -100,7 +103,7 @@ async function read(
     })
     await use(localMembers(from.path, warn))
   }
-  return ''
+  return { source: '', warnings: [] }
 }
 
 async function write(

@@ -4,7 +4,7 @@ import { connectPrivately } from '../../../cli/private-line.ts'
 import { localTime, renderTable } from '../../../cli/table.ts'
 import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from '../cli/calls.ts'
 import type { CopyEnd, FilesOptions } from './options.ts'
-import type { FileList } from './requests.ts'
+import type { FileList, FilesOrigin } from './requests.ts'
 
 const MARKS = { file: '', folder: '/', link: '@', other: '|' } as const
 
@@ -25,18 +25,28 @@ export async function runFileList(
   if (response.status !== 200) throw hostRefusalOf(api, response)
   const list = api.parse(response.body) as FileList
   if (options.json === true) return io.writeJson(list)
-  if (list.source !== '') io.note(`From ${sourceText(list.source)}:`)
+  if (list.source !== '') io.note(`From ${sourceText(list)}:`)
   const rows = list.entries.map(({ name: entry, type, bytes, mode, uid, gid, modified }) => [
     ...(modified === ''
       ? ['-', '-', '-', '-']
-      : [mode.toString(8), `${uid}:${gid}`, type === 'file' ? sizeText(bytes) : '-', localTime(modified)]),
+      : [
+          mode.toString(8),
+          `${uid}:${gid}`,
+          type === 'file' ? fileSizeText(bytes) : '-',
+          localTime(modified),
+        ]),
     entry + MARKS[type],
   ])
   io.print(renderTable(['MODE', 'OWNER', 'SIZE', 'MODIFIED', 'NAME'], rows, 'the folder is empty'))
   io.note(list.warnings.map((warning) => `warning: ${warning}`))
 }
 
-/** Names a backup or a snapshot by its id. */
-export function sourceText(id: string): string {
-  return `the ${id.includes('-') ? 'snapshot' : 'backup'} ${id}`
+/** Names a backup or a snapshot by its id and its time. */
+export function sourceText({ source, at }: FilesOrigin): string {
+  return `the ${source.includes('-') ? 'snapshot' : 'backup'} ${source}${at ? ` of ${localTime(at)}` : ''}`
+}
+
+/** The versions of a small file often differ by a few bytes. */
+function fileSizeText(bytes: number): string {
+  return bytes < 10_000 ? `${bytes} B` : sizeText(bytes)
 }

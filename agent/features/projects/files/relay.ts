@@ -14,7 +14,13 @@ import { groupFor } from '../exec/choice.ts'
 import { fieldsIn, KINDS } from '../exec/frames.ts'
 import { type CopyHosts, carry, LOST, openingOf, type Placed, place, sendTo } from '../exec/relay.ts'
 import { choosePast } from './choice.ts'
-import { CopyRequest, type FileList, FileListRequest, type FilesRequest } from './requests.ts'
+import {
+  CopyRequest,
+  type FileList,
+  FileListRequest,
+  type FilesOrigin,
+  type FilesRequest,
+} from './requests.ts'
 
 /** Has a host list a folder. @throws ProjectError, HttpError */
 export async function relayList(
@@ -23,8 +29,8 @@ export async function relayList(
   reply: FastifyReply,
 ): Promise<FileList> {
   const asked = await bodyOf(reply.request, FileListRequest)
-  const { node, source, rest } = await placeFiles({ ...asked, action: 'list' }, context, hosts, reply)
-  const [entries, warnings]: [FileList['entries'], string[]] = [[], []]
+  const { node, origin, rest } = await placeFiles({ ...asked, action: 'list' }, context, hosts, reply)
+  const [entries, warnings]: [FileList['entries'], string[]] = [[], [...origin.warnings]]
   for await (const frame of rest) {
     if (frame.kind === KINDS.data) entries.push(...(fieldsIn(frame).entries as FileList['entries']))
     else if (frame.kind === KINDS.stderr) warnings.push(frame.body.toString())
@@ -32,7 +38,7 @@ export async function relayList(
       throw new ProjectError('PRJ_REFUSED', `${node}: ${fieldsIn(frame).message}`)
     else if (frame.kind === KINDS.result) {
       if (entries.length > LISTED_MAX) warnings.push(`only ${LISTED_MAX} of the entries are listed`)
-      return { node, source, entries: entries.slice(0, LISTED_MAX).sort(byName), warnings }
+      return { node, ...origin, entries: entries.slice(0, LISTED_MAX).sort(byName), warnings }
     }
   }
   throw new ProjectError('PRJ_FAILED', `${node}: ${LOST}`)
@@ -47,8 +53,8 @@ export async function relayCopy(
   const { asked, input } = await openingOf(reply)
   if (!Check(CopyRequest, asked))
     throw badRequest('the body does not begin with a frame that holds a valid request')
-  const { source, ...placed } = await placeFiles(asked, context, hosts, reply)
-  return carry(placed, input, reply, { source })
+  const { origin, ...placed } = await placeFiles(asked, context, hosts, reply)
+  return carry(placed, input, reply, origin)
 }
 
 async function placeFiles(
@@ -56,7 +62,7 @@ async function placeFiles(
   context: ProjectsContext,
   hosts: CopyHosts,
   reply: FastifyReply,
-): Promise<Placed & { readonly source: string }> {
+): Promise<Placed & { readonly origin: FilesOrigin }> {
   const { backup: id, atMs, ...order } = asked
   if (id !== undefined && atMs !== undefined) throw badRequest('backup and atMs exclude each other')
   if (id === undefined && atMs === undefined)
@@ -67,7 +73,7 @@ async function placeFiles(
         hosts,
         reply,
       )),
-      source: '',
+      origin: { source: '', warnings: [] },
     }
   await isCurrent(context, leaderCall(reply))
   const { values } = context.store.projects
@@ -75,11 +81,13 @@ async function placeFiles(
   const name = named?.partOf ?? projectName(reply.request)
   // The backup may have a service that the project has dropped since.
   const record = named && orElse(() => groupFor(named, asked.service, values.values()), named)
-  const { node, ...past } = await choosePast({ context, name, record, asked, signal: clientSignal(reply) })
+  const search = { context, name, record, asked, signal: clientSignal(reply) }
+  const { node, atMs: chosenMs, warnings = [], ...past } = await choosePast(search)
   const source = past.snapshot ?? past.backup?.id ?? ''
   reply.request.trail?.transact([asked.service, node, asked.action, source], true)
   const sent = { verb: 'files', project: record?.name ?? name, asked: { ...order, ...past } } as const
-  return { ...(await sendTo(node, sent, hosts, reply)), source }
+  const at = chosenMs !== undefined && { at: new Date(chosenMs).toISOString() }
+  return { ...(await sendTo(node, sent, hosts, reply)), origin: { source, ...at, warnings: [...warnings] } }
 }
 
 function orElse<T>(find: () => T, fallback: T): T {

@@ -60,6 +60,9 @@ export const FilesOrderSchema = Type.Object({
 export const FileList = Type.Object({
   node: Type.String({ description: 'The host that has read them' }),
   source: Type.String({ description: 'The id of the backup or snapshot; empty for the live data' }),
+  at: Type.Optional(
+    Type.String({ description: 'Its time in ISO 8601, unless a backup was named by its id' }),
+  ),
   entries: Type.Array(
     Type.Object({
       name: Type.String(),
@@ -74,3 +77,6 @@ export const FileList = Type.Object({
   warnings: Type.Array(Type.String()),
 })
 export type FileList = Static<typeof FileList>
+
+/** Where the files of an answer are from. */
+export type FilesOrigin = Pick<FileList, 'source' | 'at' | 'warnings'>

@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { Garbage } from '../../../../runtime/garbage.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
@@ -71,12 +72,16 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   await requireRoom(attempt, parts, isProof ? PROOF_RESERVE_BYTES : 0)
   for (const [tag, path] of imageFilesOf(withAllImages(manifest))) {
     if (!imageFilesOf(version).has(tag)) continue
-    if ((await host.engineImages.inspect(tag, signal)) !== null) continue
-    const file = metered(
-      repository.read(backup.snapshot, path, signal),
-      transferMeter('loading an image', tell),
+    const isHere = (await host.engineImages.inspect(tag, signal)) !== null
+    // The host of a later restore may lack the image, so a verification reads it in any case.
+    if (isHere && !isProof) continue
+    const meter = transferMeter(`${isHere ? 'reading' : 'loading'} an image`, tell)
+    const file = Readable.from(metered(repository.read(backup.snapshot, path, signal), meter), {
+      objectMode: false,
+    })
+    await (isHere ? finished(file.resume()) : host.engineImages.load(file, signal)).catch((error) =>
+      Promise.reject(file.errored ?? error),
     )
-    await host.engineImages.load(Readable.from(file, { objectMode: false }), signal)
   }
   await host.images.fetch(version, manifest.bundle.logins, tell, signal)
   await host.runner.admission.require(version, signal, tell)

@@ -154,6 +154,17 @@ t.test('what a check finds is never shown as a success, and is a finding within 
   }
 })
 
+t.test('a failed backup or verification calls for a check at once', async (t) => {
+  const { backUp, check, end, dueIn } = setUp()
+  backUp()
+  for (const kind of ['backup', 'verify', 'backup']) {
+    await check()
+    t.equal(dueIn('check'), 30)
+    end(kind, { isOk: false })
+    t.equal(dueIn('check'), 0, safety(kind))
+  }
+})
+
 t.test('the host of a target holds the backups, and its absence counts at once', async (t) => {
   const { model, policy, store, cluster, backUp, check, standing, dueIn } = setUp()
   const held = (node: string) => backupsHeldBy(store, cluster(), new Set([node]))
