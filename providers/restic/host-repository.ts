@@ -38,6 +38,8 @@ const SKIPPED = /^(Ignoring|could not load snapshots|unable to modify the tags)/
 /** With the bucket in the host name, restic takes the prefix for the bucket, lists no keys, and blames the password. */
 const BUCKET_HINT =
   '. If the host name begins with the bucket, that is the cause instead: write s3:https://HOST/BUCKET/PREFIX'
+/** The engine hands over 32 kB at a time, and each later stage pays for every piece. */
+const BLOCK_BYTES = 512 * 1024
 const LIST_BYTES_MAX = 16 * 1024 * 1024
 
 /** Translates the methods of `Repository` into commands of restic. */
@@ -150,14 +152,22 @@ export class HostRepository implements Repository {
     // Each piece that the reader takes is progress, so a slow reader is not the target's fault.
     let pieces = 0
     const garbage = new Garbage()
+    const held = { pieces: [] as Buffer[], bytes: 0 }
+    const takeBlock = (): Buffer => {
+      held.bytes = 0
+      return Buffer.concat(held.pieces.splice(0))
+    }
     const onOutput = async (bytes: Buffer): Promise<void> => {
       garbage.add(bytes.length)
-      await abortable(new Promise((resolve) => output.write(bytes, resolve)), ended)
+      held.pieces.push(bytes)
+      held.bytes += bytes.length
+      if (held.bytes >= BLOCK_BYTES)
+        await abortable(new Promise((resolve) => output.write(takeBlock(), resolve)), ended)
       pieces++
     }
     const args = ['dump', '--no-lock', ...argumentsFor(snapshot), join(SNAPSHOT_ROOT, path)]
     const dumped = this.#work(ended, (run) => run({ args, onOutput, steps: () => pieces })).then(
-      () => output.end(),
+      () => output.end(takeBlock()),
       (error) => output.destroy(error),
     )
     try {

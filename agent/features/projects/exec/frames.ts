@@ -14,6 +14,8 @@ export const HEARTBEAT_MS = 2_000
 /** A host that has sent nothing for this long counts as lost. */
 export const SILENT_MS_MAX = 60_000
 export const FRAME_BYTES_MAX = 1024 * 1024
+/** A longer body costs more to copy than a second write does. */
+const COPIED_BYTES_MAX = 128 * 1024
 
 export interface ExecFrame {
   readonly kind: number
@@ -38,7 +40,10 @@ export function fieldsIn({ body }: ExecFrame): Readonly<Record<string, unknown>>
 /** Sends bytes or JSON as one frame, as `write` does. */
 export function send(to: Writable, kind: number, content: object = Buffer.alloc(0)): Promise<void> {
   const body = Buffer.isBuffer(content) ? content : Buffer.from(JSON.stringify(content))
-  return write(to, Buffer.concat([frameHead(kind, body.length), body]))
+  const head = frameHead(kind, body.length)
+  if (body.length < COPIED_BYTES_MAX) return write(to, Buffer.concat([head, body]))
+  void write(to, head)
+  return write(to, body)
 }
 
 /** Sends bytes as `data`, in as many frames as they need. */
