@@ -4,6 +4,7 @@ import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
+import { showPool } from '../../../providers/projects/data/names/pool-names.ts'
 import { settle } from '../../../providers/projects/data/settle.ts'
 import { Standbys } from '../../../providers/projects/data/standby/standbys.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
@@ -80,6 +81,23 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
   await byNames('echo damaged >word')
   await through('restore', 'r1', { snapshot })
   t.equal(await byNames('cat word; echo last >word'), 'pooled pooled', 'they follow a restore')
+
+  // This is how a restore finds a project that was released, and that plain Compose runs.
+  const Labels = { 'com.docker.compose.project': 'blog' }
+  await site.real.ask('DELETE /volumes/blog_db')
+  await site.real.ask('POST /volumes/create', { Name: 'blog_db', Labels })
+  await sh(site.folder, 'echo own >data/volumes/blog_db/_data/word')
+  await site.run('plain', 'sleep 60', ['blog_db:/db'], { Labels })
+  const show = () => keeper.pool.alone(signal, () => showPool({ pool: keeper.pool, project, shape }, signal))
+  t.equal(await show(), false)
+  t.equal(
+    await sh(site.folder, 'cat data/volumes/blog_db/_data/word'),
+    'own',
+    'a running container keeps its data',
+  )
+  await site.real.ask('POST /containers/plain/stop?t=0')
+  t.equal(await show(), true)
+  t.equal(await byNames('cat word'), 'last last', 'the name follows once it has stopped')
 
   await keeper.pool.hideNames(signal)
   t.equal(await sh(folder, 'test -L inbox; cat inbox/word'), 'last', 'a removed project leaves a link')

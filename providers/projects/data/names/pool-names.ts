@@ -15,7 +15,7 @@ import { POOL_LABEL } from '../storage.ts'
 import { planSwaps, userNamesOn } from './planning.ts'
 import { helperOf, rename } from './renaming.ts'
 import { userNameOf } from './user-names.ts'
-import { createBound, dropVolume, isBound } from './volumes.ts'
+import { createBound, dropVolume, isBound, isRunByPlainCompose } from './volumes.ts'
 
 /** The data of a version in the pool of their holder. */
 interface PooledData {
@@ -57,7 +57,7 @@ export async function withVolumeNames(
 
 /**
  * Makes the user's names lead to the live data of a pool, and sets aside the stale data that they have. Returns false if it may succeed
- * later, because a name is taken or a member is of an older release. Call it within `ProjectPool.alone`.
+ * later, because a name is taken, plain Compose still runs on it, or a member is of an older release. Call it within `ProjectPool.alone`.
  */
 export async function showPool(data: PooledData, signal: AbortSignal): Promise<boolean> {
   const { pool, project, shape } = data
@@ -81,6 +81,8 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
     const id = `p${Math.floor(host.now().wallMs).toString(36)}`
     const planned = await planSwaps(host, project.name, { id, names: wanted, marks }, signal)
     const swaps = planned.flatMap(({ staged: _, hasData, ...swap }) => (hasData ? [swap] : []))
+    // A running container would keep its volume in existence without a folder, and so keep the name from the pool.
+    if (swaps.length > 0 && (await isRunByPlainCompose(host.storage, project.name, signal))) return false
     if (swaps.length > 0) await rename(host, project.name, { id, swaps }, marks, signal)
     const isOurs = async ([key, name]: readonly [string, DataPlace]): Promise<boolean> =>
       planned.some((swap) => swap.key === key) ||
@@ -94,11 +96,12 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
     host.takenNames?.byPool.set(project.name, taken)
     await markShown(data, names, index, marks, signal)
     const links = []
+    const bound: boolean[] = []
     for (const [key, name] of Object.entries(names))
-      if ('volume' in name) await bind(data, key, name.volume, index[key] ?? '', signal)
+      if ('volume' in name) bound.push(await bind(data, key, name.volume, index[key] ?? '', signal))
       else links.push({ name: name.path, target: posix.join('live', index[key] ?? '') })
     if (links.length > 0) await helperOf(host).run('showNames', [links, pool.files.path], signal)
-    return taken.length === 0
+    return taken.length === 0 && !bound.includes(false)
   })
 }
 

@@ -54,3 +54,16 @@ export async function dropVolume(
       .catch(unlessStatus(404, 409, 500))
   return storage.deleteVolume(name, signal)
 }
+
+/** Tells whether a container runs that `docker compose up` has created of this project. */
+export async function isRunByPlainCompose(
+  storage: Storage,
+  project: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const filters = { label: [`${COMPOSE_LABELS.project}=${project}`] }
+  const running = await storage.call(signal, (docker, abortSignal) =>
+    docker.listContainers({ filters, abortSignal }),
+  )
+  return running.some(({ Labels }) => !(LABELS.project in Labels))
+}

@@ -35,7 +35,8 @@ const PATIENCE_MS = 10_000
 const PROBLEM_KEPT_MS = 60_000
 /** The interval of the holder's own snapshots while no standby asks for any. */
 const HISTORY_MS = 60_000
-const SHOW_RETRY_MS = 60_000
+/** The containers of plain Compose are gone within seconds, whereas a name that is taken may stay so. */
+const SHOW_RETRY = { firstMs: 2_000, maxMs: 60_000 }
 
 /** Does what the record asks of this host's pool: as the holder, as a replica, or as a host that was one of those. */
 export class PoolKeeper {
@@ -47,7 +48,7 @@ export class PoolKeeper {
   #attempt = new AbortController()
   #failingSinceMs: number | null = null
   #problem: { readonly text: string; readonly atMs: number } | null = null
-  #shown = { state: '', untilMs: 0 }
+  #shown = { state: '', pauseMs: 0, untilMs: 0 }
   #historyAtMs = Number.NEGATIVE_INFINITY
 
   constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
@@ -213,7 +214,9 @@ export class PoolKeeper {
       )
       return false
     })
-    this.#shown = { state, untilMs: isDone ? Number.POSITIVE_INFINITY : uptimeMs + SHOW_RETRY_MS }
+    const pauseMs =
+      state === this.#shown.state ? Math.min(2 * this.#shown.pauseMs, SHOW_RETRY.maxMs) : SHOW_RETRY.firstMs
+    this.#shown = { state, pauseMs, untilMs: isDone ? Number.POSITIVE_INFINITY : uptimeMs + pauseMs }
   }
 
   #failed(err: unknown): void {
