@@ -12,7 +12,7 @@ import { dataChanges } from './changes.ts'
 import { type Choice, choicesOf, formerlyDeclared, type HostHistory, withPlaces } from './choices.ts'
 import type { DataHost } from './data-host.ts'
 import { recordedApart } from './declared.ts'
-import { mountPointOf, mountPoints } from './file-systems.ts'
+import { mountPointOf, mountPoints, syncDisksSoon } from './file-systems.ts'
 import { whatHostLacks } from './fitness.ts'
 import { itemsOf } from './items.ts'
 import { leftMarkOf, type ProjectMarks, usedMark, wasUsed } from './marks.ts'
@@ -297,14 +297,15 @@ export class LocalData implements RunnerData {
       ...(continued.length > 0 && { continued }),
     }
     if (kept.length > 0 && !isDeepStrictEqual(used, before.used))
-      await marks.write(project.name, 'used', used, signal)
+      await marks.write(project.name, 'used', used, signal).then(syncDisksSoon)
     const disks = { ...before.disks }
     for (const place of Object.values(places)) {
       if (!('path' in place)) continue
       const disk = mountPointOf(place.path, mountPoints().disks)
       if (disk !== null) disks[place.path] = disk
     }
-    if (!isDeepStrictEqual(disks, before.disks)) await marks.write(project.name, 'disks', { disks }, signal)
+    if (!isDeepStrictEqual(disks, before.disks))
+      await marks.write(project.name, 'disks', { disks }, signal).then(syncDisksSoon)
   }
 
   /** The plan has asked the same, but perhaps without the `VOLUME`s of images. */

@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
 import type { Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
-import { syncDisks } from './file-systems.ts'
+import { syncDisks, syncDisksSoon } from './file-systems.ts'
 import type { ProjectMarks } from './marks.ts'
 import { CREATED_LABEL, type DataLocations, isPlainVolume, placeText } from './places.ts'
 import { noData } from './presence.ts'
@@ -70,7 +70,7 @@ export async function witnessVolumes(
       places: Object.fromEntries(remembered.map((volume) => [volume, { volume }])),
     }
     if (!isDeepStrictEqual(mark, marks.known) && (marks.known !== null || remembered.length > 0))
-      await host.marks.write(project.name, 'known', mark, signal)
+      await host.marks.write(project.name, 'known', mark, signal).then(syncDisksSoon)
   } catch (err) {
     // A full disk must not keep the project from starting. The next start tries again.
     signal.throwIfAborted()
