@@ -10,8 +10,6 @@ import { idle, openSite, PATIENT } from './site.ts'
 const FILL = `cd /data; mkdir -p docs/deep; echo one >docs/a; echo two >docs/deep/b; ln docs/a docs/hard; ln -s /etc docs/out
 echo odd >"docs/$(printf 'caf\\351')"; echo secret >/outside; ln -s /outside secret; chown -R 70:71 docs; chmod 640 docs/a; echo other >/data/other/c`
 
-const SLOW = { timeout: 400_000 }
-
 t.setTimeout(1_200_000)
 const site = await openSite(t)
 const { cli, run, inside, file, sh } = site
@@ -25,7 +23,7 @@ const compose = {
 }
 let backup = ''
 
-t.test('live files are listed and copied in both directions', SLOW, async (t) => {
+t.test('live files are listed and copied in both directions', { timeout: 400_000 }, async (t) => {
   await site.deploy('docs', compose, '--on', 'n1')
   await web(FILL)
   t.match(
@@ -60,7 +58,7 @@ t.test('live files are listed and copied in both directions', SLOW, async (t) =>
   t.equal(readFileSync(file('back'), 'utf8'), 'mine')
 })
 
-t.test('no link is followed, and a copy that fails changes nothing', SLOW, async (t) => {
+t.test('no link is followed, and a copy that fails changes nothing', { timeout: 400_000 }, async (t) => {
   for (const [line, error] of [
     ['files docs web:/data/docs/out/ssl', /"\/data\/docs\/out" is a link/],
     [`cp docs web:/data/docs/out/hosts ${file('x')}`, /is a link/],
@@ -87,7 +85,7 @@ t.test('no link is followed, and a copy that fails changes nothing', SLOW, async
   await until(async () => !(await web('ls -A /data /data/docs')).includes('.constellation'), PATIENT)
 })
 
-t.test('a file comes back from a backup by one command', SLOW, async (t) => {
+t.test('a file comes back from a backup by one command', { timeout: 400_000 }, async (t) => {
   backup = /Done: .* backup (\w+) has/.exec((await site.protect('docs', '--verify-every', 'never')).out)?.[1]
   const atMs = Date.now()
   await web('echo spoilt >/data/docs/a; rm -r /data/docs/deep; echo later >/data/docs/later')

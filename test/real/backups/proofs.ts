@@ -11,45 +11,47 @@ const shop = (mounts = ['db:/data'], more = {}) => ({
   volumes: { db: {}, uploads: {} },
 })
 
-const SLOW = { timeout: 400_000 }
-
 t.setTimeout(1_200_000)
 const site = await openSite(t)
 const { cli, run, inside, deploy, sh, status, reported } = site
 const standing = async (name = 'shop') => (await status(name))[0].standing?.state
 const repository = site.repositoryOf('shop')
 
-t.test('the first backup is verified, and so is the first with another mount', SLOW, async (t) => {
-  await deploy('shop', shop(), '--on', 'n1', '--healthy-within', '10s')
-  await inside(
-    'shop',
-    'db',
-    `cd /data; mkdir -p video/films video/family; echo a >video/films/a; echo b >video/family/b
+t.test(
+  'the first backup is verified, and so is the first with another mount',
+  { timeout: 400_000 },
+  async (t) => {
+    await deploy('shop', shop(), '--on', 'n1', '--healthy-within', '10s')
+    await inside(
+      'shop',
+      'db',
+      `cd /data; mkdir -p video/films video/family; echo a >video/films/a; echo b >video/family/b
       echo note >.constellation-notes; busybox head -c 3000000 /dev/urandom >large; busybox ln -s "$(busybox printf 'caf\\351')" odd`,
-  )
-  const excludes = ['db/video/*', '!db/video/family', '*.lgo'].flatMap((each) => ['--exclude', each])
-  const first = await site.protect('shop', ...excludes)
-  t.match(first, { code: 0, out: new RegExp(`the repository is ${repository} on n2`) })
-  t.match(first.out, /Done: backup to n2: .*nothing matches --exclude "\*\.lgo"/)
-  t.match(first.out, /Done: verification from n2: backup \w+ was restored on n2, and got healthy/)
-  t.equal(
-    /links such as "volumes\/db\/odd"/.test(first.out),
-    /^restic 0\.1[0-5]\./.test(await sh('restic version')),
-  )
-  const saved = await sh('restic -r "$1" --no-cache ls latest', repository)
-  t.same(
-    ['family/b', 'films', '.constellation-notes'].map((name) => saved.includes(name)),
-    [true, false, true],
-  )
-  t.match(await run('projects shop'), /backup: succeeded .*nothing matches/)
-  t.notMatch(await run('projects backup shop'), /verification/)
-  await deploy('shop', shop(['db:/data', 'uploads:/uploads']))
-  t.match(await run('projects backup shop --no-exclude'), /Saved/)
-  t.match(await run('projects backup shop'), /Done: verification/)
-  t.equal(await standing(), 'verified')
-})
+    )
+    const excludes = ['db/video/*', '!db/video/family', '*.lgo'].flatMap((each) => ['--exclude', each])
+    const first = await site.protect('shop', ...excludes)
+    t.match(first, { code: 0, out: new RegExp(`the repository is ${repository} on n2`) })
+    t.match(first.out, /Done: backup to n2: .*nothing matches --exclude "\*\.lgo"/)
+    t.match(first.out, /Done: verification from n2: backup \w+ was restored on n2, and got healthy/)
+    t.equal(
+      /links such as "volumes\/db\/odd"/.test(first.out),
+      /^restic 0\.1[0-5]\./.test(await sh('restic version')),
+    )
+    const saved = await sh('restic -r "$1" --no-cache ls latest', repository)
+    t.same(
+      ['family/b', 'films', '.constellation-notes'].map((name) => saved.includes(name)),
+      [true, false, true],
+    )
+    t.match(await run('projects shop'), /backup: succeeded .*nothing matches/)
+    t.notMatch(await run('projects backup shop'), /verification/)
+    await deploy('shop', shop(['db:/data', 'uploads:/uploads']))
+    t.match(await run('projects backup shop --no-exclude'), /Saved/)
+    t.match(await run('projects backup shop'), /Done: verification/)
+    t.equal(await standing(), 'verified')
+  },
+)
 
-t.test('what-if and drain name the backups that a host holds', SLOW, async (t) => {
+t.test('what-if and drain name the backups that a host holds', { timeout: 400_000 }, async (t) => {
   t.match(
     (await cli('what-if n2')).out,
     /backups of shop +out of reach: the only backups of "shop".*\n.*--to TARGET/,
@@ -58,30 +60,34 @@ t.test('what-if and drain name the backups that a host holds', SLOW, async (t) =
   await run('uncordon n2')
 })
 
-t.test('an application that cannot get healthy in isolation is partly verified', SLOW, async (t) => {
-  // A copy has no devices of the host.
-  const needy = {
-    devices: ['/dev/null:/dev/needed'],
-    healthcheck: { test: 'test -e /dev/needed', interval: '1s', retries: 1 },
-  }
-  await deploy('needy', shop(undefined, needy), '--on', 'n1', '--healthy-within', '10s')
-  const dump = ['--dump', 'db=echo hunter2', '--load', 'db=busybox cat >/data/loaded']
-  t.match(await site.protect('needy', ...dump), {
-    code: 0,
-    out: /its data are whole, but it did not get healthy in isolation: "db"/,
-  })
-  t.match(await run('projects needy'), /backup: partly verified/)
-  await run(`snapshot save ${site.file('state.tgz')}`)
-  t.notMatch(
-    await sh('zcat -f state.tgz | tar -xO | zcat -f | tr -d "\\0"'),
-    /hunter2/,
-    safety('the commands are sealed'),
-  )
-})
+t.test(
+  'an application that cannot get healthy in isolation is partly verified',
+  { timeout: 400_000 },
+  async (t) => {
+    // A copy has no devices of the host.
+    const needy = {
+      devices: ['/dev/null:/dev/needed'],
+      healthcheck: { test: 'test -e /dev/needed', interval: '1s', retries: 1 },
+    }
+    await deploy('needy', shop(undefined, needy), '--on', 'n1', '--healthy-within', '10s')
+    const dump = ['--dump', 'db=echo hunter2', '--load', 'db=busybox cat >/data/loaded']
+    t.match(await site.protect('needy', ...dump), {
+      code: 0,
+      out: /its data are whole, but it did not get healthy in isolation: "db"/,
+    })
+    t.match(await run('projects needy'), /backup: partly verified/)
+    await run(`snapshot save ${site.file('state.tgz')}`)
+    t.notMatch(
+      await sh('zcat -f state.tgz | tar -xO | zcat -f | tr -d "\\0"'),
+      /hunter2/,
+      safety('the commands are sealed'),
+    )
+  },
+)
 
 t.test(
   'an empty dump fails the backup, and one that does not load fails its verification',
-  SLOW,
+  { timeout: 400_000 },
   async (t) => {
     await run('projects backup needy --dump db=true --load db=true')
     t.match(await cli('projects backup needy'), { code: 1, err: /has printed nothing/ })
@@ -111,7 +117,7 @@ t.test(
 
 t.test(
   'a backup that no longer gets healthy, a missing volume and a damaged pack fail the verification',
-  SLOW,
+  { timeout: 400_000 },
   async (t) => {
     const verify = () => cli('projects backup shop --verify')
     await run('projects stop shop')
@@ -142,7 +148,7 @@ t.test(
   },
 )
 
-t.test('a verification reads an image that its host has already', SLOW, async (t) => {
+t.test('a verification reads an image that its host has already', { timeout: 400_000 }, async (t) => {
   await deploy('small', shop(), '--on', 'n1')
   t.match(await site.protect('small'), { code: 0, out: /Done: verification/ })
   const spoil =
@@ -153,32 +159,36 @@ t.test('a verification reads an image that its host has already', SLOW, async (t
   await run('projects remove small --volumes --yes')
 })
 
-t.test('a wrong password and a lost repository are found without a backup', SLOW, async (t) => {
-  // The check of a target follows at once when its host has been away. Otherwise it would take up to half an hour.
-  const withoutTarget = async (work) => {
-    const [n1, n2] = ['n1', 'n2'].map((name) => site.cluster.agent(name))
-    const absences = () =>
-      n1.log().filter(({ job, result }) => job === 'backup-check/shop' && /away/.test(result)).length
-    const before = absences()
-    await n2.kill()
-    await until(() => absences() > before, PATIENT)
-    t.equal(await standing(), 'unreadable')
-    await work()
-    await site.cluster.start([n2])
-  }
-  await withoutTarget(() =>
-    sh('echo other >other; restic -r "$1" --no-cache key passwd --new-password-file other', repository),
-  )
-  await reported(/the backups of the project "shop" in n2 cannot be read.*password does not open/s)
-  await withoutTarget(() => sh('rm -r "$1"', repository))
-  await reported(/cannot be read.*its repository has vanished/s)
-  t.match(await run('projects shop'), /backup: unreadable/)
-  t.match((await cli('what-if n1')).out, /no backup remains/)
-  t.match(await site.protect('shop'), { code: 0, out: /Done: verification/ })
-  t.equal(await standing(), 'verified')
-})
+t.test(
+  'a wrong password and a lost repository are found without a backup',
+  { timeout: 400_000 },
+  async (t) => {
+    // The check of a target follows at once when its host has been away. Otherwise it would take up to half an hour.
+    const withoutTarget = async (work) => {
+      const [n1, n2] = ['n1', 'n2'].map((name) => site.cluster.agent(name))
+      const absences = () =>
+        n1.log().filter(({ job, result }) => job === 'backup-check/shop' && /away/.test(result)).length
+      const before = absences()
+      await n2.kill()
+      await until(() => absences() > before, PATIENT)
+      t.equal(await standing(), 'unreadable')
+      await work()
+      await site.cluster.start([n2])
+    }
+    await withoutTarget(() =>
+      sh('echo other >other; restic -r "$1" --no-cache key passwd --new-password-file other', repository),
+    )
+    await reported(/the backups of the project "shop" in n2 cannot be read.*password does not open/s)
+    await withoutTarget(() => sh('rm -r "$1"', repository))
+    await reported(/cannot be read.*its repository has vanished/s)
+    t.match(await run('projects shop'), /backup: unreadable/)
+    t.match((await cli('what-if n1')).out, /no backup remains/)
+    t.match(await site.protect('shop'), { code: 0, out: /Done: verification/ })
+    t.equal(await standing(), 'verified')
+  },
+)
 
-t.test('a waiting canary holds up no backup', SLOW, async (t) => {
+t.test('a waiting canary holds up no backup', { timeout: 400_000 }, async (t) => {
   const labels = { 'traefik.enable': 'true', 'traefik.http.services.blog.loadbalancer.server.port': '80' }
   const web = (page) =>
     idle([], {
