@@ -136,8 +136,22 @@ export function withRunEnded(
 ): JobState {
   if (state.running === null) return state
   const { node, startedMs, tasks } = state.running
-  return withTasks({ ...state, running: null }, tasks, (key, { failures }) => {
-    const last = { ...outcomeOf(key), node, startedMs, endedMs }
+  return withResults({ ...state, running: null }, tasks, (key) => ({
+    ...outcomeOf(key),
+    node,
+    startedMs,
+    endedMs,
+  }))
+}
+
+/** Returns the state in which these tasks have new results. */
+export function withResults(
+  state: JobState,
+  keys: readonly string[],
+  resultOf: (key: string) => TaskResult,
+): JobState {
+  return withTasks(state, keys, (key, { failures }) => {
+    const last = resultOf(key)
     return last.isOk ? { last, lastOk: last, failures: 0 } : { last, failures: failures + 1 }
   })
 }

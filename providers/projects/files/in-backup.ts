@@ -11,6 +11,7 @@ import {
 } from '../../restic/repository.ts'
 import { repositoryAccessOf } from '../backups/access.ts'
 import type { BackupHost } from '../backups/backup-host.ts'
+import { noteDamage } from '../backups/damage.ts'
 import { type BackupManifest, dumpFilesOf, keptFilesOf, MANIFEST_PATH } from '../backups/manifest.ts'
 import { TAGS } from '../backups/tags.ts'
 import { entriesOf, type TarMember } from '../data/tar.ts'
@@ -60,6 +61,7 @@ export async function readBackup(
       const reading = { host, access, repository: host.restic.open(access), snapshot, order, shown }
       if (await readTarget({ ...reading, client: { ...client, accept } }, present)) return
     } catch (error) {
+      await noteDamage(host, { name, address }, error, client.signal)
       if (hasBegun || error instanceof ProjectError || client.signal.aborted) throw error
       failure ??= error
     }

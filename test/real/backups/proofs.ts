@@ -159,6 +159,26 @@ t.test('a verification reads an image that its host has already', { timeout: 400
   await run('projects remove small --volumes --yes')
 })
 
+t.test('damage that a restore or a copy meets ends the state "verified"', { timeout: 400_000 }, async (t) => {
+  await deploy('torn', shop(), '--on', 'n1')
+  await inside('torn', 'db', 'busybox head -c 30000000 /dev/urandom >/data/large')
+  t.match(await site.protect('torn'), { code: 0, out: /Done: verification/ })
+  const [{ id }] = JSON.parse(await run('projects backups torn --json')).backups
+  const pack = (await sh('ls -S "$1"/data/*/* | head -n 1', site.repositoryOf('torn'))).trim()
+  await sh('cp "$1" sound', pack)
+  const copy = `projects cp torn db:/data/large ${site.file('large')} --backup ${id}`
+  for (const reader of ['projects restore torn --yes', copy]) {
+    await sh('dd if=/dev/zero of="$1" bs=1000 count=15000 conv=notrunc', pack)
+    t.equal(await standing('torn'), 'verified')
+    t.match(await cli(reader), { code: 1, err: /the repository is damaged/ })
+    await reported(/the verification of a backup of the project "torn" has failed/)
+    t.equal(await standing('torn'), 'not-verified', safety(`after \`${reader}\``))
+    await sh('cat sound >"$1"', pack)
+    await run('projects backup torn --verify')
+  }
+  await run('projects remove torn --volumes --yes')
+})
+
 t.test(
   'a wrong password and a lost repository are found without a backup',
   { timeout: 400_000 },

@@ -20,9 +20,10 @@ import { ProjectError } from '../../errors.ts'
 import { projectOf } from '../../groups/records.ts'
 import { isPooled, type PooledProject } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
-import { versionOf } from '../../record.ts'
+import { isVerification, versionOf } from '../../record.ts'
 import type { Version } from '../../version.ts'
 import { repositoryAccessOf } from '../access.ts'
+import { noteDamage } from '../damage.ts'
 import { withCurrentRecipe } from '../dumps/recipes.ts'
 import { dumpFilesOf, imageFilesOf, keptFilesOf, withAllImages } from '../manifest.ts'
 import { transferMeter } from '../progress.ts'
@@ -36,9 +37,12 @@ const PROOF_RESERVE_BYTES = 256 * 2 ** 20
 
 /** Returns the steps of a restore. All long work is done in the first, while the project still runs. */
 export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
+  const { host, project, backup, signal } = attempt
   return {
     check: () =>
-      prepare(attempt).catch((error) => {
+      prepare(attempt).catch(async (error) => {
+        const source = { name: backup.repository, address: backup.target.address }
+        if (!isVerification(project)) await noteDamage(host, source, error, signal)
         // Each attempt downloads all data again, which is worthwhile only if restic or the engine was cut off.
         const isFinal =
           error instanceof ResticError ? error.code !== 'RESTIC_FAILED' : error instanceof ProjectError
