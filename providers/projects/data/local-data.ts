@@ -164,7 +164,9 @@ export class LocalData implements RunnerData {
     const fresh: Choice[] = []
     const choices: Choice[] = []
     for (const choice of await choicesOf(items, this.#known(project, home, marks), signal)) {
-      const named = choice.isUnused && (await nameForNewItem(host, project, { ...choice, marks }, signal))
+      // A name in the file of a restored copy may be that of its original.
+      const mayBeNamed = choice.isUnused && version.shape.isolation === undefined
+      const named = mayBeNamed && (await nameForNewItem(host, project, { ...choice, marks }, signal))
       choices.push(named ? { ...choice, place: named } : choice)
     }
     const chosen = Object.fromEntries(choices.map(({ item, place }) => [item.key, place]))

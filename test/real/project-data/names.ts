@@ -75,6 +75,28 @@ export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.equal(await keptWords(n2, moves.project), 'two two two')
   })
 
+  t.test('new data get their names after `move --existing`, but not in a restored copy', async (t) => {
+    withNames(t, n1)
+    const later = async (name: string, fields = {}) => {
+      const project = await n1.deploy(projectOf(name, await shapeOf({ web: ['db:/db'] })))
+      const more = await shapeOf({ web: ['db:/db', 'up:/up', './in:/in'] })
+      const next = {
+        ...project,
+        versions: [...project.versions, versionOf({ ...more, ...fields }, 2)],
+        homes: [{ ...project.homes[0], acceptedAt: new Date().toISOString() }],
+      }
+      const places = await n1.open(next)
+      t.same(await n1.open(next), places, safety('a second start finds the same places'))
+      return places
+    }
+    t.same(await later('grown'), {
+      'volume:db': { volume: 'grown_db' },
+      'volume:up': { volume: 'grown_up' },
+      'folder:in': { path: join(n1.dataDir(), 'grown/in') },
+    })
+    t.match((await later('beside', { isolation: 'copy' }))['volume:up'], { volume: /^beside_up_\w+$/ })
+  })
+
   t.test('a name that has the data of somebody else stays as it is', async (t) => {
     withNames(t, n1, n2)
     const { project } = await adopted(n1, 'taken')

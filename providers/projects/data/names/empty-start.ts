@@ -43,7 +43,7 @@ export async function nameForNewItem(
   signal: AbortSignal,
 ): Promise<DataPlace | null> {
   const { storage } = host
-  if (marks.renamed.length === 0 || (await storage.has(place, signal))) return null
+  if (await storage.has(place, signal)) return null
   const id = emptyStartOf(host, project)
   if (id !== null) return marks.renamed.find((mark) => mark.id === id)?.places[item.key] ?? null
   if (item.key.startsWith('anonymous:')) return null
