@@ -9,6 +9,7 @@ import type { Host } from '../../../contract/host.ts'
 /** Asks a host whether something stands in the way of a change. It answers with the refusal, or with null. */
 export type RefusalQuestion = { readonly project: string } & (
   | { readonly kind: 'users'; readonly places: readonly DataPlace[]; readonly intent: Intent }
+  | { readonly kind: 'removal' }
   | { readonly kind: 'target'; readonly address: string }
   | {
       readonly kind: 'mounts'

@@ -2,7 +2,7 @@ import { deleteReplaced } from '../../../../providers/projects/data/account/dele
 import { inventoryOf } from '../../../../providers/projects/data/account/inventory.ts'
 import { mountRefusal, targetRefusal } from '../../../../providers/projects/data/account/repositories.ts'
 import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
-import { refusalFor, usersOfData } from '../../../../providers/projects/data/account/users.ts'
+import { refusalFor, removalRefusal, usersOfData } from '../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
@@ -33,6 +33,8 @@ export async function answerAccount(
         question.intent,
         data.node,
       )
+    case 'removal':
+      return removalRefusal(data, question.project, signal)
     case 'target':
       return targetRefusal(data, question.project, question.address, signal)
     case 'mounts':

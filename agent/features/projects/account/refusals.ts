@@ -4,9 +4,10 @@ import { accountPlaceText } from '../../../../providers/projects/data/account/ac
 import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
 import { areOverlapping, splitKey } from '../../../../providers/projects/data/places.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { groupsOf } from '../../../../providers/projects/groups/records.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project, RestoredBackup } from '../../../../providers/projects/project.ts'
-import { liveVersions, versionOf } from '../../../../providers/projects/record.ts'
+import { isRemoved, liveVersions, versionOf } from '../../../../providers/projects/record.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { ProjectsContext } from '../api/context.ts'
@@ -49,6 +50,18 @@ export async function requireUnusedFor(
   ])
   const refusal = refusals.find((each) => typeof each === 'string')
   if (refusal !== undefined) throw new ProjectError('PRJ_REFUSED', refusal)
+}
+
+/** Refuses to remove a project if another one would lose sight of data in its pools. @throws ProjectError `PRJ_REFUSED` */
+export async function requireRemovable(context: Context, name: string, signal: AbortSignal): Promise<void> {
+  const pooled = groupsOf(name, context.clusterOf().projects).filter(
+    (each) => isPooled(each) && !isRemoved(each),
+  )
+  for (const { name: project, homes } of pooled) {
+    const holders = upHosts(context).filter((up) => homes.some(({ node }) => node === up))
+    const [refusal] = await askAll(context, holders, { kind: 'removal', project }, signal)
+    if (refusal !== undefined) throw new ProjectError('PRJ_REFUSED', refusal.message)
+  }
 }
 
 /** Refuses a backup target that shares a folder with the data of a project. @throws ProjectError `PRJ_REFUSED` */

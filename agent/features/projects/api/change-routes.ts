@@ -162,6 +162,8 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     answer: answering(async (request, reply) => {
       const withData = deletesVolumes(request)
       const { removedTogether } = await groupCommands()
+      const { requireRemovable } = await import('../account/refusals.ts')
+      await requireRemovable(context, nameIn(request), clientSignal(reply))
       const deletions = withData ? await deletionsFor(context, reply) : undefined
       const remove: GroupsCommand = (project, cluster) =>
         removedTogether(

@@ -143,6 +143,27 @@ export async function requirePoolUnused(
   if (refusal !== null) throw new ProjectError('PRJ_REFUSED', refusal)
 }
 
+/**
+ * Says which other project sees the pool of a record through a folder above one of its names; null if none does. A removal turns those
+ * names into links, which lead nowhere in a container, so that project would next start without the data. @throws DockerError
+ */
+export async function removalRefusal(
+  host: DataHost,
+  project: string,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const records = host.records?.projects.values
+  const record = records?.get(project)
+  if (record === undefined || !isPooled(record)) return null
+  const places = Object.values(record.homes.find(({ node }) => node === host.node)?.places ?? {})
+  const isCutOff = ({ kind, project: other, overlap, mount, place }: PlaceUser): boolean =>
+    kind === 'project' &&
+    projectOf(records?.get(other ?? '') ?? { name: '' }) !== projectOf(record) &&
+    overlap === 'above' &&
+    !holds(mount, place)
+  return refusalFor((await usersOf(host, project, places, signal)).filter(isCutOff), 'take-away', host.node)
+}
+
 /** Says which user stands in the way, and what to do about it; null if none does. */
 export function refusalFor(users: readonly PlaceUser[], intent: Intent, node: string): string | null {
   // A reader that starts later finds the new data under the same name.

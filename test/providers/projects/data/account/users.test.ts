@@ -2,7 +2,11 @@ import { mkdirSync, realpathSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { overlapsIn } from '../../../../../providers/projects/data/account/spellings.ts'
-import { requireUnused, usersOf } from '../../../../../providers/projects/data/account/users.ts'
+import {
+  removalRefusal,
+  requireUnused,
+  usersOf,
+} from '../../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../../providers/projects/data/data-host.ts'
 import type { DataPlace, Project } from '../../../../../providers/projects/project.ts'
 import { projectOf, shapeOf } from '../records.ts'
@@ -92,6 +96,28 @@ t.test(
     t.same(await namesOf({ containers: [container('/home/ann')], projects }, inPool), [])
   },
 )
+
+t.test('a removal is refused while another project sees the pool from a folder above', async (t) => {
+  const inPool = { path: '/data/.pools/own.main.1/btrfs/live/paths/srv/media' }
+  const own = projectOf('own', await shapeOf({ web: ['/srv/media:/in'] }), {
+    homes: [{ node: 'n1', places: { 'path:/srv/media': inPool } }],
+    standby: { pool: 'own.main.1', epochs: [{ number: 1, isNamed: true }] },
+  })
+  const shown = { places: { 'path:/srv/media': MEDIA } }
+  const refusal = async (mount: string, more = {}) => {
+    const [path] = mount.split(':')
+    const homes = [{ node: 'n1', places: { [`path:${path}`]: { path } } }]
+    const other = projectOf('other', await shapeOf({ web: [mount] }), { homes, current: 1, ...more })
+    return removalRefusal(hostWith({ projects: [own, other], shown }), 'own', NEVER)
+  }
+  t.match(await refusal('/srv:/srv'), /the project "other" on n1 can write to .* through "\/srv"/)
+  t.equal(await refusal('/srv:/srv:ro'), null)
+  t.equal(await refusal('/srv/media:/in'), null, 'the engine follows a link under the name itself')
+  t.equal(await refusal('/data/.pools:/pools'), null, 'the pool stays where it is')
+  t.equal(await refusal('/srv:/srv', { partOf: 'own' }), null, 'its own groups go with it')
+  const plain = hostWith({ projects: [own], containers: [container('/srv')], shown })
+  t.equal(await removalRefusal(plain, 'own', NEVER), null)
+})
 
 t.test('symbolic links and bind mounts lead to the same files', async (t) => {
   const folder = realpathSync(t.testdir())
