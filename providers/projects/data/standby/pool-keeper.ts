@@ -7,6 +7,7 @@
  * - In a round `receiver.ts` asks and `sender.ts` answers. `sync-state.ts` remembers the result.
  * - `switch-target.ts` and `conversion.ts` take the target's steps of a move.
  */
+import { backoffMs } from '../../../../runtime/backoff.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
@@ -48,7 +49,7 @@ export class PoolKeeper {
   #attempt = new AbortController()
   #failingSinceMs: number | null = null
   #problem: { readonly text: string; readonly atMs: number } | null = null
-  #shown = { state: '', pauseMs: 0, untilMs: 0 }
+  #shown = { state: '', retries: 0, untilMs: 0 }
   #historyAtMs = Number.NEGATIVE_INFINITY
 
   constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
@@ -214,9 +215,9 @@ export class PoolKeeper {
       )
       return false
     })
-    const pauseMs =
-      state === this.#shown.state ? Math.min(2 * this.#shown.pauseMs, SHOW_RETRY.maxMs) : SHOW_RETRY.firstMs
-    this.#shown = { state, pauseMs, untilMs: isDone ? Number.POSITIVE_INFINITY : uptimeMs + pauseMs }
+    const retries = state === this.#shown.state ? this.#shown.retries + 1 : 0
+    const pauseMs = isDone ? Number.POSITIVE_INFINITY : backoffMs(SHOW_RETRY, retries)
+    this.#shown = { state, retries, untilMs: uptimeMs + pauseMs }
   }
 
   #failed(err: unknown): void {
