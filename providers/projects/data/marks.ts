@@ -82,12 +82,14 @@ export interface KeptMark {
   readonly swaps?: readonly NameSwap[]
   /** The host that has the current data, if the names are blocked. */
   readonly movedTo?: string
+  /** The names that keep their data, because something else goes on using them. */
+  readonly ceded?: readonly DataPlace[]
   /** The Compose project whose labels the names get, if the record is one of its groups. */
   readonly composeProject?: string
 }
 
 /** A renaming that has ended. It outlasts the data that it has kept, since it must never happen again. */
-export interface RenamedMark {
+export interface RenamedMark extends Pick<KeptMark, 'ceded'> {
   readonly id: string
   readonly at: string
   /** The names. */
@@ -301,6 +303,12 @@ export function leftMarkOf(left: readonly LeftMark[], place: DataPlace): LeftMar
   return left.find(({ places }) =>
     Object.values(places).some((old) => holds(old, place) || holds(place, old)),
   )
+}
+
+/** Tells whether something else went on with the data at a place when the project left them. They may have writes that no other copy has. */
+export function isCeded(place: DataPlace, { left, renamed }: ProjectMarks): boolean {
+  const { ceded = [] } = renamed.find(({ id }) => id === leftMarkOf(left, place)?.id) ?? {}
+  return ceded.some((each) => holds(each, place) || holds(place, each))
 }
 
 /** Whether the project has ever had data at a place of this host, within it or around it. */

@@ -3,7 +3,9 @@ import * as fs from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { takenNameFindings } from '../../../agent/features/projects/findings/taken-names.ts'
+import { inventoryOf } from '../../../providers/projects/data/account/inventory.ts'
 import { FolderLinks } from '../../../providers/projects/data/names/folder-links.ts'
+import { planSwaps } from '../../../providers/projects/data/names/planning.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { NEVER, type TestHost } from './hosts.ts'
@@ -74,6 +76,59 @@ export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.equal(await keptWords(n1, { ...project, homes: [{ ...heir, places: {} }] }), '', 'not after --empty')
     t.equal(await keptWords(n1, { ...project, homes: [heir] }), 'old')
   })
+
+  t.test('data that another user went on with are neither offered for deletion nor set aside', async (t) => {
+    withNames(t, n1)
+    const { project, places } = await adopted(n1, 'ceding')
+    const user = await n1.container('other', 'web', ['ceding_db:/x'])
+    const record = { ...project, homes: [{ node: 'n2', places, acceptedAt: new Date().toISOString() }] }
+    t.equal(await keptWords(n1, record), 'one one')
+    await n1.engine.ask(`DELETE /containers/${user}`)
+    const inventory = await inventoryOf(n1, { name: 'ceding', record }, [], NEVER)
+    t.same(
+      inventory.places.flatMap(({ place, foreignBecause }) => (foreignBecause ? place : [])),
+      [{ volume: 'ceding_db' }],
+      safety('they may have the only copy of its writes'),
+    )
+    const marks = await n1.marks.read('ceding', NEVER)
+    const swaps = await planSwaps(n1, 'ceding', { id: 'back', names: places, marks }, NEVER)
+    t.same(swaps.map(({ key }) => key).sort(), ['folder:inbox', 'volume:state'])
+  })
+
+  t.test(
+    'shared data that both projects have left are set aside once, after their containers are gone',
+    async (t) => {
+      withNames(t, n1)
+      const shape = await shapeOf({ web: ['db:/db'] }, { volumes: { db: { name: 'twins' } } })
+      const deployed = [
+        await n1.deploy(projectOf('castor', shape)),
+        await n1.deploy(projectOf('pollux', shape)),
+      ]
+      const { places } = deployed[0].homes[0]
+      put(n1, places, 'both')
+      const restored = deployed.map((project, at) => ({
+        ...project,
+        homes: [{ node: 'n2', places, acceptedAt: new Date(Date.now() + at).toISOString() }],
+      }))
+      const values = new Map(restored.map((project) => [project.name, project]))
+      const host = { ...n1, records: { projects: { values }, backups: { values: new Map() } } }
+      const user = await n1.storage.call(NEVER, (docker) =>
+        docker.createContainer({
+          Image: 'localhost/bb:1',
+          Cmd: ['true'],
+          Labels: { 'constellation.project': 'pollux' },
+          HostConfig: { Binds: ['twins:/db'] },
+        }),
+      )
+      await t.rejects(settled(host, restored[0]), /has not removed the container/)
+      // Without the helper, this only writes the mark, so that both begin to vacate at once below.
+      await settled({ ...host, names: undefined }, restored[1])
+      await n1.engine.ask(`DELETE /containers/${user.id}`)
+      await Promise.all(restored.map((project) => settled(host, project)))
+      const kept = (await n1.volumes('twins_')).map((volume) => words(n1, { db: { volume } }))
+      t.same([words(n1, places), kept], ['-', ['both']])
+    },
+  )
 
   t.test('a move off a full disk is refused while the project runs', async (t) => {
     const { project } = await adopted(n1, 'full')

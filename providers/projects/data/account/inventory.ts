@@ -5,7 +5,7 @@ import type { DataPlace } from '../../project.ts'
 import { isSystemPath, pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
 import { isOnLocalDisk, mountPoints } from '../file-systems.ts'
-import { type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
+import { isCeded, type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
 import { isBound } from '../names/volumes.ts'
 import { holds, splitKey, usualPlace } from '../places.ts'
 import { homeOf } from '../settle.ts'
@@ -75,10 +75,11 @@ async function plainPlaces(
   host: DataHost,
   { name, record }: Subject,
   traces: readonly Trace[],
-  { used }: ProjectMarks,
+  marks: ProjectMarks,
   signal: AbortSignal,
 ): Promise<readonly FoundPlace[]> {
   const { storage } = host
+  const { used } = marks
   const dataDir = host.dataDir()
   const { Volumes } = await storage.call(signal, (docker, abortSignal) => docker.listVolumes({ abortSignal }))
   const volumeOf = (place: DataPlace) =>
@@ -111,6 +112,7 @@ async function plainPlaces(
         : used?.names[key] === place.volume ||
           named.some(([each, usual]) => each === key && isSame(usual, place))
     if (keys.some((key) => isForeign(key) && isOriginal(key))) return 'it is external or shared'
+    if (isCeded(place, marks)) return 'something else went on with it when the project left'
     if ('volume' in place) {
       const maker = volumeOf(place)?.Labels?.[COMPOSE_LABELS.project]
       if (maker === undefined) return role === 'scratch' ? 'the project has not created it' : undefined

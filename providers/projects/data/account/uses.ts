@@ -21,6 +21,8 @@ export interface PlaceUse {
   readonly mount: DataPlace
   readonly isWriter: boolean
   readonly isRunning: boolean
+  /** Of a container: the agent has created it, and removes it when its project leaves the host. */
+  readonly isManaged?: true
   /** Of a project: all hosts see the same there, so it never moves, restores or deletes that. */
   readonly isShared?: boolean
   /** Of a project: the path is a name from its Compose file, which a link or a mount leads to its data. */
@@ -47,6 +49,7 @@ export function usesOfContainers(containers: readonly Container[]): readonly Pla
         mount: Type === 'volume' ? { volume: Name } : { path: Source },
         isWriter: RW,
         isRunning: !['created', 'exited', 'dead'].includes(State),
+        ...(LABELS.project in labels && { isManaged: true as const }),
       }))
   })
 }

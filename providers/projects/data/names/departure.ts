@@ -1,11 +1,16 @@
 /* Stale data that leave the user's names. Call these functions within `DataMarks.alone`. They throw ProjectError, DockerError or ResticError. */
 
+import { ProjectError } from '../../errors.ts'
 import type { DataPlace } from '../../project.ts'
+import { type PlaceUser, usersOf, userText } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
 import { type DataLocations, groupsOf, holds } from '../places.ts'
 import { planSwaps } from './planning.ts'
 import { hasBegun, rename } from './renaming.ts'
+
+/** All projects vacate under this one name. Two that have shared data would otherwise both set them aside, and one would get an empty volume. */
+const VACATING = '_vacating'
 
 /** Returns the mark for data that the project leaves now, which has them set aside if this host may do that. */
 export async function leaving(host: DataHost, mark: LeftMark, signal: AbortSignal): Promise<LeftMark> {
@@ -40,9 +45,24 @@ export async function vacate(
   // No user knows the name of an unnamed volume.
   const keys = groupsOf(places).flatMap(([key = '']) => (key.startsWith('anonymous:') ? [] : key))
   const names = Object.fromEntries(Object.entries(places).filter(([key]) => keys.includes(key)))
-  const planned = await planSwaps(host, project, { id, names, marks }, signal)
-  const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
-  await rename(host, project, { id, swaps, ...(movedTo !== undefined && { movedTo }) }, marks, signal)
+  const users = await usersOf(host, project, Object.values(names), signal)
+  // This decision is final. If all projects that shared the data have left, they would otherwise cede stale data to each other.
+  const passing = users.find((user) => isAboutToGo(host, user))
+  if (passing !== undefined)
+    throw new ProjectError('PRJ_BUSY', `${host.node} has not removed ${userText(passing)} yet`)
+  await host.marks.alone(VACATING, async () => {
+    const planned = await planSwaps(host, project, { id, names, marks }, signal)
+    const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
+    const used = new Set(users.map(({ place }) => place))
+    const ceded = [...used].filter((place) => !swaps.some(({ name }) => holds(name, place)))
+    const renaming = {
+      id,
+      swaps,
+      ...(ceded.length > 0 && { ceded }),
+      ...(movedTo !== undefined && { movedTo }),
+    }
+    await rename(host, project, renaming, marks, signal)
+  })
 }
 
 /** Tells whether the project has left data under a name, which are kept beside it now. */
@@ -57,4 +77,12 @@ export async function isSetAside(
     .find((mark) => mark.id === id)
     ?.swaps?.find((each) => holds(each.name, name) || holds(name, each.name))
   return swap !== undefined && storage.has(swap.kept, signal)
+}
+
+/** Tells whether a user is a container of a project that no longer runs on this host. */
+function isAboutToGo({ node, records }: DataHost, { isManaged, project }: PlaceUser): boolean {
+  const record = isManaged && records?.projects.values.get(project ?? '')
+  return (
+    record !== undefined && !record.assignments.some((each) => each.node === node && each.role !== 'spare')
+  )
 }

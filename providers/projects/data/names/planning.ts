@@ -8,7 +8,7 @@ import { pathBelow } from '../../spec/mounts.ts'
 import type { ProjectShape } from '../../version.ts'
 import { usersOf } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
-import { type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
+import { isCeded, type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
 import { type DataLocations, holds, isPlainVolume } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { entriesOf } from '../tar.ts'
@@ -116,7 +116,7 @@ export async function planSwaps(
       if (found !== null && !isOwn && (!hasData || !(await isEmpty(host, name, signal)))) continue
       isOwn = true
     }
-    if (swap.hasData && !isOwn) continue
+    if (swap.hasData && (!isOwn || (!isLive && isCeded(name, marks)))) continue
     const mayBeUsed = !isLive && (swap.hasData || 'volume' in name)
     if (!mayBeUsed || (await usersOf(host, project, [name], signal)).length === 0) swaps.push(swap)
   }

@@ -14,7 +14,8 @@ import { isEmpty } from './planning.ts'
 import { createBound, dropVolume, isBound, nowhereOf } from './volumes.ts'
 
 /** Swaps that happen together, and once. */
-export type Renaming = Required<Pick<KeptMark, 'id' | 'swaps'>> & Pick<KeptMark, 'movedTo' | 'composeProject'>
+export type Renaming = Required<Pick<KeptMark, 'id' | 'swaps'>> &
+  Pick<KeptMark, 'ceded' | 'movedTo' | 'composeProject'>
 
 /** Tells whether a renaming has begun on this host, or has ended. */
 export function hasBegun({ kept, renamed }: ProjectMarks, id: string): boolean {
@@ -71,7 +72,7 @@ export function helperOf({ names, node }: DataHost): NameHelper {
 
 async function finish(host: DataHost, project: string, mark: KeptMark, signal: AbortSignal): Promise<void> {
   const { storage, marks } = host
-  const { id, at, names, swaps = [], movedTo, composeProject = project } = mark
+  const { id, at, names, swaps = [], ceded, movedTo, composeProject = project } = mark
   const link = movedTo === undefined ? undefined : nowhereOf(project, movedTo)
   const changes: NameChange[] = []
   for (const swap of swaps) {
@@ -91,7 +92,7 @@ async function finish(host: DataHost, project: string, mark: KeptMark, signal: A
     const labels = { ...volumeLabels(project, key), [BLOCKER_LABEL]: movedTo ?? '' }
     await createBound(storage, { name: name.volume, device: link, labels }, signal)
   }
-  await marks.write(project, `renamed-${id}`, { id, at, places: names }, signal)
+  await marks.write(project, `renamed-${id}`, { id, at, places: names, ...(ceded && { ceded }) }, signal)
   await syncDisks(signal)
   // Only now, because a staged volume that is missing earlier has been deleted with its data.
   for (const { staged } of swaps)
