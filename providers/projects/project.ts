@@ -95,6 +95,17 @@ export interface Home {
   readonly undoneRestore?: string
 }
 
+/** A data item that another record mounted too, on one host. */
+export interface SharedItem {
+  readonly key: string
+  readonly node: string
+  /** The name of the other record, and its key for the data. */
+  readonly other: string
+  readonly otherKey: string
+  /** The data were in this record's pool, so the other has none of its own until a user changes its `Home.acceptedAt` from this value. */
+  readonly lent?: { readonly acceptedAt: string | null }
+}
+
 /** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */
 export interface Assignment {
   readonly node: string
@@ -316,6 +327,8 @@ export interface Project {
   readonly generation?: number
   /** Local data that no copy uses now. A copy that needs them again does not begin empty. */
   readonly formerHomes?: readonly Home[]
+  /** What other records mounted too when a restore, a takeover or a user last gave this one other data. */
+  readonly shared?: readonly SharedItem[]
   /** The number of copies that the load has asked for. */
   readonly scaledTo?: number
   /** How often failed copies were retried or relocated since the project last recovered, and the hosts that failed, the latest last. */

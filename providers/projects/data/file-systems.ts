@@ -10,12 +10,14 @@ import { pathBelow, tidy } from '../spec/mounts.ts'
 /** The mount points of a host. */
 export interface MountPoints {
   readonly mounted: ReadonlySet<string>
-  /** Those of `mounted` that are not a part of the root file system, nor of the agent's sandbox. */
+  /** Those of `mounted` that are not a part of the root file system, of a pool, or of the agent's sandbox. */
   readonly disks: readonly string[]
   /** Those in /etc/fstab. */
   readonly expected: readonly string[]
 }
 
+/** The root of a mount that shows a folder of a pool. Such mounts come and go, and `standby/lending.ts` waits for them. */
+const IN_POOL = /^\/live-\d+\//
 const SYNC_MS = 10 * 60_000
 
 /** The mount points of this host, or those in the given texts. */
@@ -34,7 +36,9 @@ export function mountPoints(
   const isVisible = (at: string) => at.startsWith('/') && mountPointOf(at, hidden) === null
   return {
     mounted: new Set(mounts.map(({ at }) => at)),
-    disks: mounts.flatMap(({ device, at }) => (device !== rootDevice && isVisible(at) ? [at] : [])),
+    disks: mounts.flatMap(({ device, root, at }) =>
+      device !== rootDevice && isVisible(at) && !IN_POOL.test(root) ? [at] : [],
+    ),
     // Without a list of what is mounted, everything would seem to be missing.
     expected: (rootDevice === undefined ? [] : mountRows(fstab))
       .map(([, at = '']) => tidy(at))

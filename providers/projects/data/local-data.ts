@@ -35,6 +35,7 @@ import { demandCurrent, demandMounted, demandPresent, noData } from './presence.
 import { removeData } from './removal.ts'
 import { homeOf, settle } from './settle.ts'
 import type { CarriedItem } from './standby/carrying.ts'
+import { type Borrowing, requireLentData } from './standby/lending.ts'
 import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
 import { witnessVolumes } from './witnesses.ts'
@@ -104,6 +105,10 @@ export class LocalData implements RunnerData {
       signal,
     )
     return places
+  }
+
+  requireLent(start: Borrowing, signal: AbortSignal): Promise<void> {
+    return requireLentData(this.#host.node, this.#standbys, start, signal)
   }
 
   async whyUnfit(

@@ -5,6 +5,7 @@ import type { Container } from '../../docker/engine/container.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
 import type { ClusterNetworks } from '../../networks/networks.ts'
+import type { Borrowing } from '../data/standby/lending.ts'
 import type { DependencyFacts } from '../groups/dependencies.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
@@ -36,6 +37,8 @@ export type WriterReplacement = (services: readonly string[], work: () => Promis
 export interface RunnerData {
   /** Returns the data items of a version, including the `VOLUME`s of its images. The images must be on this host. @throws DockerError */
   itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]>
+  /** Checks before a start what a version mounts of other projects' pools. @throws ProjectError `PRJ_NO_DATA`, NotYet */
+  requireLent(start: Borrowing, signal: AbortSignal): Promise<void>
   /**
    * Creates the new data items of a version, and returns the location of each item by its key. Call it before each start. An item
    * without a location is mounted as the Compose file says.

@@ -23,6 +23,8 @@ export interface CopyOptions {
   readonly node: string
   readonly folders: Folders
   readonly saved: SavedState
+  /** Returns the records of all projects or, until a leader has confirmed them, the saved ones of this host's copies. */
+  readonly records: () => readonly Project[]
   /** Aborts when the agent stops. */
   readonly lifetime: AbortSignal
 }
@@ -47,6 +49,7 @@ export class CopyContext {
   /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
   extendedLimitMs: number | null = null
   readonly #node: string
+  readonly #records: CopyOptions['records']
   /**
    * The engine completes a start or a stop even if its client cancels the request, so only the agent's shutdown cancels these
    * requests.
@@ -54,12 +57,13 @@ export class CopyContext {
   readonly #lifetime: AbortSignal
   readonly #starts = new SerialQueue()
 
-  constructor({ node, folders, saved, lifetime }: CopyOptions, collaborators: RunnerCollaborators) {
+  constructor({ node, folders, saved, records, lifetime }: CopyOptions, collaborators: RunnerCollaborators) {
     this.name = saved.now.project.name
     this.folders = folders
     this.saved = saved
     this.with = collaborators
     this.#node = node
+    this.#records = records
     this.#lifetime = lifetime
     this.containers = new Containers(this.name, collaborators.engine, (each) => this.versions.secretsOf(each))
     this.versions = new Versions(this.name, { ...collaborators, folders, saved })
@@ -198,6 +202,7 @@ export class CopyContext {
     replaceWriters?: WriterReplacement,
   ): Promise<Readonly<Record<string, DataPlace>>> {
     try {
+      await this.with.data.requireLent({ project: this.project, version, records: this.#records() }, signal)
       return await this.with.data.open(this.project, version, signal, this.isLeaseRequired, replaceWriters)
     } catch (error) {
       throw signal.aborted || isTransient(error) ? error : new NoData(messageOf(error))

@@ -249,8 +249,13 @@ export class Runner {
   }
 
   #add(folders: Folders, saved: SavedState): Copy {
-    const copy = new Copy({ node: this.#options.node, folders, saved, host: this.#host }, this.#with, () =>
-      this.#changed(),
+    const records = (): Project[] => [
+      ...(this.#records?.values() ?? this.#copies.values().map((held) => held.saved.now.project)),
+    ]
+    const copy = new Copy(
+      { node: this.#options.node, folders, saved, records, host: this.#host },
+      this.#with,
+      () => this.#changed(),
     )
     this.#logsOnly.delete(saved.now.project.name)
     this.#copies.set(saved.now.project.name, { copy, folders, saved })

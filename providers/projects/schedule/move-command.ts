@@ -1,3 +1,4 @@
+import { withSharingNoted } from '../data/account/sharing.ts'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
@@ -70,8 +71,10 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
     throw refused(`${to} has a copy of "${name}" already; choose another host`)
   if (from === to && data === undefined) throw refused(`"${name}" is on ${to} already`)
   requireFit(project, next, cluster)
-  if (data !== undefined)
-    return withoutCopying(project, next, data === 'empty' ? {} : data.places, source, cluster)
+  if (data !== undefined) {
+    const noted = withSharingNoted(project, from, cluster.projects)
+    return withoutCopying(noted, next, data === 'empty' ? {} : data.places, source, cluster)
+  }
   requireNoRollout(project)
   const lack = whyUnreadable(project, project.current, cluster)
   if (lack !== null) throw refused(`"${name}" could not start on ${to}: ${lack}`)

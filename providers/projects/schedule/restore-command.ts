@@ -3,6 +3,7 @@ import type { BackupManifest } from '../backups/manifest.ts'
 import { keysLacking } from '../backups/restore/coverage.ts'
 import type { StoredBackup } from '../backups/tags.ts'
 import { upHostsOf } from '../backups/tasks.ts'
+import { hostsOfSeparated } from '../data/account/sharing.ts'
 import { itemText } from '../data/changes.ts'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
@@ -203,8 +204,10 @@ function targetOf(
   const preferred = [source, project.standby?.node, saved.node].flatMap((node) =>
     node && others.includes(node) ? node : [],
   )
-  const isAvoided = (node: string): boolean => node !== source && avoids.includes(node)
-  const byWish = [...preferred, ...others].sort((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)))
+  const taken = hostsOfSeparated(project.name, cluster.projects)
+  const rankOf = (node: string): number =>
+    node === source ? 0 : taken.includes(node) ? 2 : Number(avoids.includes(node))
+  const byWish = [...preferred, ...others].sort((a, b) => rankOf(a) - rankOf(b))
   const hosts = on === undefined ? byWish : [on]
   const to = hosts.find((name) => whyNotOn(name) === null)
   if (to !== undefined) return to

@@ -1,5 +1,6 @@
 /* The steps of a move that restores a backup, up to `starting`, which `moving.ts` ends. `restore-command.ts` begins such a move. */
 
+import { withSharingNoted } from '../data/account/sharing.ts'
 import { splitKey } from '../data/places.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, ChangeOutcome, Home, Move, Project, RestoredBackup } from '../project.ts'
@@ -19,7 +20,7 @@ export function advanceRestore(project: Project, cluster: SchedulerView): Projec
   const { from, to, step, backup } = move
   const report = cluster.moveOf(project.name)?.id === move.id ? cluster.moveOf(project.name) : null
   if (step === 'copying' && report?.state === 'equal')
-    return switchedToBackup(project, move, backup, report, cluster)
+    return switchedToBackup(withSharingNoted(project, from, cluster.projects), move, backup, report, cluster)
   const needsSource = backup.hasData && !(backup.isSourceWrittenOff && isLost(cluster, from))
   const needed = needsSource ? [from, to] : [to]
   const source =

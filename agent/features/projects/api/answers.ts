@@ -144,7 +144,15 @@ const RecordDetail = Type.Object({
       key: Type.String(),
       scope: Type.Enum(['local', 'shared', 'disposable']),
       services: Names,
-      places: Type.Array(Type.Object({ node: Type.String(), place: text('A volume or a path') })),
+      places: Type.Array(
+        Type.Object({
+          node: Type.String(),
+          place: text('A volume or a path'),
+          sharedWith: Type.Optional(
+            Type.Array(Type.String(), { description: 'The other projects that mount it' }),
+          ),
+        }),
+      ),
     }),
   ),
   standby: Type.Optional(StandbyDetail),

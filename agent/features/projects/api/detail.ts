@@ -1,3 +1,4 @@
+import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
@@ -180,14 +181,19 @@ function dataOf(project: Project, cluster: Cluster): ProjectDetail['data'] {
     ...[...cluster.reportsOf(project.name).values()].flatMap(({ data }) => data),
     ...liveVersions(project).flatMap(({ shape }) => shape.data),
   ]
+  const homes = project.homes.map((home) => ({
+    ...home,
+    sharers: sharersOn(project, home.node, cluster.projects),
+  }))
   return [...new Map(items.map((item) => [item.key, item])).values()]
     .map(({ key, scope, services }) => ({
       key,
       scope,
       services: [...services],
-      places: project.homes.flatMap(({ node, places }) =>
-        places[key] ? { node, place: placeName(places[key]) } : [],
-      ),
+      places: homes.flatMap(({ node, places, sharers }) => {
+        const sharedWith = sharers.get(key)
+        return places[key] ? { node, place: placeName(places[key]), ...(sharedWith && { sharedWith }) } : []
+      }),
     }))
     .sort((a, b) => compareText(a.key, b.key))
 }

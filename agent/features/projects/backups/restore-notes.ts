@@ -3,6 +3,7 @@ import { type BackupManifest, outermost } from '../../../../providers/projects/b
 import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/backups/policy.ts'
 import { keysLacking } from '../../../../providers/projects/backups/restore/coverage.ts'
 import { areAllOn, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { itemText } from '../../../../providers/projects/data/changes.ts'
 import { areOverlapping } from '../../../../providers/projects/data/places.ts'
 import { homeOf } from '../../../../providers/projects/data/settle.ts'
@@ -15,6 +16,7 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
 import { withAddress } from '../../../../providers/projects/wording.ts'
+import { separationLine } from '../account/separation.ts'
 import type { RestoreSource } from './groups.ts'
 import type { BackupListing } from './operations.ts'
 
@@ -80,6 +82,9 @@ function notesOfRecord(
     backup.isSourceWrittenOff &&
       standby !== null &&
       `${standby} has a copy that is probably newer: \`constellation projects takeover ${name}\` continues with that.`,
+    ...[...(from === to ? [] : sharersOn(project, from, cluster.projects))].map(([key, others]) =>
+      separationLine(key, from, others),
+    ),
     old?.current != null &&
       old.current !== backup.version &&
       `The files, images and secrets of the backup replace version ${old.current}, as version ${backup.version}.`,

@@ -6,6 +6,7 @@ import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
 import { placeSection, silentLines } from '../account/lines.ts'
 import { fetchAccount } from '../account/run.ts'
+import { separationLines } from '../account/separation.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
@@ -78,10 +79,12 @@ export async function runMove(io: CliIo, address: string, to: string, options: M
   const { from, empty = false, existing = false } = options
   if ((empty || existing) && options.yes !== true) {
     const project = await call<ProjectDetail>(await connect(options, io), pathOf(name))
-    const data = dataLines(groupIn(project, name) ?? project, 'Leaves')
+    const group = groupIn(project, name) ?? project
+    const keepsPlaces = existing && group.summary.hosts.includes(to)
     await confirm(io, address, [
       `${address} will start on ${to} with ${empty ? 'empty data' : 'the data that lie there, however old'}. Nothing is copied or deleted.`,
-      ...data,
+      ...dataLines(group, 'Leaves'),
+      ...(keepsPlaces ? [] : separationLines(group, from)),
     ])
   }
   await runChange(io, name, 'move', options, {

@@ -112,7 +112,10 @@ function detailLines(project: ProjectDetail): readonly string[] {
       data.flatMap(({ key, scope, places }) =>
         places.length === 0
           ? [[dataName(key), scope]]
-          : places.map(({ node, place }) => [dataName(key), `${place} on ${node}`]),
+          : places.map(({ node, place, sharedWith }) => [
+              dataName(key),
+              `${place} on ${node}${sharedWith ? `, shared with ${sharedWith.join(', ')}` : ''}`,
+            ]),
       ),
     ),
     ...section(

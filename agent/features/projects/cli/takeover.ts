@@ -2,6 +2,7 @@ import { lasting } from '../../../../runtime/words.ts'
 import { connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { separationLines } from '../account/separation.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { StandbyDetail } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
@@ -21,11 +22,12 @@ export async function runTakeover(io: CliIo, address: string, options: AskingOpt
   }
   const post = (dryRun: boolean): Promise<ProjectDetail> =>
     call(api, pathOf(name, 'takeover'), { method: 'POST', json: { dryRun } })
-  const { move } = await post(true)
+  const { move, data } = await post(true)
   await warnAndConfirm(io, address, options, [
     ...(standby ? [ageLine(standby)] : []),
     ...(standby?.obstacle ? [`The start will probably fail: ${standby.obstacle}.`] : []),
     `${address} starts on ${move?.to} without the writes that ${move?.from} has accepted since. Those are kept aside on ${move?.from}, and never merged.`,
+    ...separationLines({ data }, move?.from),
     // A holder that answers is stopped first.
     ...(move?.step === 'stopping'
       ? []

@@ -275,6 +275,14 @@ export const PROJECT_CODES = {
     remedy:
       'Rename that folder, or remove that volume once nothing needs it. Within a minute, the name then leads to the live data, which `constellation projects data NAME` lists.',
   },
+  'project-data-separated': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      "Two projects mounted the same volume or folder until one of them was restored on another host, or taken over. They no longer see each other's writes.",
+    remedy:
+      'After a takeover, stop the other project, move NAME back, and start the other again. Otherwise decide which project keeps its copy, and add the files that it lacks with `constellation projects cp`. Then deploy the other project without that mount. To share again, move that project to the host of the first, and add the mount, a volume under a new key.',
+  },
   'project-update-failed': {
     check: 'projects',
     severity: 'warn',

@@ -11,6 +11,7 @@ import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision } from './rules/following.ts'
 import { aboutGroup, failingDependency } from './rules/groups.ts'
+import { separatedData } from './rules/sharing.ts'
 import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
 import { withNames } from './rules/with-names.ts'
@@ -45,7 +46,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
     ...(shouldRun && hasFiles ? ofGroup(troubledCopies).filter((each) => !isSymptom(each)) : []),
     ...(isWanted && !isTold ? ofProject(failedVersion) : []),
     ...behind,
-    ...ofGroup(troubledPools, stuckRemoval, stuckMove),
+    ...ofGroup(troubledPools, stuckRemoval, stuckMove, separatedData),
     ...ofProject(stuckRollout),
   ].map((each) => withNames(each, projectOf(project)))
 }

@@ -2,6 +2,7 @@
  * The account of a project's data: which places exist on which host, which of them are live, and which may be deleted.
  *
  * - `inventory.ts` lists what one host has, and `users.ts` who else uses that. Neither decides anything.
+ * - `sharing.ts` tells from the records which projects share data, also on a host that is away.
  * - `verdicts.ts` is the one pure function that judges the answers of all hosts against the records.
  * - `deletion.ts` deletes a replaced place, and `../removal.ts` the data of a removed project. Both look again on the host first.
  */

@@ -35,7 +35,7 @@ const CONFIRM_MS = 3_000
  * @throws NotYet
  */
 export async function requireStillHolder(
-  { project, isUnderLease, signal }: PoolOpening,
+  { project, isUnderLease, signal }: Pick<PoolOpening, 'project' | 'isUnderLease' | 'signal'>,
   { store, epochOn, isJoining }: TakeoverWitnesses,
 ): Promise<void> {
   const { name, standby } = project

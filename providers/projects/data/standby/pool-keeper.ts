@@ -43,6 +43,8 @@ const SHOW_RETRY = { firstMs: 2_000, maxMs: 60_000 }
 export class PoolKeeper {
   readonly pool: ProjectPool
   readonly receiver: PoolReceiver
+  /** The epoch to which the user's names lead, as far as they are free; null until this run of the agent has seen to that. */
+  shownEpoch: number | null = null
   readonly #with: PoolKeeperCollaborators
   readonly #loop: Loop
   #project: Project
@@ -213,8 +215,9 @@ export class PoolKeeper {
         { err, project: project.name },
         'the names of the Compose file do not lead to the pool yet',
       )
-      return false
+      return null
     })
+    if (isDone !== null) this.shownEpoch = epochOf(project)
     const retries = state === this.#shown.state ? this.#shown.retries + 1 : 0
     const pauseMs = isDone ? Number.POSITIVE_INFINITY : backoffMs(SHOW_RETRY, retries)
     this.#shown = { state, retries, untilMs: uptimeMs + pauseMs }

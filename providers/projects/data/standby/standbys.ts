@@ -3,8 +3,10 @@ import { fieldsOf } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { ProjectError } from '../../errors.ts'
+import { modeOf } from '../../mode.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
+import { NotYet } from '../../runner/errors.ts'
 import type { PoolMoveKind, PoolReport } from '../../standby.ts'
 import type { ProjectStore } from '../../store.ts'
 import { notePools } from '../account/notes.ts'
@@ -93,6 +95,13 @@ export class Standbys {
   async open(opening: PoolOpening): Promise<DataLocations> {
     await requireStillHolder(opening, this.#with)
     return openPool(this.keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
+  }
+
+  /** Checks for another project that the user's names lead to the current data of a pool. @throws NotYet */
+  async requireShown(project: PooledProject, signal: AbortSignal): Promise<void> {
+    await requireStillHolder({ project, isUnderLease: modeOf(project).isGuarded, signal }, this.#with)
+    if (this.keepers.get(project.name)?.shownEpoch !== epochOf(project))
+      throw new NotYet(`it mounts data of "${project.name}", whose pool is not mounted yet`)
   }
 
   /** Returns the steps that this host takes as the target of a move of a pool. */

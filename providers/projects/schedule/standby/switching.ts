@@ -1,3 +1,4 @@
+import { withSharingNoted } from '../../data/account/sharing.ts'
 import { modeOf } from '../../mode.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { ChangeOutcome, Move, Project, Rollout } from '../../project.ts'
@@ -100,7 +101,12 @@ export function advancePoolMove(project: Project, cluster: SchedulerView): Proje
   if (move.forVersion !== undefined && rollout?.to !== move.forVersion)
     return withPoolMoveEnded(project, 'failed', `version ${move.forVersion} will not start`, cluster)
   if (move.step === 'copying' && report?.state === 'equal')
-    return switched({ ...project, standby }, move, report, cluster)
+    return switched(
+      { ...withSharingNoted(project, move.from, cluster.projects), standby },
+      move,
+      report,
+      cluster,
+    )
 
   // A holder need not be healthy to prepare: a restore is often the remedy for its sickness.
   const isPreparing = move.step === 'preparing' && move.to !== move.from && !awaitsReturn(project)

@@ -7,19 +7,23 @@ import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 
-t.test('disks are told from the root file system and from the sandbox of the agent', async (t) => {
-  const mountinfo = `1 0 8:1 / / ro - ext4 /dev/sda1 rw
+t.test(
+  'disks are told from the root file system, from pools and from the sandbox of the agent',
+  async (t) => {
+    const mountinfo = `1 0 8:1 / / ro - ext4 /dev/sda1 rw
 2 1 8:1 /usr /usr ro - ext4 /dev/sda1 rw
 3 1 0:22 /systemd/inaccessible/dir /home ro - tmpfs tmpfs rw
 4 1 8:17 / /mnt/my\\040disk rw - ext4 /dev/sdb1 rw
+5 1 0:40 /live-2/paths/srv/media /srv/media rw - btrfs /dev/loop0 rw
 `
-  const fstab =
-    '# /dev/old /old ext4\n/dev/sda1 / ext4\n/dev/sda2 none swap\nnas:/x /mnt/nas/ nfs\n/dev/sdc /home/me/disk ext4\n'
-  const { disks, expected, mounted } = mountPoints(mountinfo, fstab)
-  t.same([disks, expected.filter((point) => !mounted.has(point))], [['/mnt/my disk'], ['/mnt/nas']])
-  t.same(mountPoints('', fstab).expected, [])
-  t.equal(mountPointOf('/no/a/b', ['/no', '/no/a', '/no/a/bc']), '/no/a')
-})
+    const fstab =
+      '# /dev/old /old ext4\n/dev/sda1 / ext4\n/dev/sda2 none swap\nnas:/x /mnt/nas/ nfs\n/dev/sdc /home/me/disk ext4\n'
+    const { disks, expected, mounted } = mountPoints(mountinfo, fstab)
+    t.same([disks, expected.filter((point) => !mounted.has(point))], [['/mnt/my disk'], ['/mnt/nas']])
+    t.same(mountPoints('', fstab).expected, [])
+    t.equal(mountPointOf('/no/a/b', ['/no', '/no/a', '/no/a/bc']), '/no/a')
+  },
+)
 
 t.test('the folders of a project stay below its own', async (t) => {
   const place = usualPlace('shop', { key: 'folder:../my data' }, '/d', '../m1')

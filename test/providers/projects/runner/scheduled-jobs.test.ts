@@ -44,7 +44,7 @@ async function run(meanwhile: object = {}, fields: object = {}, require = async 
     ...fields,
   }
   const context = new CopyContext(
-    { node: 'n1', folders: {}, saved: { now: { project, containers: {} } } },
+    { node: 'n1', folders: {}, saved: { now: { project, containers: {} } }, records: () => [] },
     {
       engine: {
         use: (_signal, call) => call(client),
@@ -54,7 +54,7 @@ async function run(meanwhile: object = {}, fields: object = {}, require = async 
       admission: { require },
       timers: systemClock,
       fence: { labels: () => ({}) },
-      data: { open: async () => ({}) },
+      data: { requireLent: async () => {}, open: async () => ({}) },
       clusterNetworks: { peek: () => null },
       logs: { keep: async (_project, { mask }) => Object.assign(world, { kept: mask('done') }) },
     },

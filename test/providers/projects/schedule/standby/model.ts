@@ -48,6 +48,7 @@ export class StandbyModel {
   /** The data that each restore of a backup brings, by the id of its move. */
   readonly restored = new Map<string, Writes>()
   project: Project | null = null
+  others: readonly Project[] = []
   hasQuorum = true
   nowMs = 0
   /** How often a record, a report or the holder of the lease has changed. */
@@ -105,7 +106,7 @@ export class StandbyModel {
       isSettled: this.#presence.isSettled(this.nowMs),
       survivesVoterLoss: this.hosts.length >= 3,
       undoesFailedStarts: true,
-      projects: this.project === null ? [] : [this.project],
+      projects: [...this.others, ...(this.project === null ? [] : [this.project])],
       secrets: new Map(),
       canRead: () => true,
       reportsOf: () => this.#reports,

@@ -1,0 +1,95 @@
+/*
+ * Pure functions that tell from the records alone which projects share data. A move is refused while they do (`users.ts`), but a
+ * recovery from a lost host cannot be. It separates them, and the record remembers that.
+ */
+
+import { addressOf } from '../../groups/records.ts'
+import { isPooled } from '../../pooled.ts'
+import type { DataPlace, Project, SharedItem } from '../../project.ts'
+import { isRemoved, versionOf, without } from '../../record.ts'
+import { holds } from '../places.ts'
+import { isOnlyRead, nameOnHost } from './uses.ts'
+
+interface ItemUse {
+  readonly key: string
+  readonly place: DataPlace
+  /** The path of the Compose file that leads to the place, or else the place. */
+  readonly name: DataPlace
+  readonly isWriter: boolean
+}
+
+/** Returns the local data of a record on a host that other records mount too. As in `usersOf`, a reader of a folder above does not count. */
+export function sharedOn(record: Project, node: string, records: readonly Project[]): readonly SharedItem[] {
+  const own = itemsOn(record, node)
+  const others = own.length === 0 ? [] : records.filter(({ name }) => name !== record.name)
+  return others.flatMap((other) => {
+    const { acceptedAt = null } = other.homes.find((home) => home.node === node) ?? {}
+    const lent = isPooled(record) && { lent: { acceptedAt } }
+    return itemsOn(other, node).flatMap((theirs) =>
+      own
+        .filter((ours) => areShared(ours, theirs))
+        .map(({ key }) => ({ key, node, other: other.name, otherKey: theirs.key, ...lent })),
+    )
+  })
+}
+
+/** Returns the projects and groups with which a record shares data on a host, as users name them, by the key of each item. */
+export function sharersOn(
+  record: Project,
+  node: string,
+  records: readonly Project[],
+): ReadonlyMap<string, string[]> {
+  const byKey = Map.groupBy(sharedOn(record, node, records), ({ key }) => key)
+  return new Map([...byKey].map(([key, items]) => [key, othersIn(items, records)]))
+}
+
+/** Returns the other projects and groups of these items, as users name them. */
+export function othersIn(items: readonly SharedItem[], records: readonly Project[]): string[] {
+  return records.filter(({ name }) => items.some(({ other }) => other === name)).map(addressOf)
+}
+
+/** Returns the record with what it shares on a host added to `Project.shared`. Call it before the record gives up its data there. */
+export function withSharingNoted(record: Project, node: string, records: readonly Project[]): Project {
+  const shared = [...separatedItems(record, records), ...sharedOn(record, node, records)]
+  return shared.length === 0 ? without(record, 'shared') : { ...record, shared }
+}
+
+/** Returns the items that a record once shared, and that both projects still mount, but no longer in one place. */
+export function separatedItems(record: Project, records: readonly Project[]): readonly SharedItem[] {
+  return (record.shared ?? []).filter(({ key, other: name, otherKey }) => {
+    const other = records.find((each) => each.name === name)
+    if (other === undefined || !mounts(record, key) || !mounts(other, otherKey)) return false
+    const present = record.homes.flatMap(({ node }) => sharedOn(record, node, [other]))
+    return !present.some((item) => item.key === key && item.otherKey === otherKey)
+  })
+}
+
+/** Returns the hosts of the projects that were separated from a record. The names of the data are taken there. */
+export function hostsOfSeparated(name: string, records: readonly Project[]): readonly string[] {
+  return records
+    .filter((record) => separatedItems(record, records).some(({ other }) => other === name))
+    .flatMap(({ homes }) => homes.map(({ node }) => node))
+}
+
+function mounts(record: Project, key: string): boolean {
+  const items = versionOf(record, record.current)?.shape.data ?? []
+  return !isRemoved(record) && items.some((item) => item.key === key && item.scope === 'local')
+}
+
+function itemsOn(record: Project, node: string): readonly ItemUse[] {
+  const shape = versionOf(record, record.current)?.shape
+  const home = record.homes.find((each) => each.node === node)
+  if (shape === undefined || shape.isolation || home === undefined) return []
+  return Object.entries(home.places).flatMap(([key, place]) => {
+    if (!mounts(record, key)) return []
+    const path = nameOnHost(record, node, key)
+    return { key, place, name: path === null ? place : { path }, isWriter: !isOnlyRead(shape, key) }
+  })
+}
+
+function areShared(one: ItemUse, other: ItemUse): boolean {
+  const overlap = (ours: DataPlace, theirs: DataPlace): boolean =>
+    holds(ours, theirs) ? holds(theirs, ours) || one.isWriter : holds(theirs, ours) && other.isWriter
+  // Two projects that were deployed from one folder have the same names, and each has its own data. So two names are not compared.
+  return overlap(one.place, other.place) || overlap(one.name, other.place) || overlap(one.place, other.name)
+}

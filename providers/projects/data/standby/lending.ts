@@ -1,0 +1,50 @@
+/*
+ * A project may mount data that lie in the pool of another project, the lender. Their names lead nowhere after a boot until the pool is
+ * mounted, and after a takeover. A mount of the folder above them would then succeed, and simply lack the data.
+ */
+
+import { addressOf } from '../../groups/records.ts'
+import { isPooled } from '../../pooled.ts'
+import type { Project, SharedItem } from '../../project.ts'
+import type { Version } from '../../version.ts'
+import { separatedItems, sharedOn } from '../account/sharing.ts'
+import { itemText } from '../changes.ts'
+import { noData } from '../presence.ts'
+import type { Standbys } from './standbys.ts'
+
+/** The start of a version on a host. */
+export interface Borrowing {
+  readonly project: Project
+  readonly version: Version
+  /** The records that the host knows. Without a quorum, those of its own copies. */
+  readonly records: readonly Project[]
+}
+
+/**
+ * Checks that a version finds what it mounts of other projects' pools.
+ * @throws ProjectError `PRJ_NO_DATA` if a lender has taken the data to another host; NotYet until its pool is mounted
+ */
+export async function requireLentData(
+  node: string,
+  standbys: () => Pick<Standbys, 'requireShown'>,
+  { project, version, records }: Borrowing,
+  signal: AbortSignal,
+): Promise<void> {
+  const { acceptedAt = null } = project.homes.find((home) => home.node === node) ?? {}
+  const isMounted = (item: SharedItem): boolean =>
+    item.node === node && version.shape.data.some(({ key }) => key === item.otherKey)
+  for (const lender of records) {
+    const gone = separatedItems(lender, [project]).find(
+      (item) => isMounted(item) && item.lent?.acceptedAt === acceptedAt,
+    )
+    if (gone !== undefined) {
+      const name = addressOf(lender)
+      throw noData(
+        `${itemText(gone.otherKey)} had data of "${name}", which has left ${node} with them. ` +
+          `To bring them back: sudo constellation projects move ${name} ${node}. Or deploy this project without that mount`,
+      )
+    }
+    if (isPooled(lender) && sharedOn(lender, node, [project]).some(isMounted))
+      await standbys().requireShown(lender, signal)
+  }
+}
