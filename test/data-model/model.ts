@@ -18,8 +18,11 @@ export interface Store {
   host: string | null
   /** The projects that have been seen to work on it. Another one may find nothing under its name. */
   users: readonly string[]
+  /** The projects that a recovery has given a copy of their own. The model does not follow those copies. */
+  readonly separated: Set<string>
   /** The user has done something that may have deleted it. */
   mayBeGone: boolean
+  wasDisposable?: boolean
 }
 
 export interface Project extends Identity {
@@ -44,6 +47,8 @@ export interface Project extends Identity {
   readonly blocked: Set<string>
   /** As `HOST VOLUME`: the names of which a result has said that they belong to something else. */
   readonly takenNames: Set<string>
+  /** As `HOST STORE`: what was disposable on a host of which a first deploy has said that its data are kept and not used. */
+  readonly unusedNames: Set<string>
 }
 
 export interface Backup {
@@ -76,13 +81,22 @@ export class Model {
       dumped: [],
       blocked: new Set(),
       takenNames: new Set(),
+      unusedNames: new Set(),
     }
     this.projects.set(letter, project)
     return project
   }
 
   addStore(id: string): Store {
-    const store: Store = { id, possible: [''], history: [], host: null, users: [], mayBeGone: false }
+    const store: Store = {
+      id,
+      possible: [''],
+      history: [],
+      host: null,
+      users: [],
+      separated: new Set(),
+      mayBeGone: false,
+    }
     this.stores.set(id, store)
     return store
   }
@@ -101,10 +115,7 @@ export class Model {
 
   /** Whether another project than this one mounts the store for at least that, also if it is stopped. */
   isUsedByOther(store: Store, project: Project, how: 'reading' | 'writing' = 'reading'): boolean {
-    const others = [...this.projects.values()].filter(
-      (other) => other !== project && store.users.includes(other.name),
-    )
-    return others
+    return this.sharersOf(store, project)
       .flatMap(mountsOf)
       .some((mount) => mount.store === store.id && (how === 'reading' || !mount.isReadOnly))
   }
@@ -120,8 +131,22 @@ export class Model {
   setBack(project: Project, contents: Contents): void {
     for (const [id, possible] of contents) {
       const store = this.store(id)
+      if (store.separated.has(project.name)) continue
       if (!this.isUsedByOther(store, project, 'writing')) store.possible = possible
     }
+  }
+
+  /** The other projects that have worked on the store, and still mount it. */
+  sharersOf(store: Store, project: Project): Project[] {
+    return [...this.projects.values()].filter(
+      (other) => other !== project && store.users.includes(other.name) && mounts(other, store.id),
+    )
+  }
+
+  /** From now on the store is that of the other projects. */
+  separate(store: Store, { name }: Project): void {
+    store.separated.add(name)
+    store.users = store.users.filter((user) => user !== name)
   }
 
   /** Lets the store also hold this. */

@@ -78,6 +78,7 @@ export function judge(model: Model, seen: Observation, before: Contents): Violat
 export function judgeByHand(model: Model, sightings: readonly Sighting[]): Violation[] {
   return sightings
     .filter(({ store, markers }) => markers !== '' && !fits(model.store(store).possible, markers))
+    .filter(({ store }) => model.store(store).separated.size === 0)
     .map((each) => violation('compose', 'stale', `under plain Compose, ${told(model, each, 'runs')}`))
 }
 
@@ -112,6 +113,7 @@ export function violation(rule: Rule, kind: string, text: string): Violation {
 function judgeData(model: Model, seen: Sighting, possible: Possible, verb: string): Violation[] {
   const store = model.store(seen.store)
   if (fits(possible, seen.markers) || isDisposable(model, seen)) return []
+  if (store.separated.has(seen.project)) return []
   const text = told(model, seen, verb)
   // A project that names the data of another one on the wrong host finds plainly nothing.
   if (!isUser(store, seen.project)) return seen.markers === '' ? [] : [violation('3', 'borrowed-stale', text)]
@@ -122,6 +124,8 @@ function judgeData(model: Model, seen: Sighting, possible: Possible, verb: strin
 function judgeName(model: Model, seen: Sighting, { mounted }: Observation): Violation[] {
   const store = model.store(seen.store)
   if (isDisposable(model, seen) || !isUser(store, seen.project)) return []
+  // On any host, the name may lead to either copy.
+  if (store.separated.size > 0) return []
   const live = mounted.find((each) => each.store === seen.store && each.project === seen.project)
   const lasting = `on ${seen.host}, the name that the file of ${seen.project} gives ${seen.store} has [${seen.markers}]`
   const wrong = (kind: string, rest: string): Violation[] => [
@@ -131,6 +135,8 @@ function judgeName(model: Model, seen: Sighting, { mounted }: Observation): Viol
     return live.markers === seen.markers
       ? []
       : wrong('not-live', `, but the service there has [${live.markers}]`)
+  const project = model.projects.values().find(({ name }) => name === seen.project)
+  if (project?.unusedNames.has(`${seen.host} ${seen.store}`)) return []
   const isStale =
     seen.markers !== '' && !fits(either(store.possible, live ? [live.markers] : []), seen.markers)
   return isStale ? wrong('stale', ` instead of ${listed(store.possible)} or nothing`) : []

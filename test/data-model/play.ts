@@ -18,6 +18,7 @@ const COMMAND_SECONDS_MAX = 240
 const OPEN = [75, 124]
 const PROGRESS = /^ {2}n\d {2}|^Failed: /m
 const TAKEN = /the volume "([^"]+)" on (n\d) is in use for something else/g
+const UNUSED = /(n\d) also has data of "\S+"; they are kept, and not used/g
 
 export interface PlayOptions {
   readonly rules: readonly Rule[]
@@ -109,6 +110,9 @@ export class Play {
     const result = await this.shell(desk.isOn ? desk : this.cluster.living[0], `constellation ${words}`)
     this.printed.set(project, [...(this.printed.get(project) ?? []), result.text])
     for (const [, volume, host] of result.text.matchAll(TAKEN)) project.takenNames.add(`${host} ${volume}`)
+    for (const [, host] of result.text.matchAll(UNUSED))
+      for (const { store } of project.file.mounts)
+        if (this.model.store(store).wasDisposable) project.unusedNames.add(`${host} ${store}`)
     this.report(...judgeOutput(words, result.text))
     return result
   }

@@ -126,6 +126,7 @@ export class Watch {
     const taken = new Map<string, string>()
     for (const { store: id, project, host, markers } of mounted) {
       const store = model.store(id)
+      if (store.separated.has(project)) continue
       const isOwn = isUser(store, project) || (markers !== '' && fits(store.possible, markers))
       if (isOwn && (taken.get(id) ?? markers) === markers) {
         model.saw(store, project, host, markers, Date.now())

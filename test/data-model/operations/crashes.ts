@@ -13,6 +13,7 @@ import type { Effect, Play } from '../play.ts'
 import { newestBackup } from './backups.ts'
 import { allowTakeover, forEach } from './hosts.ts'
 import { buildImage, holderOf, otherHost, standbyFlags } from './projects.ts'
+import { reunite } from './separation.ts'
 
 /** If no renaming begins within this time, the crash comes anyway. */
 const RENAMING_MS_MAX = 45_000
@@ -57,6 +58,7 @@ export const CRASHES = {
         const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
         if (hosts.some((name) => project.blocked.has(name))) project.mustRun = false
       })
+      await Promise.all(plays.map(reunite))
     },
   },
 } satisfies Record<string, HostOperation>

@@ -40,7 +40,8 @@ export const EDITS = {
       if (play.model.stores.has(id) || (isMade && play.cluster.hasFullDisk)) return false
       const source = sourceOf(project, id, kind)
       const store = play.model.addStore(id)
-      const mount = { store: id, service: service as Service, source, isDisposable: kind === 'disposable' }
+      store.wasDisposable = kind === 'disposable'
+      const mount = { store: id, service: service as Service, source, isDisposable: store.wasDisposable }
       play.edit(project, { mounts: [...project.file.mounts, mount] })
       if (!isMade) return
       const holder = play.cluster.host((await holderOf(play, project, service)) ?? project.desk)

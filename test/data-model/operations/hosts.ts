@@ -10,7 +10,8 @@ import { type Cluster, FAKETIME } from '../cluster.ts'
 import type { Project } from '../model.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Play, Result } from '../play.ts'
-import { newestBackup, restore } from './backups.ts'
+import { newestBackup } from './backups.ts'
+import { restoreApart, reunite } from './separation.ts'
 
 /** By then a standby must have noticed that it lacks an image or a port. */
 const NOTICE_MS = 75_000
@@ -75,6 +76,7 @@ export const HOSTS = {
         const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
         project.mustRun ||= ran.includes(project) && !hosts.some((name) => project.blocked.has(name))
       })
+      await Promise.all(plays.map(reunite))
     },
   },
   /** `prune n1 volumes|system|all [everywhere]`: `docker volume prune`, `docker system prune --volumes`, or that with all unused images. */
@@ -206,7 +208,7 @@ async function recover(play: Play, project: Project, lost: Host): Promise<Result
       ...backup.contents,
       ...others.map(({ id, possible }) => [id, possible && [...possible, '']] as const),
     ])
-    return restore(play, project, { ...backup, contents }, '')
+    return restoreApart(play, project, { ...backup, contents }, lost)
   }
   return null
 }
