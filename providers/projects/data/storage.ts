@@ -421,7 +421,9 @@ function mountOf(place: DataPlace, Target: string, ReadOnly: boolean): Docker.Ho
 
 /** The types of dockerode lack the options of this call. */
 export interface InfoClient {
-  info(options: {
-    readonly abortSignal: AbortSignal
-  }): Promise<{ readonly DockerRootDir: string; readonly SecurityOptions?: readonly string[] | null }>
+  info(options: { readonly abortSignal: AbortSignal }): Promise<{
+    readonly SystemTime?: string
+    readonly DockerRootDir: string
+    readonly SecurityOptions?: readonly string[] | null
+  }>
 }

@@ -9,6 +9,7 @@ import { type Stamped, stampedLines } from '../../docker/engine/log-frames.ts'
 import { refusalIn, unlessStatus } from '../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { stopMs } from '../../docker/stops.ts'
+import type { InfoClient } from '../data/storage.ts'
 import { DEFAULT_CHECK, type FirstCheck } from '../health-limit.ts'
 import { LABELS } from '../project.ts'
 
@@ -103,7 +104,10 @@ export class Containers {
     const filters = { type: ['container' as const], container: [id] }
     const events = await this.#engine
       .use(signal, async (client, abortSignal) => {
-        const [since, until] = [Date.parse(startedAt) / 1000, (Date.now() + STOP_EVENT_MS) / 1000]
+        // The engine holds the answer until its own clock has reached `until`.
+        const info = await (client as unknown as InfoClient).info({ abortSignal }).catch(unlessStatus(403))
+        const nowMs = Date.parse(info?.SystemTime ?? '') || Date.now()
+        const [since, until] = [Date.parse(startedAt) / 1000, (nowMs + STOP_EVENT_MS) / 1000]
         return text(await client.getEvents({ since, until, filters, abortSignal }))
       })
       .catch((error) => (refusalIn(error) === null ? Promise.reject(error) : ''))

@@ -14,12 +14,15 @@ const TICK = { name: 'tick', isJob: true, schedule: { cron: '@daily', timeZone: 
 
 /** Runs a job whose program exits with 0. `meanwhile` changes the engine during the run. */
 async function run(meanwhile: object = {}, fields: object = {}, require = async (): Promise<void> => {}) {
-  const world = { bridge: 'a', action: 'die', containers: [], kept: null }
+  const world = { bridge: 'a', action: 'die', containers: [], kept: null, nowMs: Date.now() }
   const client = {
     listContainers: async () => world.containers,
     listNetworks: async () => [{ Name: 'bridge', Id: world.bridge }],
-    getEvents: async () =>
-      Readable.from([JSON.stringify({ Type: 'container', Action: world.action, id: 'c1' })]),
+    info: async () => ({ SystemTime: new Date(world.nowMs).toISOString() }),
+    getEvents: async ({ until }) => {
+      if (until * 1000 > world.nowMs + 60_000) throw new Error('the engine does not answer in time')
+      return Readable.from([JSON.stringify({ Type: 'container', Action: world.action, id: 'c1' })])
+    },
     createContainer: async ({ _body }) => {
       world.containers = [{ Id: 'c1', Labels: _body.Labels }]
       return { id: 'c1' }
@@ -72,6 +75,10 @@ t.test('exit code 0 is a success only if nothing has stopped the run', async (t)
   t.same(await run(), { exitCode: 0, text: '', kept: 'done' })
   t.match(await run({ action: 'stop' }), { exitCode: null, text: /stopped through Docker/ })
   t.match(await run({ bridge: 'b' }), { exitCode: null, text: /Docker has restarted/ })
+})
+
+t.test('a run ends although the clock of the agent is ahead of that of the engine', async (t) => {
+  t.match(await run({ nowMs: Date.now() - 86_400_000 }), { exitCode: 0 })
 })
 
 t.test('a run whose image is not admitted does not begin', async (t) => {
