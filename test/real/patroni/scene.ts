@@ -125,7 +125,9 @@ export class Scene {
         const views = await Promise.all(this.members.map((member) => member.cluster()))
         const primaries = views.map((rows) => this.#primaryOf(rows))
         const [primary] = primaries
-        if (primary !== null && primaries.every((other) => other === primary)) return primary
+        const isAgreed = primary !== null && primaries.every((other) => other === primary)
+        // Patroni calls a member the leader as soon as it has the lock, which is before PostgreSQL has been promoted.
+        if (isAgreed && (await primary.sql('select pg_is_in_recovery()'))[0] === 'f') return primary
         await delay(AGAIN_MS)
         return null
       },

@@ -5,9 +5,13 @@ import { until } from '../../until.ts'
 import { livePool, type PoolSite, sh, signal, snapshot, transfer } from './site.ts'
 
 const MIB = 2 ** 20
-/** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH. It acts only on a mount point, never on the disk of this machine. */
-const CUT_POWER = `import fcntl, os, struct
+/**
+ * EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH. It acts only on a mount point, never on the disk of this machine. The unsynced file is
+ * written just before it, because a `sync` of any other test would save that file while Python starts.
+ */
+const CUT_POWER = `import fcntl, os, struct, sys
 assert os.path.ismount('small')
+with open(sys.argv[1], 'w') as file: file.write('lost')
 fcntl.ioctl(os.open('small', os.O_RDONLY), 0x8004587d, struct.pack('I', 2))`
 
 export async function faultScenarios(t: Test, site: PoolSite): Promise<void> {
@@ -39,7 +43,7 @@ export async function faultScenarios(t: Test, site: PoolSite): Promise<void> {
     await sh(source.path, 'head -c 8000000 /dev/urandom >live/file')
     await snapshot(source, 'received')
     const cutPower = async (): Promise<void> => {
-      await sh(folder, 'echo lost >$2/unsynced; python3 -c "$1"', CUT_POWER, pool.path)
+      await sh(folder, 'python3 -c "$1" $2/unsynced', CUT_POWER, pool.path)
       const [helper] = await site.helpers('small')
       await real.ask(`POST /containers/${helper}/kill`)
       await until(() => sh(folder, 'umount -R small; echo done'), { why: 'the disk is unmounted' })
