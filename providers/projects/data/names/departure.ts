@@ -5,12 +5,9 @@ import type { DataPlace } from '../../project.ts'
 import { type PlaceUser, usersOf, userText } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
-import { type DataLocations, groupsOf, holds } from '../places.ts'
+import { type DataLocations, groupsOf, holds, placeText } from '../places.ts'
 import { planSwaps } from './planning.ts'
 import { hasBegun, rename } from './renaming.ts'
-
-/** All projects vacate under this one name. Two that have shared data would otherwise both set them aside, and one would get an empty volume. */
-const VACATING = '_vacating'
 
 /** Returns the mark for data that the project leaves now, which has them set aside if this host may do that. */
 export async function leaving(host: DataHost, mark: LeftMark, signal: AbortSignal): Promise<LeftMark> {
@@ -50,7 +47,7 @@ export async function vacate(
   const passing = users.find((user) => isAboutToGo(host, user))
   if (passing !== undefined)
     throw new ProjectError('PRJ_BUSY', `${host.node} has not removed ${userText(passing)} yet`)
-  await host.marks.alone(VACATING, async () => {
+  await aloneWith(host, Object.values(names).map(placeText).sort(), async () => {
     const planned = await planSwaps(host, project, { id, names, marks }, signal)
     const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
     const used = new Set(users.map(({ place }) => place))
@@ -85,4 +82,16 @@ function isAboutToGo({ node, records }: DataHost, { isManaged, project }: PlaceU
   return (
     record !== undefined && !record.assignments.some((each) => each.node === node && each.role !== 'spare')
   )
+}
+
+/**
+ * Runs `work` while no other project vacates one of these names, which must be sorted. Two projects that have shared a volume would
+ * otherwise both set it aside, and one would keep an empty volume.
+ */
+function aloneWith(
+  host: DataHost,
+  [first, ...rest]: readonly string[],
+  work: () => Promise<void>,
+): Promise<void> {
+  return first === undefined ? work() : host.marks.alone(first, () => aloneWith(host, rest, work))
 }
