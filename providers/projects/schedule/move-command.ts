@@ -1,4 +1,4 @@
-import { withSharingNoted } from '../data/account/sharing.ts'
+import { placesToRejoin, withSharingNoted } from '../data/account/sharing.ts'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
@@ -30,6 +30,8 @@ export interface MoveOrder {
    * their host is lost.
    */
   readonly data?: 'empty' | { readonly places: Readonly<Record<string, DataPlace>> } | undefined
+  /** Gives up its copy of the data that it once shared with a project on `to`, and shares that project's again. */
+  readonly rejoins?: boolean | undefined
 }
 
 /**
@@ -78,6 +80,7 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   requireNoRollout(project)
   const lack = whyUnreadable(project, project.current, cluster)
   if (lack !== null) throw refused(`"${name}" could not start on ${to}: ${lack}`)
+  if (order.rejoins) return rejoined(project, next, source, cluster)
   const undoable = { ...next, ...wayBackOf(project, from, 'move', cluster) }
   switch (modeOf(project).kind) {
     case 'local-data':
@@ -90,6 +93,26 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
     case 'pinned':
       return withoutData(project, undoable, source, cluster)
   }
+}
+
+/** Such a move has no way back, because a return would take the shared data from the other project. */
+function rejoined(project: Project, move: Move, source: Assignment | undefined, cluster: Cluster): Project {
+  const { name } = project
+  if (project.standby !== undefined)
+    throw refused(
+      `a project with a standby keeps all its data in its own pool; move "${name}" without --rejoin, or let the other project rejoin it`,
+    )
+  const rejoins = placesToRejoin(project, move, cluster.projects)
+  if (Object.keys(rejoins).length === 0)
+    throw refused(
+      `no project on ${move.to} has all of a volume or path that "${name}" has shared with it; if "${name}" mounts the folder above, let the other project rejoin it`,
+    )
+  return withData(
+    withSharingNoted(project, move.from, cluster.projects),
+    { ...move, rejoins },
+    source,
+    cluster,
+  )
 }
 
 function switchedOver(project: Project, move: Move, cluster: Cluster): Project {

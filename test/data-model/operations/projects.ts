@@ -45,6 +45,7 @@ export const PROJECTS = {
     weight: ({ isDeployed }) => when(isDeployed, 6),
     draw: (_, dice) => [dice.pick(['1', '1', '2']), ...maybeFailing(dice, 0.12)],
     async run(play, project, which, how) {
+      if (await rejoin(play, project)) return true
       const to = await otherHost(play, project, which)
       if (to === undefined) return false
       using _ = how === 'failing' ? hook(play, project, [to], 'exit 1') : null
@@ -214,6 +215,21 @@ export async function failingIf<T>(
   const result = await action()
   await play.check([])
   return result
+}
+
+/** Moves a project back to the stores from which a recovery has separated it. Returns false if it has none, or the product refuses. */
+async function rejoin(play: Play, project: Project): Promise<boolean> {
+  const [{ model }, { name }] = [play, project]
+  const stores = (project.deployed?.mounts ?? [])
+    .flatMap(({ store, source }) => (source.kind === 'above' ? [] : model.store(store)))
+    .filter(({ separated }) => separated.has(name))
+  const to = stores[0]?.host
+  if (!to || !(await play.change(project, `projects move ${name} ${to} --rejoin --yes`)).isDone) return false
+  for (const store of stores.filter(({ host }) => host === to)) {
+    store.separated.delete(name)
+    store.users = [...store.users, name]
+  }
+  return true
 }
 
 function hook(play: Play, project: Project, hosts: readonly string[], script: string): Disposable {

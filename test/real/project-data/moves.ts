@@ -107,9 +107,9 @@ export class Moves {
   }
 
   /** Begins a step, and waits for the answer of the target. */
-  async step(id: string, to: TestHost, step: Move['step']): Promise<MoveReport> {
+  async step(id: string, to: TestHost, step: Move['step'], more: Partial<Move> = {}): Promise<MoveReport> {
     const from = this.#project.homes[0]?.node ?? ''
-    await this.set({ move: { id, from, to: to.node, step, sinceMs: 0 } })
+    await this.set({ move: { id, from, to: to.node, step, sinceMs: 0, ...more } })
     const report = () => this.store.moves.values.get(this.#project.name)
     const states = ['failed', step === 'preparing' ? 'checked' : 'equal']
     return until(() => report()?.id === id && states.includes(report()?.state ?? '') && report(), {

@@ -130,6 +130,30 @@ export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     },
   )
 
+  t.test('a move that rejoins takes the other data along, and sets its own copy aside', async (t) => {
+    withNames(t, n1, n2)
+    const { project } = await adopted(n1, 'joining')
+    const rejoins = { 'volume:db': { volume: 'joining_db' } }
+    await n2.storage.create(rejoins['volume:db'], {}, NEVER)
+    put(n2, rejoins, 'theirs')
+    const moves = await Moves.start(t, [n1, n2], project)
+    const { places } = await moves.step('m1', n2, 'copying', { rejoins })
+    await moves.end('m1', 'done', [{ node: 'n2', places }])
+    await settled(n2, moves.project)
+    t.equal(words(n2, places), 'one one theirs')
+    t.equal(await keptWords(n1, moves.project), 'one one one')
+  })
+
+  t.test('a move does not advise to put aside a path that something else uses', async (t) => {
+    const path = n1.folder('occupied')
+    const project = await n1.deploy(projectOf('crowds', await shapeOf({ web: [`${path}:/m`] })))
+    await n2.container('other', 'web', [`${path}:/x`])
+    const moves = await Moves.start(t, [n1, n2], project)
+    const { text } = await moves.step('m1', n2, 'preparing')
+    t.match(text, /the container .* uses it/)
+    t.notMatch(text, /sudo mv/)
+  })
+
   t.test('a move off a full disk is refused while the project runs', async (t) => {
     const { project } = await adopted(n1, 'full')
     const marks = join(n1.dataDir(), '.marks/full')

@@ -163,6 +163,7 @@ export async function formerDataOf(
 function placesOn(project: Project, node: string, keys?: readonly string[]): readonly DataPlace[] {
   const items = liveVersions(project).flatMap(({ shape }) => shape.data)
   const isMoved = (key: string): boolean => {
+    if (project.move?.rejoins?.[key]) return false
     const scope = items.find((item) => item.key === key)?.scope
     return scope === undefined ? !key.startsWith('path:') : scope === 'local'
   }

@@ -295,6 +295,9 @@ export const MoveRequest = Type.Object(
     to: Type.String(),
     from: Type.Optional(text('Needed if there are several copies')),
     empty: Type.Optional(flag('Begin there without the data, which are lost or missing')),
+    rejoin: Type.Optional(
+      flag('Give up its copy of the data that it has shared with a project on that host, and share again'),
+    ),
     existing: Type.Optional(
       flag('Copy nothing, and go on with the data that it has, such as a restored backup'),
     ),

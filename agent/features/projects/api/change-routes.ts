@@ -136,6 +136,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
       id: randomBytes(4).toString('hex'),
       to: body.to,
       from: body.from,
+      rejoins: body.rejoin,
       data: await dataFor(context, body, reply),
     }
     return (project, cluster) => moveCommandModule().moved(project, order, cluster)
@@ -288,10 +289,11 @@ function requireRunnable({ store, sources }: ProjectsContext, old: Project, next
 
 async function dataFor(
   context: ProjectsContext,
-  { to, empty, existing }: MoveRequest,
+  { to, empty, existing, rejoin }: MoveRequest,
   reply: FastifyReply,
 ): Promise<MoveOrder['data']> {
   if (empty && existing) throw badRequest('empty and existing exclude each other')
+  if (rejoin && (empty || existing)) throw badRequest('rejoin excludes empty and existing')
   if (!existing) return empty ? 'empty' : undefined
   await refresh(context, leaderCall(reply))
   const project = projectAt(context, nameIn(reply.request))

@@ -26,6 +26,7 @@ export interface AskingOptions extends ProjectWatchOptions {
 export interface MoveOptions extends AskingOptions {
   readonly from?: string
   readonly empty?: boolean
+  readonly rejoin?: boolean
   readonly existing?: boolean
 }
 
@@ -76,7 +77,12 @@ export async function runScale(
 /** `projects move`. */
 export async function runMove(io: CliIo, address: string, to: string, options: MoveOptions): Promise<void> {
   const name = await resolveGroup(io, options, address, 'main')
-  const { from, empty = false, existing = false } = options
+  const { from, empty = false, existing = false, rejoin = false } = options
+  if (rejoin)
+    await warnAndConfirm(io, address, options, [
+      `${address} gives up its copy of the data that it has shared with a project on ${to}, and continues with that project's copy.`,
+      'Its own copy is set aside, and nothing is merged. Its other data move along.',
+    ])
   if ((empty || existing) && options.yes !== true) {
     const project = await call<ProjectDetail>(await connect(options, io), pathOf(name))
     const group = groupIn(project, name) ?? project
@@ -92,6 +98,7 @@ export async function runMove(io: CliIo, address: string, to: string, options: M
     ...(from === undefined ? {} : { from }),
     ...(empty ? { empty } : {}),
     ...(existing ? { existing } : {}),
+    ...(rejoin ? { rejoin } : {}),
   })
 }
 

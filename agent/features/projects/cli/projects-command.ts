@@ -165,6 +165,12 @@ function moveCommand(io: CliIo): Command {
         'start there with the data that it has, such as a restored backup, as when their host is lost',
       ).conflicts('empty'),
     )
+    .addOption(
+      new Option(
+        '--rejoin',
+        'share data again with a project there from which a recovery has separated it',
+      ).conflicts(['empty', 'existing']),
+    )
     .option('--empty', 'if `constellation projects restore` has no backup: start there without the data')
     .option(...YES_OPTION)
     .action(async (name: string, to: string, options: MoveOptions) =>

@@ -5,9 +5,9 @@
 
 import { addressOf } from '../../groups/records.ts'
 import { isPooled } from '../../pooled.ts'
-import type { DataPlace, Project, SharedItem } from '../../project.ts'
+import type { DataPlace, Move, Project, SharedItem } from '../../project.ts'
 import { isRemoved, versionOf, without } from '../../record.ts'
-import { holds } from '../places.ts'
+import { type DataLocations, holds } from '../places.ts'
 import { isOnlyRead, nameOnHost } from './uses.ts'
 
 interface ItemUse {
@@ -69,6 +69,35 @@ export function hostsOfSeparated(name: string, records: readonly Project[]): rea
   return records
     .filter((record) => separatedItems(record, records).some(({ other }) => other === name))
     .flatMap(({ homes }) => homes.map(({ node }) => node))
+}
+
+/**
+ * Returns the items that a record would share again on the host `to`, with the places that the other projects have there. A folder above
+ * the other project's data is left out, because that project lacks the rest of it.
+ */
+export function placesToRejoin(
+  record: Project,
+  { from, to }: Pick<Move, 'from' | 'to'>,
+  records: readonly Project[],
+): DataLocations {
+  const own = record.homes.find(({ node }) => node === from)?.places ?? {}
+  const entries = records.flatMap((other) => {
+    const pairs = [
+      ...separatedItems(record, [other]).map(({ key, otherKey }) => [key, otherKey] as const),
+      ...separatedItems(other, [record]).map(({ key, otherKey }) => [otherKey, key] as const),
+    ]
+    return pairs.flatMap(([key, otherKey]) => {
+      const [ours, theirs] = [own[key], itemsOn(other, to).find((item) => item.key === otherKey)]
+      if (ours === undefined || theirs === undefined) return []
+      if ('path' in ours)
+        return key.startsWith('path:') && holds(theirs.name, ours) ? [[key, ours] as const] : []
+      // The earlier keys of a renamed volume follow it.
+      return Object.entries(own).flatMap(([each, place]) =>
+        holds(ours, place) ? [[each, theirs.place] as const] : [],
+      )
+    })
+  })
+  return Object.fromEntries(entries)
 }
 
 function mounts(record: Project, key: string): boolean {

@@ -43,7 +43,7 @@ export async function partsOf(
   await requireMovableLinks(host, project, places, signal)
   for (const [key, place] of Object.entries(places)) {
     const item = items.find((each) => each.key === key)
-    if (item !== undefined && item.scope !== 'local') continue
+    if ((item !== undefined && item.scope !== 'local') || move.rejoins?.[key]) continue
     const isUsed = item !== undefined || (!exact && key.startsWith('anonymous:'))
     if (!isUsed && (key.startsWith('path:') || !(await host.storage.has(place, signal)))) continue
     demandCurrent(host, name, place, marks)

@@ -11,6 +11,7 @@ import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
 import { leaving } from '../names/departure.ts'
 import { placeText, splitKey } from '../places.ts'
+import { homeOf } from '../settle.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
 import type { TreeCall } from './helpers.ts'
@@ -84,7 +85,10 @@ export class MoveSource {
     }
     if (request.kind === 'list') return parts
     if (request.kind === 'leave') {
-      const places = Object.fromEntries(parts.map(({ key, place }) => [key, place]))
+      const givenUp = Object.entries(homeOf(project, move.from)?.places ?? {}).filter(
+        ([key]) => move.rejoins?.[key],
+      )
+      const places = Object.fromEntries([...parts.map(({ key, place }) => [key, place] as const), ...givenUp])
       const at = new Date().toISOString()
       const mark = await leaving(this.#host, { id: move.id, at, to: move.to, places, isFinal: false }, signal)
       await marks.alone(project.name, async () => {

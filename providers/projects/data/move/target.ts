@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { shorten, sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace, Move, Project } from '../../project.ts'
+import { usersOf, userText } from '../account/users.ts'
 import { itemText } from '../changes.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
@@ -85,7 +86,7 @@ export class MoveTarget implements MoveSteps {
     const host = this.#host
     const signal = this.#signal
     const { name } = this.#project
-    const { id, from } = this.#move
+    const { id, from, rejoins } = this.#move
     const [parts, marks] = await Promise.all([this.#source.ask('list'), this.#settle()])
     const copies = await this.#copiesOf(parts, marks)
     const outermost = copies.filter(({ part }) => part.within === null)
@@ -114,15 +115,17 @@ export class MoveTarget implements MoveSteps {
       await syncDisks(signal)
     }
     for (const copy of rest) await this.#compare(copy)
-    await host.marks.alone(name, () => host.marks.reuse(name, marks.left, Object.values(places), signal))
+    await host.marks.alone(name, () =>
+      host.marks.reuse(name, marks.left, Object.values({ ...places, ...rejoins }), signal),
+    )
     await this.#mark(places, true)
     await this.#source.ask('leave')
     const old = Object.fromEntries(outermost.map(({ part }) => [part.key, part.place]))
-    const named = placesAfter(places, this.#swaps ?? [])
+    const named = { ...placesAfter(places, this.#swaps ?? []), ...rejoins }
     const remark = this.#swaps ? namesRemark(host, this.#project, named) : ''
     return {
       state: 'equal',
-      text: leftBehindText(this.#project, from, old) + remark,
+      text: leftBehindText(this.#project, from, { ...old, ...rejoins }) + remark,
       bytes: this.#bytes,
       places: named,
     }
@@ -231,6 +234,12 @@ export class MoveTarget implements MoveSteps {
       demandMounted(this.#host, this.#project.name, place.path, marks)
       const found = await storage.look(place.path, this.#signal)
       if (found === 'missing' || (found === 'empty' && !part.isFile)) continue
+      const [user] = await usersOf(this.#host, this.#project.name, [place], this.#signal)
+      if (user !== undefined)
+        throw refusal(
+          `${placeText(place)} on ${node} is not empty, and ${userText(user)} uses it. Choose another host. If both hosts see the same files there, ` +
+            'list it in x-constellation.shared. If a recovery has separated the two projects, add --rejoin',
+        )
       throw refusal(
         `${placeText(place)} on ${node} is not empty, and a move overwrites nothing. If both hosts see the same files there, list it in ` +
           `x-constellation.shared. Otherwise put it aside there: sudo mv ${shellQuote(place.path)} ${shellQuote(`${place.path}.old`)}`,

@@ -2,7 +2,7 @@ import t from 'tap'
 import { separationLines } from '../../../../../agent/features/projects/account/separation.ts'
 import { projectDetail } from '../../../../../agent/features/projects/api/detail.ts'
 import { projectFindings } from '../../../../../agent/features/projects/findings/project-findings.ts'
-import { sharersOn } from '../../../../../providers/projects/data/account/sharing.ts'
+import { placesToRejoin, sharersOn } from '../../../../../providers/projects/data/account/sharing.ts'
 import { usualPlace } from '../../../../../providers/projects/data/places.ts'
 import { requireLentData } from '../../../../../providers/projects/data/standby/lending.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
@@ -135,4 +135,25 @@ t.test('a project starts on data of another pool only while that pool is on its 
     [],
     'data outside a pool stay on the host',
   )
+})
+
+t.test('either project can rejoin the other, unless it mounts more than that one has', async (t) => {
+  const lent = { volume: 'blog_db' }
+  for (const [ours, theirs, toBlog, toShop] of [
+    ['lent:/m', 'db:/m', [lent], [{ volume: 'shop_lent' }]],
+    ['/srv/m:/m', '/srv/m:/m', [{ path: '/srv/m' }], [{ path: '/srv/m' }]],
+    ['/srv/m/in:/m', '/srv/m:/m', [{ path: '/srv/m/in' }], []],
+  ]) {
+    const [restored, blog] = [await running('shop', ours, { node: 'n2' }), await running('blog', theirs)]
+    const [key, otherKey] = [restored, blog].flatMap(({ homes }) => Object.keys(homes[0].places))
+    const shop = { ...restored, shared: [{ key, node: 'n1', other: 'blog', otherKey }] }
+    const places = (record, from, to) => Object.values(placesToRejoin(record, { from, to }, [shop, blog]))
+    t.same(
+      [places(shop, 'n2', 'n1'), places(blog, 'n1', 'n2'), places(shop, 'n2', 'n3')],
+      [toBlog, toShop, []],
+      ours,
+    )
+  }
+  const { record, cluster } = deployed()
+  t.throws(() => moved(record, { id: 'm', to: 'n2', rejoins: true }, cluster), /no project on n2 has/)
 })
