@@ -24,6 +24,8 @@ export interface UsedMark {
   readonly foreign: readonly string[]
   /** The keys of volumes that have another name than Compose would give them, and keep their data while they are disposable. */
   readonly continued?: readonly string[]
+  /** The user's folders that `remove --volumes` has left. They tie no new deploy to this host, but they are listed, and a restore replaces them. */
+  readonly spared?: DataLocations
 }
 
 /** The volumes that `witnesses.ts` can recognise. */
@@ -317,6 +319,11 @@ export function wasUsed(place: DataPlace, { used, left }: ProjectMarks): boolean
   return (
     earlier.some((old) => holds(old, place) || holds(place, old)) || leftMarkOf(left, place) !== undefined
   )
+}
+
+/** Returns the places of a mark, with those that a removal has spared and that no later data have succeeded. */
+export function placesOfMark(used: UsedMark | null): DataLocations {
+  return { ...used?.spared, ...used?.places }
 }
 
 /** The mark after `places` have been used for some of these items. */

@@ -5,7 +5,7 @@ import { type AccountPlace, accountPlaceText, placeId } from './account/account.
 import { inventoryOf } from './account/inventory.ts'
 import { accountOf } from './account/verdicts.ts'
 import type { DataHost } from './data-host.ts'
-import { newestVersionAt, type ProjectMarks } from './marks.ts'
+import { newestVersionAt, type ProjectMarks, placesOfMark } from './marks.ts'
 import { unblock } from './names/arrival.ts'
 import { forgetPool } from './names/hiding.ts'
 import { helperOf } from './names/renaming.ts'
@@ -43,7 +43,10 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
   const own = places.flatMap(({ place, foreignBecause, isOutside }) =>
     'pool' in place || foreignBecause || isOutside ? [] : place,
   )
-  await forget(host, name, before, own, signal)
+  const outside = places.flatMap(({ place, foreignBecause, isOutside, role }) =>
+    'path' in place && isOutside && !foreignBecause && role === 'current' ? place : [],
+  )
+  await forget(host, name, before, { remaining: own, outside }, signal)
 }
 
 /** Removes the blockers and links whose data are gone. They would keep plain Compose from starting anew under those names. */
@@ -75,12 +78,16 @@ async function freeNames(
   if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
 }
 
-/** Erases the marks of what is gone. @param remaining the project's own places that stay, which the account must go on listing */
+/**
+ * Erases the marks of what is gone. The account must go on listing the rest.
+ * @param remaining the project's own places that stay
+ * @param outside the user's folders that have its last data
+ */
 async function forget(
   { marks, storage }: DataHost,
   name: string,
   { used, left, kept, copies, notes }: ProjectMarks,
-  remaining: readonly DataPlace[],
+  { remaining, outside }: Readonly<Record<'remaining' | 'outside', readonly DataPlace[]>>,
   signal: AbortSignal,
 ): Promise<void> {
   // What stays and is outdated must go on being known as that.
@@ -90,8 +97,11 @@ async function forget(
   await marks.reuse(name, left, gone, signal)
   const stays = (place: DataPlace): boolean => remaining.some((each) => holds(each, place))
   const places = Object.fromEntries(Object.entries(used?.places ?? {}).filter(([, place]) => stays(place)))
-  const isEmpty = used === null || Object.keys(places).length === 0
-  if (!isEmpty) await marks.write(name, 'used', { ...used, places }, signal)
+  const spared = Object.fromEntries(
+    Object.entries(placesOfMark(used)).filter(([, place]) => outside.some((each) => holds(each, place))),
+  )
+  const isEmpty = used === null || Object.keys({ ...places, ...spared }).length === 0
+  if (!isEmpty) await marks.write(name, 'used', { ...used, places, spared }, signal)
   await marks.eraseAll(
     name,
     [

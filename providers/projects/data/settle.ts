@@ -12,6 +12,7 @@ import {
   type LeftMark,
   leftMarkOf,
   type ProjectMarks,
+  placesOfMark,
   type UsedMark,
 } from './marks.ts'
 import { discardStaged, takeBack } from './names/arrival.ts'
@@ -234,7 +235,7 @@ function replacedBy(heir: Home, { versions }: Project, { used, left }: ProjectMa
   const items = versions.at(-1)?.shape.data ?? []
   const isCopied = (key: string): boolean =>
     key in heir.places && items.some((item) => item.key === key && item.scope === 'local')
-  const all = Object.entries(used?.places ?? {})
+  const all = Object.entries(placesOfMark(used))
   return Object.fromEntries(
     all.filter(([key, place]) => (!used?.foreign.includes(key) || isCopied(key)) && !leftMarkOf(left, place)),
   )

@@ -31,7 +31,10 @@ export interface RestoreCommand {
   readonly by: string
   readonly backup: Omit<RestoredBackup, 'version' | 'hasData' | 'isSourceWrittenOff'> &
     Pick<StoredBackup, 'copy'>
-  readonly saved: Pick<BackupManifest, 'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items'>
+  readonly saved: Pick<
+    BackupManifest,
+    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders'
+  >
   /** The version of the backup, with the names that its files and secrets have in this cluster. */
   readonly content: VersionContent
   /** The number that a new version gets in all groups of a split project. */
@@ -121,7 +124,7 @@ function requireNothingLeft(
 }
 
 function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cluster): Project {
-  const { placement, healthyWithinMs, items } = saved
+  const { placement, healthyWithinMs, items, folders } = saved
   const { on } = placement
   const allowed = cluster.nodes
     .filter((node) => node.status === 'up' && isAmong(on, node))
@@ -139,6 +142,7 @@ function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cl
   }
   return {
     ...begun(name, null),
+    ...(folders && !content.shape.isolation && { folders }),
     healthyWithinMs,
     placement: content.shape.isolation ? DEFAULT_PLACEMENT : fits ? placement : loose,
   }

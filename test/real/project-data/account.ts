@@ -47,6 +47,7 @@ export function accountScenarios(t: Test, n1: TestHost): void {
     await removeData(n1, { ...record, wanted: 'removed-with-data', deletes }, NEVER)
     t.same(await n1.volumes('books_'), ['books_more'], safety('what was not confirmed stays'))
     t.match((await inventoryOf(n1, { name: 'books', record: undefined }, [], NEVER)).places, [
+      { place: { path: media } },
       { place: { volume: 'books_more' } },
     ])
   })

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { takenNameFindings } from '../../../agent/features/projects/findings/taken-names.ts'
 import { inventoryOf } from '../../../providers/projects/data/account/inventory.ts'
+import { planArrival } from '../../../providers/projects/data/names/arrival.ts'
 import { FolderLinks } from '../../../providers/projects/data/names/folder-links.ts'
 import { planSwaps } from '../../../providers/projects/data/names/planning.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
@@ -152,6 +153,20 @@ export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const { text } = await moves.step('m1', n2, 'preparing')
     t.match(text, /the container .* uses it/)
     t.notMatch(text, /sudo mv/)
+  })
+
+  t.test('a restore replaces the folders that a removal with the volumes has spared', async (t) => {
+    withNames(t, n1)
+    const { project, places, inbox } = await adopted(n1, 'spares')
+    await n1.data.remove({ ...project, wanted: 'removed-with-data' }, NEVER)
+    const arrival = { id: 'r1', groups: [['folder:inbox']], marks: await n1.marks.read('spares', NEVER) }
+    t.match(
+      await planArrival(n1, { ...project, homes: [] }, arrival, NEVER),
+      [{ name: inbox }],
+      'on this host',
+    )
+    const homes = [{ node: 'n2', places, acceptedAt: new Date().toISOString() }]
+    t.equal(await keptWords(n1, { ...project, homes }), 'one', 'and on another')
   })
 
   t.test('a move off a full disk is refused while the project runs', async (t) => {

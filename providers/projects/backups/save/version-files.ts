@@ -11,7 +11,7 @@ import type { BackupSpool } from './spool.ts'
 export async function spoolManifest(
   { store }: BackupHost,
   spool: BackupSpool,
-  { placement, healthyWithinMs, standby }: Project,
+  { placement, healthyWithinMs, standby, folders }: Project,
   contents: Pick<BackupManifest, 'node' | 'version' | 'items' | 'dumps' | 'excludes' | 'split' | 'oddLinks'>,
 ): Promise<void> {
   const { version } = contents
@@ -25,6 +25,7 @@ export async function spoolManifest(
   const manifest: BackupManifest = {
     format: MANIFEST_FORMAT,
     ...{ ...contents, placement, healthyWithinMs, bundle },
+    ...(folders && { folders }),
     standby: standby?.isWanted ? { takeover: standby.takeover } : null,
     secrets: Object.fromEntries(secrets.map(([name, value]) => [name, value.toString('base64')])),
   }

@@ -1,7 +1,7 @@
 import { isPooled } from '../../pooled.ts'
 import type { DataPlace, Project } from '../../project.ts'
 import type { DataHost } from '../data-host.ts'
-import { type KeptMark, type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
+import { type KeptMark, type LeftMark, leftMarkOf, type ProjectMarks, placesOfMark } from '../marks.ts'
 import { type DataLocations, holds, usualPlace } from '../places.ts'
 import { homeOf } from '../settle.ts'
 import type { FoundPlace } from './account.ts'
@@ -40,7 +40,7 @@ export function tracesOf(host: DataHost, { name, record }: Subject, marks: Proje
     return { ...mark, places: Object.fromEntries(places) }
   }
   // The record learns of a place a moment after this host has made it.
-  const current = traces({ ...marks.used?.places }, { role: 'current', at: marks.used?.at ?? null })
+  const current = traces(placesOfMark(marks.used), { role: 'current', at: marks.used?.at ?? null })
     .concat(traces(home?.places, { role: 'current', at: marks.used?.at ?? null }))
     .flatMap((trace): Trace[] => {
       const mark = leftMarkOf(left, trace.place)

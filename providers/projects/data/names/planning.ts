@@ -91,7 +91,7 @@ export async function planSwaps(
     let isOwn =
       isLive ||
       wasUsed(name, marks) ||
-      Object.values(marks.shown?.places ?? {}).some((each) => holds(each, name))
+      Object.values({ ...marks.used?.spared, ...marks.shown?.places }).some((each) => holds(each, name))
     let swap: PlannedSwap
     if ('path' in name) {
       const plan = plans?.[paths.indexOf(name.path)]

@@ -134,10 +134,13 @@ async function markShown(
   }
   if (!isDeepStrictEqual(mark, shown)) await marks.write(project.name, 'shown', mark, signal)
   await marks.reuse(project.name, left, Object.values(names), signal)
-  const before = Object.entries(used?.places ?? {})
-  const rest = before.filter(([, place]) => !Object.values(names).some((name) => holds(name, place)))
-  if (used !== null && rest.length < before.length)
-    await marks.write(project.name, 'used', { ...used, places: Object.fromEntries(rest) }, signal)
+  if (used === null) return
+  const restOf = (places: DataLocations): DataLocations =>
+    Object.fromEntries(
+      Object.entries(places).filter(([, place]) => !Object.values(names).some((name) => holds(name, place))),
+    )
+  const rest = { ...used, places: restOf(used.places), ...(used.spared && { spared: restOf(used.spared) }) }
+  if (!isDeepStrictEqual(rest, used)) await marks.write(project.name, 'used', rest, signal)
 }
 
 /** Binds a volume to a path of the live data; false if the volume has other data, or a container keeps it bound elsewhere. */

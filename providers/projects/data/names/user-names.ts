@@ -18,7 +18,7 @@
 import type { DataPlace, Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { ProjectShape } from '../../version.ts'
-import type { ProjectMarks } from '../marks.ts'
+import { type ProjectMarks, placesOfMark } from '../marks.ts'
 import { type DataLocations, nestedPlace, splitKey, usualPlace } from '../places.ts'
 
 /**
@@ -47,7 +47,9 @@ export function userNameOf(
 
 /** Returns the folders of a project that this host has had beside a Compose file, and not in `projects.data_dir`. The latest counts. */
 export function adoptedFolders({ renamed, left, used, shown }: ProjectMarks, dataDir: string): DataLocations {
-  const all = [...renamed, ...left, shown, used].flatMap((mark) => Object.entries(mark?.places ?? {}))
+  const all = [...renamed, ...left, shown, { places: placesOfMark(used) }].flatMap((mark) =>
+    Object.entries(mark?.places ?? {}),
+  )
   return Object.fromEntries(
     all.filter(
       ([key, place]) =>

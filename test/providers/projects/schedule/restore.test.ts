@@ -59,6 +59,14 @@ t.test('a project that the cluster lacks is created, also at the second attempt'
   }
 })
 
+t.test('a project that is created from a backup knows where its Compose file lies', async (t) => {
+  const [{ backup }, folders] = [updated(), { n1: '/opt/shop' }]
+  t.same(
+    new Model().restore({ ...backup, saved: { ...backup.saved, folders } }, SAVED).record.folders,
+    folders,
+  )
+})
+
 t.test('a project without data keeps running, and gets all its copies back', async (t) => {
   const { model, backup } = updated({ placement: { copies: { min: 2, max: 2 } } }, [])
   const counts = new Set<number>()
