@@ -1,7 +1,13 @@
 /* What may be said about the last good backup on a target, from the records of its checks and verifications. */
 
 import { parseTarget } from '../../restic/target.ts'
-import { hasNewInput, type JobState, type TaskResult, taskStateOf } from '../../schedules/job.ts'
+import {
+  hasNewInput,
+  type JobState,
+  type TaskOutcome,
+  type TaskResult,
+  taskStateOf,
+} from '../../schedules/job.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import type { BackupTask } from './tasks.ts'
@@ -54,9 +60,19 @@ export function lastingLossOf(task: BackupTask, records: BackupRecords): string 
 export function failedVerificationOf(task: BackupTask, job: JobState): TaskResult | null {
   const { last } = taskStateOf(job, task.key)
   if (last === null || last.isOk) return null
-  return task.schedule === null && (hasNewInput(task, last) || last.startedMs < task.target.sinceMs)
-    ? null
-    : last
+  return task.schedule === null && (hasNewInput(task, last) || predatesSettings(last, task)) ? null : last
+}
+
+/** Returns the outcome of a verification with the fact that `predatesSettings` reads. */
+export function withSettingsNoted(outcome: TaskOutcome, { target }: BackupTask): TaskOutcome {
+  return { ...outcome, facts: { ...outcome.facts, targetSince: `${target.sinceMs}` } }
+}
+
+/** Tells whether a user has changed the target since a verification. Only a result without that fact is judged by the clocks of two hosts. */
+export function predatesSettings({ facts, startedMs }: TaskResult, { target }: BackupTask): boolean {
+  return facts?.targetSince === undefined
+    ? startedMs < target.sinceMs
+    : facts.targetSince !== `${target.sinceMs}`
 }
 
 /** A check of an earlier backup says nothing about a later one, and a check that was interrupted once says nothing at all. */

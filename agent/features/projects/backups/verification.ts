@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backupJobOf } from '../../../../providers/projects/backups/policy.ts'
+import { predatesSettings, withSettingsNoted } from '../../../../providers/projects/backups/standing.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import { groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
@@ -30,7 +31,10 @@ export async function verify(
   const outcomes = new Map<string, TaskOutcome>()
   const copy = copyNameOf(name, run.id)
   for (const task of tasks) {
-    outcomes.set(task.key, await tryBackup(context, name, task, run).catch(failureOf))
+    outcomes.set(
+      task.key,
+      withSettingsNoted(await tryBackup(context, name, task, run).catch(failureOf), task),
+    )
     run.tell('removing the restored copy')
     const signal = AbortSignal.any([run.signal, AbortSignal.timeout(REMOVAL_MS)])
     // After a failure here `removeLeftovers` takes over.
@@ -85,7 +89,7 @@ async function tryBackup(
   if (failure === undefined) return { isOk: true, text: `${restored}, and got healthy` }
   const { lastOk } = taskStateOf(run.state, task.key)
   // An application that has once got healthy in isolation can do so, and then the data are the likely cause.
-  if (lastOk !== null && lastOk.facts?.unhealthy === undefined && lastOk.startedMs >= target.sinceMs)
+  if (lastOk !== null && lastOk.facts?.unhealthy === undefined && !predatesSettings(lastOk, task))
     return failureOf(
       `${restored}, but unlike an earlier backup it did not get healthy: ${failure.text}. If the application can no longer start in isolation, give --verify-every again`,
     )

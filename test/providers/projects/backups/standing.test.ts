@@ -7,7 +7,7 @@ import {
 } from '../../../../agent/features/projects/findings/rules/backups.ts'
 import { checkTargets, checkTasksOf } from '../../../../providers/projects/backups/checks.ts'
 import { fingerprintOf } from '../../../../providers/projects/backups/fingerprint.ts'
-import { standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { standingOf, withSettingsNoted } from '../../../../providers/projects/backups/standing.ts'
 import { tagsOf } from '../../../../providers/projects/backups/tags.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'
 import {
@@ -113,6 +113,19 @@ t.test('a backup is not verified until a restore has proved its fingerprint', as
   end('verify', { isOk: true, facts: { unhealthy: 'no GPU' } })
   t.match(standing(), { state: 'partly-verified', reason: /no GPU/ })
 })
+
+t.test(
+  'a failed verification counts until the target changes, whatever clock has dated the target',
+  async (t) => {
+    const { backUp, end, standing, policy } = setUp({ verifyEveryMs: null, sinceMs: 30 * DAY_MS })
+    const [target] = policy.targets
+    backUp()
+    end('verify', withSettingsNoted({ isOk: false, text: 'no repository' }, { target }))
+    t.match(standing(), { state: 'not-verified', reason: /no repository/ })
+    target.sinceMs = 1
+    t.equal(standing(), null)
+  },
+)
 
 t.test('a target without verifications gets a hint, unless the user has declined them', async (t) => {
   const hints = (fields: object) => {
