@@ -5,7 +5,6 @@ import type { Container } from '../../docker/engine/container.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
 import type { ClusterNetworks } from '../../networks/networks.ts'
-import type { Borrowing } from '../data/standby/lending.ts'
 import type { DependencyFacts } from '../groups/dependencies.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
@@ -32,6 +31,14 @@ export interface ImageAdmission {
 
 /** Stops the containers of these services, runs `work`, and removes them if it succeeds. */
 export type WriterReplacement = (services: readonly string[], work: () => Promise<void>) => Promise<void>
+
+/** The start of a version that may mount data of other projects. */
+export interface Borrowing {
+  readonly project: Project
+  readonly version: Version
+  /** The records that the host knows. Without a quorum, those of its own copies. */
+  readonly records: readonly Project[]
+}
 
 /** The data of projects on this host. */
 export interface RunnerData {

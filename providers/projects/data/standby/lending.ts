@@ -5,20 +5,12 @@
 
 import { addressOf } from '../../groups/records.ts'
 import { isPooled } from '../../pooled.ts'
-import type { Project, SharedItem } from '../../project.ts'
-import type { Version } from '../../version.ts'
+import type { SharedItem } from '../../project.ts'
+import type { Borrowing } from '../../runner/collaborators.ts'
 import { separatedItems, sharedOn } from '../account/sharing.ts'
 import { itemText } from '../changes.ts'
 import { noData } from '../presence.ts'
 import type { Standbys } from './standbys.ts'
-
-/** The start of a version on a host. */
-export interface Borrowing {
-  readonly project: Project
-  readonly version: Version
-  /** The records that the host knows. Without a quorum, those of its own copies. */
-  readonly records: readonly Project[]
-}
 
 /**
  * Checks that a version finds what it mounts of other projects' pools.
