@@ -1,5 +1,4 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
@@ -15,21 +14,17 @@ t.test(
   'a pass that hangs at a named pipe ends, and may be tried again',
   { skip, timeout: 20_000 },
   async (t) => {
-    const folder = t.testdir({ from: { b: 'b' }, to: {} })
-    const swapped = join(folder, 'from/b')
-    writeFileSync(join(folder, 'from/a'), randomBytes(1e6))
-    let isSwapped = false
-    // rsync has listed both files by now, and takes a second for the first one.
-    const output = async (): Promise<void> => {
-      if (!isSwapped) execFileSync('sh', ['-c', 'rm "$0"; mkfifo "$0"', swapped])
-      isSwapped = true
-    }
-    const rsync = rsyncIn(folder, ['from/', 'to/'], { signal, output }, false, STALL_MS)
-    const error = await rsync(['--bwlimit=1000']).catch((error) => error)
+    const folder = t.testdir({ from: {}, to: {} })
+    const pipe = join(folder, 'from/b')
+    execFileSync('mkfifo', [pipe])
+    const rsync = (args, stallMs) =>
+      rsyncIn(folder, ['from/', 'to/'], { signal, output: async () => {} }, false, stallMs)(args)
+    // To swap a listed file for a pipe would race with rsync. A file of rules makes its sender open the pipe for certain.
+    const error = await rsync(['--filter=dir-merge b'], STALL_MS).catch((error) => error)
     t.match(error, { code: 'POOL_FAILED', message: /no byte has moved for 1 s.*named pipe/ })
     t.notOk(isLasting(error), 'a move tries the step again')
-    rmSync(swapped)
-    writeFileSync(swapped, 'again')
+    rmSync(pipe)
+    writeFileSync(pipe, 'again')
     t.equal(await rsync([]), 0)
     t.equal(readFileSync(join(folder, 'to/b'), 'utf8'), 'again')
   },
