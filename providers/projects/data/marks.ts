@@ -125,6 +125,8 @@ export interface CopyMark {
   readonly isEqual: boolean
   /** How `places` get the user's names once the record has switched to them. Absent if they keep their own names. */
   readonly swaps?: readonly NameSwap[]
+  /** The data of other projects on this host that the project shares again after the switch. */
+  readonly rejoins?: DataLocations
 }
 
 /** `ready`: all data are written. `switched`: the record has named them, so the swaps may have begun. */

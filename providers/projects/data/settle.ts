@@ -199,12 +199,12 @@ async function keepCopy(
 ): Promise<UsedMark> {
   const { marks } = host
   const { name, versions, current } = project
-  const { id, swaps = [] } = copy
+  const { id, swaps = [], rejoins } = copy
   const places = placesAfter(copy.places, swaps)
-  if (swaps.length > 0) {
+  if (swaps.length > 0 || rejoins !== undefined) {
     const present = await marks.read(name, signal)
-    await rename(host, name, { id, swaps }, present, signal)
-    await marks.reuse(name, present.left, Object.values(places), signal)
+    if (swaps.length > 0) await rename(host, name, { id, swaps }, present, signal)
+    await marks.reuse(name, present.left, Object.values({ ...places, ...rejoins }), signal)
   }
   const items = versions.find(({ number }) => number === current)?.shape.data ?? []
   const used = arrivedMark(project, before, places, items)

@@ -8,6 +8,7 @@ import type { Cluster } from '../schedule/cluster.ts'
 import type { DataDeletion } from '../schedule/commands.ts'
 import { removed, started } from '../schedule/commands.ts'
 import { begun, superseded } from '../schedule/deploy.ts'
+import { requireNoBorrower } from '../schedule/lenders.ts'
 import { refused } from '../schedule/placement-change.ts'
 import { requirePoolable } from '../schedule/standby/wish.ts'
 import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
@@ -64,6 +65,7 @@ export function startedTogether(record: Project, cluster: Cluster): readonly Pro
 /**
  * As `removed`, for all groups of the record's project.
  * @param order.former the data of groups without a record; those of this project get one again, so that their hosts delete them
+ * @throws ProjectError `PRJ_REFUSED` if another project waits for its data
  */
 export function removedTogether(
   record: Project,
@@ -75,6 +77,7 @@ export function removedTogether(
   cluster: Cluster,
 ): readonly Project[] {
   const partOf = projectOf(record)
+  requireNoBorrower(groupsOf(partOf, cluster.projects), cluster)
   const versions = record.versions
     .slice(-1)
     .map((each) => ({ ...each, shape: emptyShapeOf(partOf, each.shape), images: {} }))

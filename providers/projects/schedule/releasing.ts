@@ -9,6 +9,7 @@ import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
 import { type Cluster, statusOf, troubleOf } from './cluster.ts'
 import { removed } from './commands.ts'
 import { whyDown } from './eligibility.ts'
+import { requireNoBorrower } from './lenders.ts'
 import { refused } from './placement-change.ts'
 import { withoutStandby, withPoolMove } from './standby/switching.ts'
 
@@ -47,6 +48,7 @@ export function hostOfRelease(groups: readonly Project[], preferred: string, clu
     const down = whyDown(cluster, host)
     if (down !== null) throw refused(`${down}; ${wayWithout(main, host, homes)}`)
   }
+  requireNoBorrower(groups, cluster)
   return node
 }
 

@@ -138,10 +138,18 @@ export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     await n2.storage.create(rejoins['volume:db'], {}, NEVER)
     put(n2, rejoins, 'theirs')
     const moves = await Moves.start(t, [n1, n2], project)
+    const left = { id: 'm0', at: new Date().toISOString(), to: 'n1', places: rejoins, isFinal: true }
+    await n2.marks.write('joining', 'left-m0', left, NEVER)
     const { places } = await moves.step('m1', n2, 'copying', { rejoins })
+    t.same(
+      (await n2.marks.read('joining', NEVER)).left,
+      [left],
+      'the mark stays while the move may still fail',
+    )
     await moves.end('m1', 'done', [{ node: 'n2', places }])
     await settled(n2, moves.project)
     t.equal(words(n2, places), 'one one theirs')
+    t.same((await n2.marks.read('joining', NEVER)).left, [])
     t.equal(await keptWords(n1, moves.project), 'one one one')
   })
 

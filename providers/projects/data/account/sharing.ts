@@ -54,13 +54,25 @@ export function withSharingNoted(record: Project, node: string, records: readonl
   return shared.length === 0 ? without(record, 'shared') : { ...record, shared }
 }
 
-/** Returns the items that a record once shared, and that both projects still mount, but no longer in one place. */
+/**
+ * Returns the items that a record once shared, and that both projects still mount, but no longer in one place. A pool keeps the data of
+ * a dropped mount, so those count until the pool is back.
+ */
 export function separatedItems(record: Project, records: readonly Project[]): readonly SharedItem[] {
-  return (record.shared ?? []).filter(({ key, other: name, otherKey }) => {
+  return (record.shared ?? []).filter(({ key, node: host, other: name, otherKey, lent }) => {
     const other = records.find((each) => each.name === name)
-    if (other === undefined || !mounts(record, key) || !mounts(other, otherKey)) return false
+    if (other === undefined || isRemoved(record) || !mounts(other, otherKey)) return false
+    if (!mounts(record, key)) return lent !== undefined && !record.homes.some(({ node }) => node === host)
     const present = record.homes.flatMap(({ node }) => sharedOn(record, node, [other]))
     return !present.some((item) => item.key === key && item.otherKey === otherKey)
+  })
+}
+
+/** Returns the items that have left a host with the pool of `lender`, and for which a project there has got no other data since. */
+export function awaitedItems(lender: Project, records: readonly Project[]): readonly SharedItem[] {
+  return separatedItems(lender, records).filter(({ node, other, lent }) => {
+    const home = records.find(({ name }) => name === other)?.homes.find((each) => each.node === node)
+    return home !== undefined && lent?.acceptedAt === (home.acceptedAt ?? null)
   })
 }
 

@@ -115,9 +115,7 @@ export class MoveTarget implements MoveSteps {
       await syncDisks(signal)
     }
     for (const copy of rest) await this.#compare(copy)
-    await host.marks.alone(name, () =>
-      host.marks.reuse(name, marks.left, Object.values({ ...places, ...rejoins }), signal),
-    )
+    await host.marks.alone(name, () => host.marks.reuse(name, marks.left, Object.values(places), signal))
     await this.#mark(places, true)
     await this.#source.ask('leave')
     const old = Object.fromEntries(outermost.map(({ part }) => [part.key, part.place]))
@@ -195,7 +193,14 @@ export class MoveTarget implements MoveSteps {
   async #mark(places: DataLocations, isEqual: boolean): Promise<CopyMark> {
     const { marks } = this.#host
     const { name } = this.#project
-    const mark = { id: this.#move.id, places, isEqual, ...(this.#swaps && { swaps: this.#swaps }) }
+    const { id, rejoins } = this.#move
+    const mark = {
+      id,
+      places,
+      isEqual,
+      ...(this.#swaps && { swaps: this.#swaps }),
+      ...(rejoins && { rejoins }),
+    }
     await marks.alone(name, () => marks.write(name, `copy-${mark.id}`, mark, this.#signal))
     await syncDisks(this.#signal)
     return mark

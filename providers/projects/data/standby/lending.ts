@@ -7,7 +7,7 @@ import { addressOf } from '../../groups/records.ts'
 import { isPooled } from '../../pooled.ts'
 import type { SharedItem } from '../../project.ts'
 import type { Borrowing } from '../../runner/collaborators.ts'
-import { separatedItems, sharedOn } from '../account/sharing.ts'
+import { awaitedItems, sharedOn } from '../account/sharing.ts'
 import { itemText } from '../changes.ts'
 import { noData } from '../presence.ts'
 import type { Standbys } from './standbys.ts'
@@ -22,13 +22,10 @@ export async function requireLentData(
   { project, version, records }: Borrowing,
   signal: AbortSignal,
 ): Promise<void> {
-  const { acceptedAt = null } = project.homes.find((home) => home.node === node) ?? {}
   const isMounted = (item: SharedItem): boolean =>
     item.node === node && version.shape.data.some(({ key }) => key === item.otherKey)
   for (const lender of records) {
-    const gone = separatedItems(lender, [project]).find(
-      (item) => isMounted(item) && item.lent?.acceptedAt === acceptedAt,
-    )
+    const gone = awaitedItems(lender, [project]).find(isMounted)
     if (gone !== undefined) {
       const name = addressOf(lender)
       throw noData(

@@ -5,7 +5,9 @@ import { projectFindings } from '../../../../../agent/features/projects/findings
 import { placesToRejoin, sharersOn } from '../../../../../providers/projects/data/account/sharing.ts'
 import { usualPlace } from '../../../../../providers/projects/data/places.ts'
 import { requireLentData } from '../../../../../providers/projects/data/standby/lending.ts'
+import { removedTogether } from '../../../../../providers/projects/groups/commands.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
+import { hostOfRelease } from '../../../../../providers/projects/schedule/releasing.ts'
 import { content, Model, VOLUME } from '../../schedule/model.ts'
 import { backupOf } from '../../schedule/model-backup.ts'
 import { StandbyModel } from '../../schedule/standby/model.ts'
@@ -135,6 +137,35 @@ t.test('a project starts on data of another pool only while that pool is on its 
     [],
     'data outside a pool stay on the host',
   )
+})
+
+t.test('a lender cannot make a project forget the data that it waits for', async (t) => {
+  const model = await withSharer(new StandbyModel().deploy('good', { isWanted: true }).pass(20))
+  const remove = () => removedTogether(model.record, { withData: false, former: [] }, model.cluster)
+  const refusal = /"blog" on n1 mounts data of "shop"/
+  t.doesNotThrow(remove)
+  model.set('n1', 'off').pass(60)
+  t.throws(remove, refusal)
+  model.set('n1', 'up').pass(40)
+  t.throws(() => hostOfRelease([model.record], 'n2', model.cluster), refusal)
+
+  const versions = model.record.versions.map((each) => ({ ...each, shape: { ...each.shape, data: [] } }))
+  const cluster = { projects: [{ ...model.record, versions }, ...model.others] }
+  await t.rejects(
+    awaitedBy({ cluster, others: model.others }),
+    { code: 'PRJ_NO_DATA' },
+    'nor by dropping its mount',
+  )
+
+  model.others = [await running('blog', 'own:/x')]
+  t.doesNotThrow(remove)
+})
+
+t.test('a lender is not removed while its holder cannot be asked', async (t) => {
+  const model = await withSharer(new StandbyModel().deploy('good', { isWanted: true }).pass(20))
+  const { record } = model
+  const cluster = { ...model.set('n1', 'off').pass(60).cluster, projects: [record, ...model.others] }
+  t.throws(() => removedTogether(record, { withData: false, former: [] }, cluster), /"blog" on n1 mounts/)
 })
 
 t.test('either project can rejoin the other, unless it mounts more than that one has', async (t) => {
