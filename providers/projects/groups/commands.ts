@@ -8,7 +8,7 @@ import type { Cluster } from '../schedule/cluster.ts'
 import type { DataDeletion } from '../schedule/commands.ts'
 import { removed, started } from '../schedule/commands.ts'
 import { begun, superseded } from '../schedule/deploy.ts'
-import { requireNoBorrower } from '../schedule/lenders.ts'
+import { requireLentKept, requireNoBorrower } from '../schedule/lenders.ts'
 import { refused } from '../schedule/placement-change.ts'
 import { requirePoolable } from '../schedule/standby/wish.ts'
 import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
@@ -138,6 +138,7 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
         ROLLING,
         cluster,
       )
+      requireLentKept(record, content.shape, cluster)
       requirePoolable(rolling)
       return checked(rolling, cluster)
     }),

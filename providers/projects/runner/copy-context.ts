@@ -1,5 +1,6 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { awaitedItems, isBorrowed } from '../data/account/sharing.ts'
 import { ProjectError } from '../errors.ts'
 import { unmetDependencies } from '../groups/dependencies.ts'
 import { isSplit, projectOf } from '../groups/records.ts'
@@ -7,7 +8,7 @@ import type { ServiceDependency } from '../groups/split.ts'
 import { healthLimitMs } from '../health-limit.ts'
 import { isPooled, recoveryLimitMs } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Move, type Project } from '../project.ts'
-import { isRemoved } from '../record.ts'
+import { isRemoved, versionOf } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share, WriterReplacement } from './collaborators.ts'
@@ -207,6 +208,17 @@ export class CopyContext {
     } catch (error) {
       throw signal.aborted || isTransient(error) ? error : new NoData(messageOf(error))
     }
+  }
+
+  /** Tells whether the version of a container mounts data that have left this host with the pool of another project. */
+  hasLostLentData(container: ProjectContainer): boolean {
+    const { project } = this
+    const version = versionOf(project, this.tracked(container)?.version ?? null)
+    return this.#records().some((lender) =>
+      awaitedItems(lender, [project]).some(
+        (item) => version !== undefined && isBorrowed(item, this.#node, version),
+      ),
+    )
   }
 
   /** Starts a container, unless `isWanted` says no at the last moment. @throws NotYet without the lease, NetworkError, DockerError */

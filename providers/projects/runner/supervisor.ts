@@ -182,6 +182,9 @@ export class Supervisor {
     if (standing === 'unknown') return LOOK_MS.well
     if (standing === 'must-stop')
       return this.#found([{ state: 'working', text: fence.note(context.name) }], LOOK_MS.well)
+    // A running container would keep its dead mount even after the pool has returned. Its next start waits for the data.
+    const stranded = containers.filter((each) => each.isUp && context.hasLostLentData(each))
+    if (stranded.length > 0) return this.#interrupt(stranded, signal).then(() => 0)
     const conditions: CopyCondition[] = []
     const awaited = containers.filter(({ id }) => !unawaited.includes(id))
     for (const container of containers) {

@@ -18,6 +18,7 @@ import {
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
 import { whyNotWithData } from './homes.ts'
+import { requireLentKept } from './lenders.ts'
 import {
   changedPlacement,
   DEFAULT_PLACEMENT,
@@ -88,6 +89,7 @@ function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Clust
     const next = { ...started(withFailureWithdrawn(base), cluster), healthyWithinMs }
     return isDeepStrictEqual(placement, base.placement) ? next : placed(next, placement, cluster)
   }
+  requireLentKept(base, deploy.content.shape, cluster)
   const idle = superseded(base, by, cluster)
   const homes = modeOf(idle).hasLocalData ? idle.homes : (deploy.homes ?? [])
   const next = withPlacement({ ...idle, homes, healthyWithinMs }, placement, cluster)
@@ -134,6 +136,7 @@ export function rolledBack(
     throw refused(
       `version ${version.number} needs a secret that is gone; run \`constellation secrets set ${missing}\``,
     )
+  requireLentKept(project, version.shape, cluster)
   const content = { ...contentOf(version), secrets: presentSecrets(version, cluster) }
   const cause = `rollback to ${version.number}`
   const next = withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster)

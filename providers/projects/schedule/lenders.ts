@@ -1,27 +1,47 @@
+/* Refuses the changes after which another project would start without the data that it mounts of a pool. */
+
 import { awaitedItems, othersIn, sharedOn } from '../data/account/sharing.ts'
-import { addressOf } from '../groups/records.ts'
+import { areOverlapping } from '../data/places.ts'
+import { addressOf, projectOf } from '../groups/records.ts'
 import { isPooled } from '../pooled.ts'
-import type { Project } from '../project.ts'
+import type { Project, SharedItem } from '../project.ts'
+import type { ProjectShape } from '../version.ts'
 import { type Cluster, statusOf } from './cluster.ts'
 import { refused } from './placement-change.ts'
 
 /**
- * Refuses to end the records of a project while another project cannot reach what it mounts of their pools. Only these records make that
- * project wait, so it would start without the data. A holder that is up decides for itself (`removalRefusal`).
+ * Refuses to end records while another project cannot reach what it mounts of their pools, since only they make that project wait.
+ * A holder that is up decides for itself (`removalRefusal`).
  * @throws ProjectError `PRJ_REFUSED`
  */
 export function requireNoBorrower(groups: readonly Project[], cluster: Cluster): void {
-  const others = cluster.projects.filter(({ name }) => !groups.some((each) => each.name === name))
   for (const lender of groups) {
-    const absent = isPooled(lender) ? lender.homes.filter(({ node }) => statusOf(cluster, node) !== 'up') : []
-    const item = [
-      ...awaitedItems(lender, others),
-      ...absent.flatMap(({ node }) => sharedOn(lender, node, others)),
-    ].find(({ node }) => statusOf(cluster, node) !== 'gone')
-    if (item === undefined) continue
-    throw refused(
-      `"${othersIn([item], others)}" on ${item.node} mounts data of "${addressOf(lender)}", and would next start without them. ` +
-        'First deploy that project without the mount, restore it, or remove it',
-    )
+    const isAsked = (node: string): boolean =>
+      lender.homes.some((home) => home.node === node) && statusOf(cluster, node) === 'up'
+    refuseIfLent(lender, cluster, ({ node }) => !isAsked(node))
   }
+}
+
+/**
+ * Refuses a version that drops a folder which another project mounts. A pool shows only the folders of the current version under their names.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function requireLentKept(lender: Project, { data }: ProjectShape, cluster: Cluster): void {
+  const isDropped = ({ key }: SharedItem): boolean =>
+    /^(path|folder):/.test(key) &&
+    !data.some((item) => item.scope === 'local' && areOverlapping(item.key, key))
+  refuseIfLent(lender, cluster, isDropped)
+}
+
+function refuseIfLent(lender: Project, cluster: Cluster, isAffected: (item: SharedItem) => boolean): void {
+  const others = cluster.projects.filter((each) => projectOf(each) !== projectOf(lender))
+  const present = isPooled(lender) ? lender.homes.flatMap(({ node }) => sharedOn(lender, node, others)) : []
+  const item = [...awaitedItems(lender, others), ...present].find(
+    (each) => isAffected(each) && statusOf(cluster, each.node) !== 'gone',
+  )
+  if (item === undefined) return
+  throw refused(
+    `"${othersIn([item], others)}" on ${item.node} mounts data of "${addressOf(lender)}", and would next start without them. ` +
+      'First deploy that project without the mount, or remove it',
+  )
 }

@@ -79,6 +79,19 @@ export const HOSTS = {
       await Promise.all(plays.map(reunite))
     },
   },
+  /** `absent n1`: the agent is stopped for long enough to cause takeovers. Containers without a lease run on. */
+  absent: {
+    weight: 1.5,
+    async run(cluster, plays, host) {
+      await restartAgent(cluster, plays, host, 'systemctl stop constellation; sleep 45')
+      await forEach(plays, async (play, project) => {
+        const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
+        // A host on which its port is taken may have taken it over.
+        if (hosts.some((name) => project.blocked.has(name))) project.mustRun = false
+      })
+      await Promise.all(plays.map(reunite))
+    },
+  },
   /** `prune n1 volumes|system|all [everywhere]`: `docker volume prune`, `docker system prune --volumes`, or that with all unused images. */
   prune: {
     weight: 5,

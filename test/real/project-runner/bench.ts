@@ -137,9 +137,9 @@ export class Bench {
     return number
   }
 
-  async change(fields: Partial<Project>): Promise<void> {
+  async change(fields: Partial<Project>, others: readonly Project[] = []): Promise<void> {
     this.project = { ...this.project, ...fields }
-    await this.#runner?.take(new Map([[this.project.name, this.project]]))
+    await this.#runner?.take(new Map([this.project, ...others].map((each) => [each.name, each])))
   }
 
   /** A restore has taken the record away. */

@@ -146,6 +146,16 @@ export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promis
   renameSync(`${path}.away`, path)
   await until(() => bench.of('db'))
 
+  const shared = [
+    { key: 'path:/x', node: 'n1', other: 'keeping', otherKey: 'folder:data', lent: { acceptedAt: null } },
+  ]
+  const lender = { ...bench.project, name: 'lender', assignments: [], homes: [], shared }
+  await bench.change({ homes: [{ node: 'n1', places }] }, [lender])
+  await bench.reported(({ text }) => text.includes('projects move lender n1'))
+  t.same(await bench.running(), [], safety('nothing runs on once lent data have left'))
+  await bench.change({})
+  await until(async () => (await bench.running()).length === 3, { within: 60_000 })
+
   await bench.loseRecord()
   await bench.shell('web', 'rm /tmp/sick')
   t.same(await after(() => kill('web')), ['start web 1'], 'without a record it runs on')

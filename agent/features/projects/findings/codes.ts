@@ -281,7 +281,7 @@ export const PROJECT_CODES = {
     meaning:
       "Two projects mounted the same volume or folder until one of them was restored on another host, or taken over. They no longer see each other's writes.",
     remedy:
-      'After a takeover, stop the other project, move NAME back, and start the other again. Otherwise choose the copy that stays, and add the files that it lacks with `constellation projects cp`. Then move the other project to its host, with `constellation projects move --rejoin`.',
+      'After a takeover, move NAME back, and the other project starts again. Otherwise choose the copy that stays, and add the files that it lacks with `constellation projects cp`. Then move the other project to its host, with `constellation projects move --rejoin`.',
   },
   'project-update-failed': {
     check: 'projects',

@@ -7,6 +7,7 @@ import { addressOf } from '../../groups/records.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataPlace, Move, Project, SharedItem } from '../../project.ts'
 import { isRemoved, versionOf, without } from '../../record.ts'
+import type { Version } from '../../version.ts'
 import { type DataLocations, holds } from '../places.ts'
 import { isOnlyRead, nameOnHost } from './uses.ts'
 
@@ -74,6 +75,11 @@ export function awaitedItems(lender: Project, records: readonly Project[]): read
     const home = records.find(({ name }) => name === other)?.homes.find((each) => each.node === node)
     return home !== undefined && lent?.acceptedAt === (home.acceptedAt ?? null)
   })
+}
+
+/** Tells whether a version of the other project mounts an item on a host. */
+export function isBorrowed(item: SharedItem, node: string, { shape }: Version): boolean {
+  return item.node === node && shape.data.some(({ key }) => key === item.otherKey)
 }
 
 /** Returns the hosts of the projects that were separated from a record. The names of the data are taken there. */

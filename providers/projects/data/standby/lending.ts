@@ -7,7 +7,7 @@ import { addressOf } from '../../groups/records.ts'
 import { isPooled } from '../../pooled.ts'
 import type { SharedItem } from '../../project.ts'
 import type { Borrowing } from '../../runner/collaborators.ts'
-import { awaitedItems, sharedOn } from '../account/sharing.ts'
+import { awaitedItems, isBorrowed, sharedOn } from '../account/sharing.ts'
 import { itemText } from '../changes.ts'
 import { noData } from '../presence.ts'
 import type { Standbys } from './standbys.ts'
@@ -22,8 +22,7 @@ export async function requireLentData(
   { project, version, records }: Borrowing,
   signal: AbortSignal,
 ): Promise<void> {
-  const isMounted = (item: SharedItem): boolean =>
-    item.node === node && version.shape.data.some(({ key }) => key === item.otherKey)
+  const isMounted = (item: SharedItem): boolean => isBorrowed(item, node, version)
   for (const lender of records) {
     const gone = awaitedItems(lender, [project]).find(isMounted)
     if (gone !== undefined) {

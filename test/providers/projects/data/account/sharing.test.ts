@@ -6,6 +6,7 @@ import { placesToRejoin, sharersOn } from '../../../../../providers/projects/dat
 import { usualPlace } from '../../../../../providers/projects/data/places.ts'
 import { requireLentData } from '../../../../../providers/projects/data/standby/lending.ts'
 import { removedTogether } from '../../../../../providers/projects/groups/commands.ts'
+import { requireLentKept } from '../../../../../providers/projects/schedule/lenders.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { hostOfRelease } from '../../../../../providers/projects/schedule/releasing.ts'
 import { content, Model, VOLUME } from '../../schedule/model.ts'
@@ -166,6 +167,20 @@ t.test('a lender is not removed while its holder cannot be asked', async (t) => 
   const { record } = model
   const cluster = { ...model.set('n1', 'off').pass(60).cluster, projects: [record, ...model.others] }
   t.throws(() => removedTogether(record, { withData: false, former: [] }, cluster), /"blog" on n1 mounts/)
+})
+
+t.test('a version does not drop a folder of its pool that another project mounts', async (t) => {
+  const { record, cluster } = new StandbyModel().deploy('good', { isWanted: true }).pass(20)
+  const shop = await running('shop', '/srv/top/in:/m', { standby: record.standby })
+  const projects = [shop, await running('blog', '/srv/top:/m')]
+  const check = async (lender, mount) =>
+    requireLentKept(lender, await shapeOf({ web: [mount] }), { ...cluster, projects })
+  await t.rejects(check(shop, 'db:/x'), /"blog" on n1 mounts data of "shop"/)
+  await t.resolves(check(shop, '/srv/top/in:/elsewhere'))
+  await t.resolves(
+    check({ ...shop, standby: undefined }, 'db:/x'),
+    'outside a pool, the folder stays where it is',
+  )
 })
 
 t.test('either project can rejoin the other, unless it mounts more than that one has', async (t) => {
