@@ -4,6 +4,7 @@ import type { Test } from 'tap'
 import { offerStaged, stageInPool } from '../../../providers/projects/backups/restore/into-pool.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
+import { withPools } from '../../../providers/projects/data/standby/found-pools.ts'
 import { pathInPool } from '../../../providers/projects/data/standby/layout.ts'
 import type { DataPlace } from '../../../providers/projects/project.ts'
 import { shapeOf, versionOf } from '../../providers/projects/data/records.ts'
@@ -134,4 +135,20 @@ export async function editsInPool(t: Test, site: PoolSite, { host, standbys, kee
     safety('each key of a volume has the restored data'),
   )
   t.equal(await read(restored['volume:queue']), 'jobs until the stop', safety('what the backup lacks stays'))
+
+  const named = (key: string): File => [
+    { web: ['./files:/files', `${key}:/x`] },
+    { volumes: { [key]: { name: 'photos' } } },
+  ]
+  const before = world.record
+  await write((await deploy(...named('old')))['volume:old'], 'photos')
+  const [{ places }] = (await withPools({ places: {}, unused: [] }, host, 'shop', signal)).pools
+  t.same(places['volume:old'], { volume: 'photos' }, 'a deploy without a record learns the name')
+  world.record = { ...world.record, versions: [], current: null }
+  t.equal(
+    await read((await deploy(...named('new')))['volume:new']),
+    'photos',
+    safety('a key is renamed after a removal'),
+  )
+  world.record = before
 }

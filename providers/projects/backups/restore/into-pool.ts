@@ -6,6 +6,7 @@ import { firstKeyOf } from '../../data/origins.ts'
 import { areOverlapping, type DataLocations } from '../../data/places.ts'
 import { CONTINUED_FILE, readContinued } from '../../data/standby/carrying.ts'
 import { copyAll, createStaging, STAGING } from '../../data/standby/conversion.ts'
+import { noteGivenNames } from '../../data/standby/given-names.ts'
 import { type PoolIndex, pathInPool, placesIn, readIndex, writeIndex } from '../../data/standby/layout.ts'
 import { offering, type PoolMoveAttempt } from '../../data/standby/switch-target.ts'
 import { epochOf, isPooled } from '../../pooled.ts'
@@ -81,6 +82,8 @@ export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<Mov
       const continued = JSON.stringify([...keys].filter((key) => key in index))
       await pool.files.writeText(posix.join(STAGING, CONTINUED_FILE), continued, signal)
       await writeIndex(pool, STAGING, index, signal)
+      const known = project.versions.flatMap(({ shape }) => shape.data.filter(({ key }) => key in index))
+      await noteGivenNames(pool, STAGING, known, signal)
     }
     const elsewhere =
       move.from === move.to ? '' : `, and ${move.from} keeps the replaced data as a snapshot of unsent writes`

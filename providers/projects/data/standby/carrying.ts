@@ -13,8 +13,8 @@ import type { DataItem } from '../../version.ts'
 import { allUsersOf, refusalFor } from '../account/users.ts'
 import { canContinue } from '../declared.ts'
 import { demandRest } from '../move/parts.ts'
-import { type DataHistory, historyOf, originsOf } from '../origins.ts'
-import { pathInPool, placesIn, readIndex, writeIndex } from './layout.ts'
+import { originsOf } from '../origins.ts'
+import { historyIn, pathInPool, readIndex, writeIndex } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /** An item that the running version has outside the pool, and the next one inside. */
@@ -89,7 +89,7 @@ export async function continuedIn(
   { project, version, declared = [], signal }: ScopeChanges,
 ): Promise<readonly DataItem[]> {
   if (declared.length === 0) return []
-  const history = await historyIn(pool, project, signal)
+  const history = await historyIn(pool, project, await readIndex(pool, 'live', signal), signal)
   const origins = originsOf(declared, history)
   const before = await readContinued(pool, 'live', signal)
   const staying = declared.filter((item) => {
@@ -103,14 +103,6 @@ export async function continuedIn(
   const after = [...new Set([...kept, ...staying.map(({ key }) => key)])]
   if (after.join('\n') !== before.join('\n')) await writeContinued(pool, after, signal)
   return staying
-}
-
-async function historyIn(
-  pool: ProjectPool,
-  project: PooledProject,
-  signal: AbortSignal,
-): Promise<DataHistory> {
-  return historyOf(project, placesIn(pool, project.name, await readIndex(pool, 'live', signal)))
 }
 
 function writeContinued(pool: ProjectPool, keys: readonly string[], signal: AbortSignal): Promise<void> {

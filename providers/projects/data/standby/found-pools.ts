@@ -2,6 +2,7 @@ import { isInFuture } from '../../backups/dates.ts'
 import type { DataPlace } from '../../project.ts'
 import { holds } from '../places.ts'
 import type { FoundPool, HostSurvey } from '../survey.ts'
+import { namedVolumesIn } from './given-names.ts'
 import { placesIn, readIndex } from './layout.ts'
 import { type PoolHost, ProjectPool } from './project-pool.ts'
 
@@ -23,11 +24,14 @@ export async function withPools(
   signal: AbortSignal,
 ): Promise<HostSurvey> {
   const pools: FoundPool[] = []
+  const inPools: DataPlace[] = []
   for (const pool of await poolsOf(host, project, signal)) {
     const epoch = await pool.alone(signal, () => pool.newestEpoch)
     const base = pool.live.includes(epoch) ? null : pool.bestCopy({})?.name
     if (epoch === 0 || base === undefined) continue
-    const index = await readIndex(pool, base === null ? `live-${epoch}` : `snapshots/${base}`, signal)
+    const subvolume = base === null ? `live-${epoch}` : `snapshots/${base}`
+    const places = placesIn(pool, project, await readIndex(pool, subvolume, signal))
+    inPools.push(...Object.values(places))
     const newestAtMs = Math.max(0, ...pool.snapshots.map(({ atMs }) => atMs))
     const past = pool.snapshots.flatMap(({ atMs }) => (isInFuture(atMs, host.now().wallMs) ? [] : atMs))
     pools.push({
@@ -37,12 +41,11 @@ export async function withPools(
       base,
       newestAtMs,
       ...(past.length > 0 && !past.includes(newestAtMs) && { credibleAtMs: Math.max(...past) }),
-      places: placesIn(pool, project, index),
+      places: { ...places, ...(await namedVolumesIn(pool, subvolume, signal)) },
     })
   }
   if (pools.length === 0) return survey
-  const isOutside = (place: DataPlace): boolean =>
-    !pools.flatMap(({ places }) => Object.values(places)).some((each) => holds(each, place))
+  const isOutside = (place: DataPlace): boolean => !inPools.some((each) => holds(each, place))
   const places = Object.fromEntries(Object.entries(survey.places).filter(([, place]) => isOutside(place)))
   return { ...survey, pools, places, unused: survey.unused.filter(isOutside) }
 }

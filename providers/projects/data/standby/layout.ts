@@ -7,10 +7,11 @@ import { requireUnused } from '../account/users.ts'
 import { itemText } from '../changes.ts'
 import { createBound } from '../names/volumes.ts'
 import { requireMovableLinks } from '../nested-links.ts'
-import { historyOf, originsOf } from '../origins.ts'
+import { type DataHistory, historyOf, originsOf } from '../origins.ts'
 import { type DataLocations, placeText, splitKey, usualPlace, volumeLabels } from '../places.ts'
 import { demandCurrent, demandMounted, noData } from '../presence.ts'
 import { POOL_LABEL } from '../storage.ts'
+import { noteGivenNames, withForgottenNames } from './given-names.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /** The path of each data item within a subvolume, by its key. The index is a file of the subvolume, so each snapshot has its own. */
@@ -59,6 +60,16 @@ export function placesIn(pool: ProjectPool, project: string, index: PoolIndex): 
   return Object.fromEntries(entries.map(([key, path]) => [key, placeOf(firstAt(path), path)]))
 }
 
+/** Returns the history of a record for the active subvolume, which has this index. */
+export function historyIn(
+  pool: ProjectPool,
+  record: Project,
+  index: PoolIndex,
+  signal: AbortSignal,
+): Promise<DataHistory> {
+  return withForgottenNames(pool, historyOf(record, placesIn(pool, record.name, index)), signal)
+}
+
 /** As `requireMovableLinks`, for the data in the active subvolume. */
 export async function requireMovablePool(
   pool: ProjectPool,
@@ -82,7 +93,7 @@ export async function openItems(
   const project = record.name
   const index = { ...(await readIndex(pool, 'live', signal)) }
   const known = Object.values(index)
-  const origins = [...originsOf(items, historyOf(record, placesIn(pool, project, index)))]
+  const origins = [...originsOf(items, await historyIn(pool, record, index, signal))]
   const wanted = Object.fromEntries(
     origins.map(([key, from]) => [key, index[from.key] ?? pathInPool(from.key)]),
   )
@@ -100,6 +111,7 @@ export async function openItems(
     index[key] = path
     await writeIndex(pool, 'live', index, signal)
   }
+  await noteGivenNames(pool, 'live', items, signal)
   const all = placesIn(pool, project, index)
   const placeOf = (key: string, path: string): DataPlace => {
     // Before 0.8.0 each key had a volume of its own, and running containers keep theirs.
