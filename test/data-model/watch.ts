@@ -91,6 +91,7 @@ export class Watch {
   async settle(before: Contents, rules: readonly Rule[]): Promise<{ look: Look; violations: Violation[] }> {
     const startMs = Date.now()
     const starts: Sighting[] = []
+    let overdue: Violation[] = []
     for (; ; await sleep(PAUSE_MS)) {
       const services = await this.services()
       starts.push(...this.takeStarts())
@@ -109,6 +110,14 @@ export class Watch {
         (violations.some(({ kind }) => kind === 'down') && (await this.#isStarting(look)))
       const patienceMs = mayPass ? REST_MS_MAX : WRONG_MS_MAX
       if (violations.length > 0 && Date.now() - startMs <= patienceMs) continue
+      // Stale names have broken the rule by now. Looking on tells a slow host from one that never sets them aside.
+      if (violations.some(({ kind }) => kind === 'stale') && Date.now() - startMs <= REST_MS_MAX) {
+        overdue = violations
+        continue
+      }
+      const ended = `, which has ended after ${Math.round((Date.now() - startMs) / 1000)} s`
+      if (violations.length === 0)
+        violations.push(...overdue.map((each) => ({ ...each, text: each.text + ended })))
       for (const { lasting } of violations) if (lasting !== undefined) this.#reported.add(lasting)
       return { look, violations }
     }
