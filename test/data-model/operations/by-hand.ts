@@ -56,6 +56,8 @@ export const BY_HAND = {
       for (const { store, source } of spec?.mounts ?? [])
         if (source.kind === 'anonymous') play.model.store(store).possible = null
       project.plain = null
+      // After a first deploy that has failed, only the containers of plain Compose ran.
+      if ((await play.watch.detail(project))?.summary.version === null) project.mustRun = false
     },
   },
   /** Stops the project, deletes a volume and creates it again, and starts the project. If it stays down, the user helps it up. */
