@@ -1,4 +1,5 @@
 /* The groups of scenes with projects, and the order in which they are played. */
+
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
@@ -6,6 +7,7 @@ import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
 import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
 import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
 import { TRUST, TRUST_GROUPS } from './trust/groups.ts'
+import { UPGRADE, UPGRADE_GROUPS } from './upgrade/groups.ts'
 
 /** Groups that one word of the command line chooses together. */
 interface GroupSet extends Pick<Group, 'name' | 'what'> {
@@ -20,6 +22,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...DAILY, groups: DAILY_GROUPS },
   { ...TRUST, groups: TRUST_GROUPS },
   { ...BACKUP, groups: BACKUP_GROUPS },
+  { ...UPGRADE, groups: UPGRADE_GROUPS },
 ]
 
 /** Tells whether the hosts of a group have their data on ext4 instead of in memory. */

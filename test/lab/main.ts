@@ -30,13 +30,15 @@ import { ROWS } from './rows/all.ts'
 import { installed, type Plan, playSideBySide, plays } from './run.ts'
 import type { Outcome } from './scenes.ts'
 import { DATABASES } from './standby/compose.ts'
-import { figuresText, type Judged, judge } from './table.ts'
+import { figuresText, judge, type Results } from './table.ts'
+import { withEarlierPackage } from './upgrade/packages.ts'
 
 interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
   readonly contender?: readonly string[]
   readonly rounds: number
   readonly jobs: number
   readonly short?: true
+  readonly times: boolean
   readonly json?: true
   readonly deb?: string
   readonly keep?: string
@@ -74,8 +76,6 @@ const tell = (line: string): boolean =>
 
 async function main(names: readonly string[], options: Options): Promise<void> {
   const reason = dockerHostsUnavailable()
-  // As with the tests, a machine that cannot run it is no failure in CI.
-  if (reason !== null && options.short) return void print(`skipped: ${reason}\n0 passed, 0 failed`)
   if (reason !== null) throw new Error(reason)
   if (options.bare && options.keep === undefined) throw new Error('--bare needs --keep')
   if (options.disks && options.keep === undefined) throw new Error('--disks needs --keep')
@@ -89,14 +89,9 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const has = ({ name }: { name: string }): boolean =>
     options.keep === undefined &&
     (names.length === 0 ? options.contender === undefined : names.includes(name))
-  const lack = has(CERTIFICATES) ? outsideUnavailable() : null
-  if (lack !== null && !isShort) throw new Error(lack)
-  if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
-  const chosen = GROUP_SETS.flatMap((set) => set.groups.filter((group) => has(set) || has(group)))
-  const diskLack = chosen.some(needsDisks) ? disksUnavailable() : null
-  if (diskLack !== null && !isShort) throw new Error(diskLack)
-  if (diskLack !== null) tell(`the groups with disks are skipped: ${diskLack}`)
-  const groups = chosen.filter((group) => diskLack === null || !needsDisks(group))
+  const groups = GROUP_SETS.flatMap((set) => set.groups.filter((group) => has(set) || has(group)))
+  const lack = (has(CERTIFICATES) && outsideUnavailable()) || (groups.some(needsDisks) && disksUnavailable())
+  if (lack) throw new Error(lack)
   if (contenders.length === 0 && groups.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
@@ -111,36 +106,39 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   if (before?.isQuiet === false) tell(`there will be ${busyText(before)}`)
   const otherWork = THIS_MACHINE.watch()
   const site = { ...options, rounds, isShort, tell }
-  // The rows suffer most from other work, so they come late: CI runs the package trials beside the first half of the lab.
   // To save time, the short form plays all groups on the same hosts.
   const projects = isShort
     ? await onNewHosts(groups, shared, site)
     : await inTurns(groups, options.jobs, (group) => onNewHosts([group], shared, site))
   if (isEnding) return
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
-  const judged = await playRows({ contenders, rows, rounds, isShort, shared, labs, tell }, options.jobs)
+  const played = await playRows({ contenders, rows, rounds, isShort, shared, labs, tell }, options.jobs)
   if (isEnding) return
-  const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
+  const certificates = has(CERTIFICATES) ? await secure(shared, rounds, isShort) : []
   // A scene that the signal has cut short would read like a fault of the product.
   if (isEnding) return
-  const results = { rounds, rows: judged, certificates, rented, projects, otherWork: otherWork() }
+  const work = otherWork()
+  const judgesTimes = options.times && !isShort && work.isQuiet
+  const judged = [...played].map(([row, results]) => judge(row, results, contenders, !judgesTimes))
+  const results = { rounds, rows: judged, certificates, rented, projects, otherWork: work, judgesTimes }
   print(options.json ? reportJson(results) : reportText(results, contenders, isShort))
   process.exitCode = verdictsOf(results).flat().length === 0 ? 0 : 1
 }
 
 /** Plays the rows for `jobs` contenders at a time. `access` comes last, because the scenes about certificates take over its hosts. */
-async function playRows(plan: Plan, jobs: number): Promise<Judged[]> {
+async function playRows(plan: Plan, jobs: number): Promise<Map<Row, Results>> {
   const waiting = plan.contenders.toSorted((a, b) => Number(a === ACCESS) - Number(b === ACCESS))
   const turns: Map<Row, Map<string, Played>>[] = []
   while (waiting.length > 0) {
     await closeLabs()
-    if (isEnding) return []
+    if (isEnding) break
     turns.push(await playSideBySide({ ...plan, contenders: waiting.splice(0, jobs) }))
   }
-  return plan.rows.flatMap((row) => {
+  const entries = plan.rows.flatMap((row) => {
     const played = new Map(turns.flatMap((turn) => [...(turn.get(row) ?? [])]))
-    return played.size === 0 ? [] : judge(row, played, plan.contenders, plan.isShort)
+    return played.size === 0 ? [] : [[row, played] as const]
   })
+  return new Map(entries)
 }
 
 /** Plays groups on three hosts of their own. Hosts that cannot be set up are one failure, so that a long run goes on. */
@@ -155,7 +153,13 @@ async function onNewHosts(
   const hosts = { close: async () => void (await Promise.all([...own].map((lab) => lab.close()))) }
   labs.add(hosts)
   try {
-    const lab = await installed(ACCESS, { shared, labs: own, tell }, groups.some(needsDisks) ? onDisk : [])
+    const { installs } = groups[0] as Group
+    const mounted = installs === undefined ? shared : await withEarlierPackage(shared, installs)
+    const lab = await installed(
+      ACCESS,
+      { shared: mounted, labs: own, tell },
+      groups.some(needsDisks) ? onDisk : [],
+    )
     return await playProjects(lab, groups, options)
   } catch (error) {
     tell(messageOf(error))
@@ -263,6 +267,7 @@ try {
       ).choices(DATABASES),
     )
     .option('--short', 'one round of some rows, judged by what also holds on a busy machine')
+    .option('--no-times', 'report a missed time without failing, as on a busy machine')
     .option('--json', 'print every round as JSON instead of the table')
     .option('--deb <file>', 'install this package instead of building one')
     .option(

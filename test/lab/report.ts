@@ -13,17 +13,19 @@ export interface LabResults {
   readonly rented: readonly Outcome[]
   readonly projects: readonly Outcome[]
   readonly otherWork: OtherWork
+  /** False in the short form, with `--no-times`, and on a busy machine. */
+  readonly judgesTimes: boolean
 }
 
 /** Returns the problems of each scene, and of each row for each contender. An empty list is a pass. */
-export function verdictsOf({ rows, certificates, rented, projects }: LabResults): string[][] {
+export function verdictsOf({ rows, certificates, rented, projects, judgesTimes }: LabResults): string[][] {
+  const scenes = [...certificates, ...rented, ...projects].filter(({ isSlow }) => judgesTimes || !isSlow)
+  if (rows.length + scenes.length === 0) return [['no row and no scene was played']]
   return [
     ...rows.flatMap(({ name, problems }) =>
       Object.values(problems).map((all) => all.map((each) => `${name}: ${each}`)),
     ),
-    ...[...certificates, ...rented, ...projects].map(({ what, error }) =>
-      error === null ? [] : [`${what}: ${error}`],
-    ),
+    ...scenes.map(({ what, error }) => (error === null ? [] : [`${what}: ${error}`])),
   ]
 }
 
@@ -35,9 +37,9 @@ export function reportJson(results: LabResults): string {
 
 /** Returns the tables and the verdicts. A busy machine gets only the verdicts, except in the short form, which judges no time. */
 export function reportText(results: LabResults, contenders: readonly Contender[], isShort: boolean): string {
-  const { rounds, rows, certificates, rented, projects, otherWork } = results
+  const { rounds, rows, certificates, rented, projects, otherWork, judgesTimes } = results
   const tables = [
-    rows.length > 0 && tableText(rows, contenders, isShort),
+    rows.length > 0 && tableText(rows, contenders, !judgesTimes),
     certificates.length > 0 && scenesText('certificates', certificates),
     rented.length > 0 && scenesText('a rented server', rented),
     projects.length > 0 && scenesText('projects', projects),
@@ -47,6 +49,9 @@ export function reportText(results: LabResults, contenders: readonly Contender[]
   const failed = verdicts.filter((problems) => problems.length > 0).length
   return [
     otherWork.isQuiet || isShort ? tables.filter(Boolean).join('\n\n') : `${busyText(otherWork)}.`,
+    ...projects.flatMap(({ what, error, isSlow }) =>
+      isSlow && !judgesTimes ? `not judged: ${what}: ${error}` : [],
+    ),
     ...(failed > 0 ? ['failed:'] : []),
     ...verdicts.flat().map((each) => `  ${each.replace(/\s+/g, ' ').slice(0, 500)}`),
     `${verdicts.length - failed} passed, ${failed} failed`,

@@ -15,7 +15,7 @@ export interface Target {
   readonly text: string
   /** Gets the median of each figure, and that of the first other contender in the same run. */
   isMet(ours: Figures, peer: Figures | undefined): boolean
-  /** What holds however slow the machine is, for `--short`. Without it, the row only has to reach its end there. */
+  /** What holds however slow the machine is, for a run that judges no time. Without it, the row only has to reach its end there. */
   isSane?(ours: Figures): boolean
 }
 

@@ -17,6 +17,8 @@ export interface Outcome {
   readonly what: string
   readonly tookMs: number
   readonly error: string | null
+  /** Only a time was missed, which counts only where times are judged. */
+  readonly isSlow?: true
 }
 
 /** Plays the scenes up to the first that fails. `tell` gets a line for each. */
@@ -39,8 +41,8 @@ export async function playScenes<Site>(
 /** The outcomes as a table in Markdown, and below it the failure. */
 export function scenesText(title: string, outcomes: readonly Outcome[]): string {
   const rows = outcomes.map(
-    ({ what, tookMs, error }) =>
-      `| ${what} | ${Math.round(tookMs / 1000)} s | ${error === null ? 'holds' : 'FAILS'} |`,
+    ({ what, tookMs, error, isSlow }) =>
+      `| ${what} | ${Math.round(tookMs / 1000)} s | ${error === null ? 'holds' : isSlow ? 'SLOW' : 'FAILS'} |`,
   )
   const failures = outcomes.flatMap(({ error }) => (error === null ? [] : ['', error]))
   return [`| ${title} | took | verdict |`, '| --- | --- | --- |', ...rows, ...failures].join('\n')

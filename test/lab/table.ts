@@ -30,14 +30,14 @@ export function judge(
   row: Row,
   results: Results,
   contenders: readonly Contender[],
-  isShort: boolean,
+  ignoresTimes: boolean,
 ): Judged {
   const peer = contenders.find(({ name, findings }) => findings === undefined && results.has(name))
   const peerPlayed = results.get(peer?.name ?? '')
   const theirs = peerPlayed?.error === null ? peerPlayed.median : undefined
   const problemsOf = ({ median, violations, error }: Played): string[] => {
     if (error !== null) return [...violations, error]
-    const isMet = isShort ? (row.target.isSane?.(median) ?? true) : row.target.isMet(median, theirs)
+    const isMet = ignoresTimes ? (row.target.isSane?.(median) ?? true) : row.target.isMet(median, theirs)
     return [
       ...violations,
       ...(isMet ? [] : [`${figuresText(median)}, but the target is: ${row.target.text}`]),
@@ -79,18 +79,18 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(ms < 1000 ? 2 : 1)} s`
 }
 
-/** The table in Markdown, and below it each problem. The short form does not judge the targets, so it claims none. */
+/** The table in Markdown, and below it each problem. A run that ignores times does not judge the targets, so it claims none. */
 export function tableText(
   rows: readonly Judged[],
   contenders: readonly Contender[],
-  isShort = false,
+  ignoresTimes = false,
 ): string {
   const cell = (played: Played | undefined): string => {
     if (played === undefined) return '-'
     if (played.error !== null) return 'did not end'
     return [figuresText(played.median), ...played.named.map((code) => `\`${code}\``)].join(', ')
   }
-  const passed = isShort ? 'sane' : 'met'
+  const passed = ignoresTimes ? 'sane' : 'met'
   const verdict = ({ problems }: Judged): string => {
     const all = Object.values(problems)
     return all.length === 0 ? '-' : all.flat().length === 0 ? passed : 'MISSED'

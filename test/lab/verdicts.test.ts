@@ -4,6 +4,7 @@ import { constellation } from './contenders/constellation.ts'
 import { failingForMs } from './invariants.ts'
 import { outageOf, servedForMs, type Visit } from './machines/visitor.ts'
 import type { Played } from './play.ts'
+import { verdictsOf } from './report.ts'
 import type { Figures, Row } from './row.ts'
 import { ROWS } from './rows/all.ts'
 import { judge, tableText } from './table.ts'
@@ -103,4 +104,16 @@ t.test('the visitor is served although one of the newest requests is still on it
   t.equal(servedForMs(visits('x......').toSpliced(5, 1)), 3000)
   t.equal(servedForMs(visits('.....').toSpliced(2, 1)), 1000, 'the missing request may still fail')
   t.ok(servedForMs(visits('.....x')) < 0)
+})
+
+t.test('a missed time counts only where times are judged, and a run of nothing fails', async (t) => {
+  const problems = (projects, judgesTimes) =>
+    verdictsOf({ rows: [], certificates: [], rented: [], projects, judgesTimes }).flat()
+  const scenes = [
+    { what: 'a', error: 'lost' },
+    { what: 'b', error: '16 s', isSlow: true },
+  ]
+  t.same(problems(scenes, true), ['a: lost', 'b: 16 s'])
+  t.same(problems(scenes, false), ['a: lost'])
+  t.same(problems([], false), ['no row and no scene was played'])
 })

@@ -72,7 +72,7 @@ export const SIZE: Scene<ProjectSite> = {
     const compare = (what: string, ownMs: number, plainMs: number, ratioMax = RATIO_MAX): void => {
       const text = `${what}: ${seconds(ownMs)}, plain restic ${seconds(plainMs)}, ${(ownMs / plainMs).toFixed(2)} times`
       options.tell(text)
-      if (ownMs > ratioMax * plainMs) problems.push(text)
+      if (ownMs > ratioMax * plainMs) site.missedTimes.push(text)
     }
     /** Both run on `host`, which has the repository if that is on a disk. They take turns, and each has its cache. */
     const fetchFiles = async (from: string, host: Host, repository: string): Promise<void> => {

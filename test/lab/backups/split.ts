@@ -6,7 +6,7 @@ const NAME = 'split-notes'
 const FILE = '/data/note'
 
 /** Two services with data, a job that counts its runs, and a front end that is healthy only if it finds both. */
-function composeOf(release: string): string {
+export function composeOf(release: string): string {
   const idle = { image: 'nginx', init: true, command: ['sleep', '1d'], stop_signal: 'SIGTERM' }
   const services = {
     db: { ...idle, volumes: ['db:/data', 'jobs:/jobs'] },

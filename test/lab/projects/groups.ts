@@ -22,6 +22,8 @@ export interface Group {
   readonly scenes: readonly Scene<ProjectSite>[]
   /** Its target is a time that other work would lengthen, so no other group runs beside it. */
   readonly isTimed?: boolean
+  /** Its hosts are set up with the package of this earlier commit. */
+  readonly installs?: string
 }
 
 /** For the command line, where it stands among the rows. */

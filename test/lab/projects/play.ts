@@ -17,6 +17,8 @@ export async function playProjects(
     const site = new ProjectSite(lab, { ...options, tell: (line) => options.tell(`${name}: ${line}`) })
     const played = await playScenes(site, scenes, site.options)
     outcomes.push(...played.map((each) => ({ ...each, what: `${name}: ${each.what}` })))
+    for (const error of site.missedTimes)
+      outcomes.push({ what: `${name}: its time`, tookMs: 0, error, isSlow: true })
     if (played.some(({ error }) => error !== null)) options.tell(await site.report().catch(messageOf))
     if (name === groups.at(-1)?.name) break
     const error = await site.clear().then(() => null, messageOf)

@@ -19,6 +19,8 @@ export interface SiteOptions {
 export class ProjectSite {
   readonly lab: Lab
   readonly options: SiteOptions
+  /** A scene adds a time that it has missed here instead of throwing, so that its invariants and the later scenes still count. */
+  readonly missedTimes: string[] = []
 
   constructor(lab: Lab, options: SiteOptions) {
     this.lab = lab

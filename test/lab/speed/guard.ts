@@ -30,7 +30,7 @@ export const GUARDED_FAILOVER: Scene<ProjectSite> = {
     site.options.tell(
       `served after ${seconds(median(times))}, the median of ${times.map(seconds).join(', ')}`,
     )
-    if (median(times) > SERVED_MS_MAX) throw new Error(`a failover takes ${seconds(median(times))}`)
+    if (median(times) > SERVED_MS_MAX) site.missedTimes.push(`a failover takes ${seconds(median(times))}`)
   },
 }
 

@@ -36,7 +36,6 @@ function composeOf(release: number): string {
 async function play(site: ProjectSite): Promise<void> {
   const { lab, options } = site
   const [n1] = lab.hosts
-  const misses: string[] = []
   const measure = async (what: string, folder: string, adopts: string): Promise<void> => {
     const rounds: number[] = []
     while (rounds.length < options.rounds) {
@@ -48,7 +47,7 @@ async function play(site: ProjectSite): Promise<void> {
     }
     const text = `${what}: ${median(rounds)} ms (${rounds.join(', ')})`
     options.tell(text)
-    if (median(rounds) > PLAN_MS_MAX) misses.push(text)
+    if (median(rounds) > PLAN_MS_MAX) site.missedTimes.push(text)
   }
   await site.write('single', { 'compose.yaml': 'services: { web: { image: nginx } }' })
   await measure('one service', 'single', '')
@@ -67,7 +66,6 @@ async function play(site: ProjectSite): Promise<void> {
   await site.command('deploy ./stack')
   await site.write('stack', { 'compose.yaml': composeOf(2) })
   await measure('an update', 'stack', '')
-  if (misses.length > 0) throw new Error(misses.join('; '))
 }
 
 export const PLAN: Group = {

@@ -30,7 +30,8 @@ export const FIRST_DEPLOY: readonly Scene<ProjectSite>[] = [
         times.push(await timeDeploy(site, 2))
         await site.command('projects remove shop')
       }
-      if (tellMedian(site, 'first deploy', times) > FIRST_DEPLOY_MS_MAX) throw new Error('it takes longer')
+      if (tellMedian(site, 'first deploy', times) > FIRST_DEPLOY_MS_MAX)
+        site.missedTimes.push('the first deploy takes too long')
     },
   },
 ]
@@ -73,9 +74,9 @@ export const UPDATE: readonly Scene<ProjectSite>[] = [
       const ours = tellMedian(site, 'Constellation', times.ours)
       const theirs = tellMedian(site, 'swarm', times.swarm)
       const plain = tellMedian(site, 'plain Compose, one container', times.plain)
-      if (ours > theirs) throw new Error('swarm is faster')
+      if (ours > theirs) site.missedTimes.push('swarm is faster')
       if (ours >= 10 * plain)
-        throw new Error(`it takes ${(ours / plain).toFixed(1)} times as long as plain Compose`)
+        site.missedTimes.push(`it takes ${(ours / plain).toFixed(1)} times as long as plain Compose`)
     },
   },
 ]
@@ -95,7 +96,8 @@ export const TEN_COPIES: readonly Scene<ProjectSite>[] = [
         const plan = await site.command('deploy ./shop --copies 10 --dry-run')
         if (plan.includes('can run for now')) throw new Error(plan)
       })
-      if ((await timeUpdates(site, 10)) > 2 * two) throw new Error('it takes longer')
+      if ((await timeUpdates(site, 10)) > 2 * two)
+        site.missedTimes.push('ten copies take over twice as long as two')
     },
   },
 ]

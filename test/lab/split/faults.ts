@@ -118,7 +118,7 @@ async function cutDatabaseHost(site: ProjectSite): Promise<void> {
     lost.filter(({ at }) => at < cutAtMs - LOSS_MS_MAX || at > cutAtMs + startMs),
     [],
   )
-  ok(tookMs <= RECOVERY_MS_MAX, `the copies write after ${seconds(tookMs)}`)
+  if (tookMs > RECOVERY_MS_MAX) site.missedTimes.push(`the copies write after ${seconds(tookMs)}`)
 }
 
 async function mend(site: ProjectSite): Promise<void> {

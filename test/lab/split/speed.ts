@@ -95,8 +95,10 @@ export const SPEED: readonly Scene<ProjectSite>[] = [
       )
       await compare(site, ways, 'pgbench, 4 clients, TPC-B transactions/s', (way) => pgbench(way, '-c 4'))
       await tellMemory(site, 'after')
-      ok(rate.network >= rate.tunnel / 2, `the throughput is ${JSON.stringify(rate)}`)
-      ok(trip.network < trip.tunnel + 1, `a round trip takes ${JSON.stringify(trip)}`)
+      if (!(rate.network >= rate.tunnel / 2))
+        site.missedTimes.push(`the throughput is ${JSON.stringify(rate)}`)
+      if (!(trip.network < trip.tunnel + 1))
+        site.missedTimes.push(`a round trip takes ${JSON.stringify(trip)}`)
     },
   },
 ]

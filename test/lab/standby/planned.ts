@@ -25,7 +25,6 @@ export const MOVES: Scene<ProjectSite> = {
       drain: ({ name }) => site.command(`drain ${name}`).then(() => site.command(`uncordon ${name}`)),
       reboot: (holder) => reboot(site, holder),
     }
-    const slow: string[] = []
     for (const [way, act] of Object.entries(ways)) {
       const { holder, standby } = await gitea.armed()
       const { gapMs } = await gitea.losesNothing(`${way} from ${holder.name}`, () =>
@@ -33,10 +32,9 @@ export const MOVES: Scene<ProjectSite> = {
       )
       if ((await gitea.armed()).holder !== standby) throw new Error(`${way} has not switched over`)
       await gitea.tellOwnStart(standby)
-      if (gapMs >= MOVE_MS_MAX) slow.push(`${seconds(gapMs)} for ${way}`)
+      if (gapMs >= MOVE_MS_MAX) site.missedTimes.push(`Gitea was down ${seconds(gapMs)} for ${way}`)
     }
     if ((await digest()) !== before) throw new Error('the 2 GB have changed')
-    if (slow.length > 0) throw new Error(`Gitea was down ${slow.join(', ')}`)
   },
 }
 
@@ -70,7 +68,7 @@ export const PAUSES: Scene<ProjectSite> = {
       const [usual, longest] = [Math.round(median(pauses)), Math.round(Math.max(...pauses))]
       site.options.tell(`${size}: ${pauses.length} pauses, ${usual} ms at the median, at most ${longest} ms`)
       if (failures.length > 0) throw new Error(`requests have failed: ${failures.join('; ')}`)
-      if (usual >= PAUSE_MS_MAX) throw new Error(`a snapshot pauses Gitea for ${usual} ms`)
+      if (usual >= PAUSE_MS_MAX) site.missedTimes.push(`a snapshot pauses Gitea for ${usual} ms`)
     }
   },
 }

@@ -67,7 +67,7 @@ export const TAKEOVER: Scene<ProjectSite> = {
     const times: number[] = []
     for (let round = 0; round < site.options.rounds; round++) times.push(await takeOver(gitea))
     site.options.tell(`Gitea answers after ${seconds(median(times))}, at the median of ${times.length}`)
-    if (median(times) > TAKEOVER_MS_MAX) throw new Error(`a takeover takes ${seconds(median(times))}`)
+    if (median(times) > TAKEOVER_MS_MAX) site.missedTimes.push(`a takeover takes ${seconds(median(times))}`)
   },
 }
 

@@ -3,8 +3,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const EARLY_COMMIT = 'd3eb4e1'
-/** The builds that a cluster can be upgraded from: early and late 0.1.0, and 0.2.0. */
-export const OLD_COMMITS = [EARLY_COMMIT, 'd44af02d', 'd00ce293'] as const
+/** The builds that a cluster can be upgraded from: early and late 0.1.0, 0.2.0 and 0.7.0. */
+export const OLD_COMMITS = [EARLY_COMMIT, 'd44af02d', 'd00ce293', 'eeb878ce'] as const
 const ROOT = join(import.meta.dirname, '../../..')
 
 /** Why the history cannot give this commit; false if it can. */
@@ -13,11 +13,16 @@ export function lacksCommit(commit: string): string | false {
   return status !== 0 && `the git history has no commit ${commit}`
 }
 
-/** Unpacks a commit into an empty folder, with its `own` libraries from npm or with `ours`. */
-export function unpack(commit: string, folder: string, libraries: 'own' | 'ours'): void {
+/** Writes the files of a commit into an empty folder. */
+export function extract(commit: string, folder: string): void {
   const archive = join(folder, 'source.tar')
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT })
   execFileSync('tar', ['-xf', archive], { cwd: folder })
+}
+
+/** As `extract`, with the commit's `own` libraries from npm or with `ours`. */
+export function unpack(commit: string, folder: string, libraries: 'own' | 'ours'): void {
+  extract(commit, folder)
   if (libraries === 'ours') lendLibraries(folder)
   else {
     // Later commits bundle their libraries, and list them all as tools.

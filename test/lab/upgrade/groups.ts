@@ -1,0 +1,14 @@
+import type { Group } from '../projects/groups.ts'
+import { HOST_BY_HOST } from './scenes.ts'
+
+/** For the command line, where it stands among the rows. */
+export const UPGRADE = { name: 'upgrade', what: 'all groups that begin with upgrade-' }
+
+export const UPGRADE_GROUPS: readonly Group[] = [
+  {
+    name: 'upgrade-eeb878ce',
+    what: "that commit's package is upgraded under Gitea and a split project",
+    installs: 'eeb878ce',
+    scenes: HOST_BY_HOST,
+  },
+]
