@@ -13,16 +13,12 @@ export interface Report {
   /** The first violations of a safety invariant (`safety.ts`), in the same form. They are not among `failures`. */
   readonly violations: readonly string[]
   readonly seconds: number
-  /** Whether the file started a process that ran beside its tests. */
-  readonly hasRealProcesses: boolean
 }
 
 /** What stands before the name of a file in the comment that tells where its tests begin. */
 export const BEGIN = 'file: '
 /** The same in a line that does not go through tap, which holds comments back and loses them if the process dies. */
 export const REACHED = '# reached: '
-/** What stands before the name of a file in the line that says that the file has started a process. */
-export const STARTED_PROCESS = '# started a process: '
 
 /** These tests run in virtual time, so a busy machine explains no failure of theirs but a timeout. */
 const IS_SIMULATED = /^test\/(sim|swim-sim|linearizability)\//
@@ -44,10 +40,7 @@ export function readReports(files: readonly string[], tap: string, code: number 
     0,
     files.findLastIndex((file) => tap.includes(`${REACHED}${file}\n`)),
   )
-  const reports = files.slice(0, last + 1).map((file) => ({
-    ...readReport(file, sectionsOf(file).join('')),
-    hasRealProcesses: tap.includes(`${STARTED_PROCESS}${file}\n`),
-  }))
+  const reports = files.slice(0, last + 1).map((file) => readReport(file, sectionsOf(file).join('')))
   // Only a process that reached its end prints how many tests there were.
   const hasEnded = sections.length > 0 && /^1\.\.\d+/m.test(tap)
   if (hasEnded && (code === 0 || reports.some(({ failed }) => failed > 0))) return reports
@@ -59,7 +52,7 @@ export function readReports(files: readonly string[], tap: string, code: number 
   )
 }
 
-function readReport(file: string, tap: string): Omit<Report, 'hasRealProcesses'> {
+function readReport(file: string, tap: string): Report {
   const lines = tap.split('\n')
   const skipped = new Set<string>()
   const failures: string[] = []

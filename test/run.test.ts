@@ -78,61 +78,53 @@ const UNSTEADY = `t.test('outer', async (t) => {
   })
 })`
 
-t.test('a file with a real process gets a second try, and is listed last if it passes then', async (t) => {
+t.test('a file gets no second try', async (t) => {
   const { status, output } = runTests(t, {
     'steady.mjs': "t.ok(true)\nt.test('x', { skip: 'no x here' }, () => {})",
     'unsteady.mjs': START_PROCESS + UNSTEADY,
   })
   t.match(output, /\nskipped:\n {2}steady\.mjs: no x here\n/)
-  t.match(
-    output,
-    /\nunsteady:\n {2}unsteady\.mjs\n.*Subtest: outer\n.*Subtest: inner\n.*not ok 1 - was here\n/,
-  )
+  t.match(output, /\nfailed:\n {2}unsteady\.mjs\n.*Subtest: outer\n.*Subtest: inner\n.*not ok 1 - was here\n/)
   t.match(output, /^ *\+false$/m, 'with its details')
-  t.notMatch(output, /\nfailed:/)
-  t.match(output, /\npassed only on the second try:\n {2}unsteady\.mjs\n\n3 passed, 0 failed\n$/)
-  t.equal(status, 0)
-})
-
-t.test('a file without a real process gets no second try, although its neighbours start one', async (t) => {
-  const { status, output } = runTests(t, {
-    'a.mjs': `${START_PROCESS}t.pass()`,
-    'b.mjs': `import { spawn, spawnSync } from 'node:child_process'
-import { transform } from 'esbuild'
-spawnSync('true')
-spawn('./no-such-program').on('error', () => {})
-await transform('')
-${UNSTEADY}`,
-    'c.mjs': `${START_PROCESS}t.pass()`,
-  })
-  t.notMatch(output, /once more|second try/)
-  t.match(output, /\nfailed:\n {2}b\.mjs\n/)
-  t.match(output, /\n3 passed, 1 failed\n$/)
+  t.match(output, /\n2 passed, 1 failed\n$/)
   t.equal(status, 1)
 })
 
-t.test('a file that fails twice fails the run, and so does a process that dies', async (t) => {
+t.test(
+  'with --no-skips, only a listed reason excuses a test, and a file must assert something',
+  async (t) => {
+    const files = {
+      'allowed.mjs': "t.test('x', { skip: 'needs ::1' }, () => {})",
+      'empty.mjs': "t.test('x', async () => {})",
+      'lacking.mjs': "t.pass(); t.test('x', { skip: 'needs rsync' }, () => {})",
+    }
+    const { status, output } = runTests(t, files, ['--no-skips', ...Object.keys(files)])
+    t.strictSame(output.match(/(?<=^FAILED .* )\S+$/gm), ['empty.mjs', 'lacking.mjs'])
+    t.match(output, /\nfailed:\n[\s\S]*needs rsync/)
+    t.equal(status, 1)
+  },
+)
+
+t.test('a failed assertion fails the run, and so does a process that dies', async (t) => {
   const { status, output } = runTests(t, {
     'before.mjs': "t.test('x', async (t) => t.ok(true))",
     'dies.mjs': "process.kill(process.pid, 'SIGKILL')",
     'test/dies-at-exit.mjs': "t.ok(true)\nprocess.on('exit', () => process.kill(process.pid, 'SIGKILL'))",
-    'wrong.mjs': `${START_PROCESS}t.ok(true)\nt.equal(1, 2, 'one is two')`,
+    'wrong.mjs': "t.ok(true)\nt.equal(1, 2, 'one is two')",
   })
-  t.match(output, /\nonce more, alone:\nFAILED .* wrong\.mjs\n\n/)
   t.match(output, /^ {2}test\/dies-at-exit\.mjs$/m)
   t.match(output, /\nfailed:\n {2}dies\.mjs\n[\s\S]*\n {2}wrong\.mjs\n.*not ok 2 - one is two\n/)
-  t.notMatch(output, /unsteady/)
   t.match(output, /\n3 passed, 3 failed\n$/)
   t.equal(status, 1)
 })
 
 t.test('the files behind one that cannot be loaded are run all the same', async (t) => {
   const { output } = runTests(t, {
-    'a.mjs': `${START_PROCESS}if (!existsSync('seen')) { writeFileSync('seen', ''); throw new Error('not loaded') }\nt.pass()`,
+    'a.mjs': "throw new Error('not loaded')",
     'b.mjs': "t.fail('b has run')",
   })
-  t.match(output, /\nfailed:\n {2}b\.mjs\n.*not ok 1 - b has run\n/)
-  t.match(output, /\n1 passed, 1 failed\n$/)
+  t.match(output, /\n {2}b\.mjs\n.*not ok 1 - b has run\n/)
+  t.match(output, /\n0 passed, 2 failed\n$/)
 })
 
 t.test('a file that sets up the root test has a process of its own', async (t) => {
@@ -173,36 +165,38 @@ t.test('and fails with its own words', async (t) => {
   t.equal(status, 1)
 })
 
-/** A file with a real process whose test runs `body` the first time, and passes from then on. */
-const once = (
+/** A file whose test runs `body`. */
+const fileWith = (
   body: string,
-) => `${START_PROCESS}import { reportAtEnd, reportViolations, safety } from '${join(ROOT, 'test/safety.ts')}'
+) => `import { reportAtEnd, reportViolations, safety } from '${join(ROOT, 'test/safety.ts')}'
 import { invariant } from '${join(ROOT, 'consensus/raft/types.ts')}'
 t.test('outer', async (t) => {
-  if (existsSync(import.meta.filename + '.seen')) return t.pass()
-  writeFileSync(import.meta.filename + '.seen', '')
   ${body}
 })`
 
-t.test('a violated safety invariant gets no second try', async (t) => {
+t.test('a violated safety invariant is listed apart', async (t) => {
   const observe = "reportAtEnd(t, 'one holder', () => ['a and b'])"
   const violating = {
-    'after-many-failures.mjs': once(
+    'after-many-failures.mjs': fileWith(
       "for (let i = 0; i < 9; i++) t.fail('slow'); t.fail(safety('one leader'))",
     ),
-    'asserted.mjs': once("t.same(['k'], [], safety('no write is lost'))"),
-    'before-a-throw.mjs': once(`${observe}; throw new Error('not within 1 ms')`),
-    'before-a-timeout.mjs': once(
+    'asserted.mjs': fileWith("t.same(['k'], [], safety('no write is lost'))"),
+    'before-a-throw.mjs': fileWith(`${observe}; throw new Error('not within 1 ms')`),
+    'before-a-timeout.mjs': fileWith(
       `${observe}; t.setTimeout(1); await new Promise((end) => setTimeout(end, 100))`,
     ),
-    'never-asserted.mjs': once(observe),
-    'of-raft.mjs': once("invariant(false, 'one vote in a term')"),
-    'test/dies/killed.mjs': once("reportViolations(['two copies']); process.kill(process.pid, 'SIGKILL')"),
-    'test/sim/seeds.mjs': once("t.fail('seed 7 failed')"),
+    'never-asserted.mjs': fileWith(observe),
+    'of-raft.mjs': fileWith("invariant(false, 'one vote in a term')"),
+    'test/dies/killed.mjs': fileWith(
+      "reportViolations(['two copies']); process.kill(process.pid, 'SIGKILL')",
+    ),
+    'test/sim/seeds.mjs': fileWith("t.fail('seed 7 failed')"),
   }
   const { status, output } = runTests(t, {
     ...violating,
-    'slow.mjs': once("reportAtEnd(t, 'one holder', () => []); t.pass(safety('one leader')); t.fail('slow')"),
+    'slow.mjs': fileWith(
+      "reportAtEnd(t, 'one holder', () => []); t.pass(safety('one leader')); t.fail('slow')",
+    ),
   })
   const filesUnder = (heading: string) =>
     output
@@ -210,8 +204,7 @@ t.test('a violated safety invariant gets no second try', async (t) => {
       ?.split('\n\n')[0]
       ?.match(/(?<=^ {2})\S+$/gm)
   t.strictSame(filesUnder('violated a safety invariant'), Object.keys(violating))
-  t.strictSame(filesUnder('unsteady'), ['slow.mjs'])
-  t.match(output, /\nonce more, alone:\nok .* slow\.mjs\n\n/)
+  t.strictSame(filesUnder('failed'), ['slow.mjs'])
   for (const told of ['safety: one leader', 'one holder: a and b', 'two copies']) t.match(output, told)
   t.match(output, /\n\d+ passed, [1-9]\d* failed\n$/)
   t.equal(status, 1)

@@ -1,42 +1,39 @@
 /**
  * Runs the test files, several at a time. The last line is `N passed, N failed`.
  *
- * A file that fails after it has started a real process gets a second try, alone, when all others have ended. If it passes then,
- * it does not fail the run, and is listed just before the last line. A file that has started no process, or has violated a safety
- * invariant (`safety.ts`), gets no second try.
- *
  * Unless files are named, it runs those without the line `// @long`, or with `--long` those that have it.
  *
  * tap's own runner records which modules each file loads, which takes a third of the time of a run.
  *
  * Files below one folder of `test` share a process (`together.ts`), because loading the modules takes longer than most tests.
- * Files with real agents have a process each.
+ * Long files and those with real agents have a process each.
  */
+
 import { spawn } from 'node:child_process'
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { join, matchesGlob } from 'node:path'
 import { parseArgs } from 'node:util'
+import { isLong } from './long.ts'
 import { type Report, readReports } from './report.ts'
+import { withSkipsFailed } from './skips.ts'
 
-const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--except PATTERN ...] [FILE, FOLDER or PATTERN ...]
+const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--except PATTERN ...] [--no-skips] [FILE, FOLDER or PATTERN ...]
 
   npm test                                       all files without the line "// @long"
   npm run test:long                              all files with it
   npm test -- test/house.test.ts                 one file, long or not
+  npm test -- --no-skips                         a skip fails, unless test/skips.ts allows it
   npm test -- --jobs 1 'test/consensus/**/*.test.ts'
 `
-/** So many failures come from the program and not from a busy machine: they are not tried again. */
-const AGAIN_MAX = 40
 /** Files that start real agents wait most of the time. So many of them run beside files that compute. */
 const REAL_MAX = 2
 /** A process that its tests' own limits do not end is killed this long after `--timeout`. */
 const HANG_MS = 200_000
 const IS_REAL = /^test\/(real|nemesis|packages)\//
-const IS_LONG = /^\/\/ @long\b/m
 /** A process has one root test, so its time limit, its jobs and its folder would also be those of other files. */
 const SETS_UP_ROOT = /^(const \w+ = )?t\.(setTimeout|jobs|testdir)\b/m
 /** So many files share a process at most. */
-const TOGETHER_MAX = 24
+const TOGETHER_MAX = 48
 /** A large young generation saves garbage collections. Stack traces need no source maps, because Node only blanks out the types. */
 const NODE_FLAGS = ['--min-semi-space-size=32']
 const TOGETHER = join(import.meta.dirname, 'together.ts')
@@ -45,6 +42,7 @@ const { values, positionals } = parseArgs({
   options: {
     jobs: { type: 'string', short: 'j', default: '6' },
     except: { type: 'string', multiple: true, default: [] },
+    'no-skips': { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
     timeout: { type: 'string', short: 't', default: '400' },
     help: { type: 'boolean', short: 'h', default: false },
@@ -75,47 +73,26 @@ async function main(): Promise<number> {
     )
     return 1
   }
-  const first = await run(grouped(files), Number(values.jobs))
-  const failed = first.filter(getsSecondTry)
-  const mayTryAgain = failed.length > 0 && failed.length <= AGAIN_MAX && !isInterrupted
-  if (mayTryAgain) print('', 'once more, alone:')
-  const again = mayTryAgain
-    ? await run(
-        failed.map(({ file }) => [file]),
-        1,
-      )
-    : failed
-  const unsteady = failed.filter(({ file }) =>
-    again.some((report) => report.file === file && report.failed === 0),
-  )
-  const last = [...first.filter((report) => !getsSecondTry(report)), ...again]
+  const reports = await run(grouped(files), Number(values.jobs))
 
   list('left out by --except', excepted)
   list(
     'skipped',
-    last.flatMap(({ file, skipped }) => skipped.map((why) => `${file}: ${why}`)),
-  )
-  list(
-    'unsteady',
-    unsteady.map(({ file, failures }) => indented(file, failures.slice(0, 1))),
+    reports.flatMap(({ file, skipped }) => skipped.map((why) => `${file}: ${why}`)),
   )
   list(
     'failed',
-    last.filter(hasOnlyFailed).map(({ file, failures }) => indented(file, failures)),
+    reports.filter(hasOnlyFailed).map(({ file, failures }) => indented(file, failures)),
   )
   list(
     'violated a safety invariant',
-    last
+    reports
       .filter(({ violations }) => violations.length > 0)
       .map(({ file, violations, failures }) => indented(file, [...violations, ...failures])),
   )
   const left = found.length - suite.length
   if (left > 0) print('', `files left to \`${values.long ? 'npm test' : 'npm run test:long'}\`: ${left}`)
-  list(
-    'passed only on the second try',
-    unsteady.map(({ file }) => file),
-  )
-  const sum = (name: 'passed' | 'failed') => last.reduce((total, report) => total + report[name], 0)
+  const sum = (name: 'passed' | 'failed') => reports.reduce((total, report) => total + report[name], 0)
   print('', `${sum('passed')} passed, ${sum('failed') || (isInterrupted ? 1 : 0)} failed`)
   return sum('failed') > 0 || isInterrupted ? 1 : 0
 }
@@ -126,18 +103,9 @@ function patternOf(argument: string): string {
   return isFolder ? join(argument, '**/*.test.ts') : argument
 }
 
-function isLong(file: string): boolean {
-  return IS_LONG.test(readFileSync(file, 'utf8'))
-}
-
 /** Whether the file failed without violating a safety invariant. */
 function hasOnlyFailed({ failed, violations }: Report): boolean {
   return failed > 0 && violations.length === 0
-}
-
-/** A busy machine can delay a real process beyond any deadline. In other tests, a second try would only hide a race. */
-function getsSecondTry(report: Report): boolean {
-  return report.hasRealProcesses && hasOnlyFailed(report)
 }
 
 /** Runs the groups, `jobs` at a time. Those with real agents go first, beside others. */
@@ -166,7 +134,9 @@ function isReal([file = '']: readonly string[]): boolean {
 
 /** The files of each process: first those that need their own, then neighbours below one of the folders `test/x`. */
 function grouped(files: readonly string[]): readonly (readonly string[])[] {
-  const alone = files.filter((file) => IS_REAL.test(file) || SETS_UP_ROOT.test(readFileSync(file, 'utf8')))
+  const alone = files.filter(
+    (file) => IS_REAL.test(file) || isLong(file) || SETS_UP_ROOT.test(readFileSync(file, 'utf8')),
+  )
   const groups: string[][] = []
   let folder = ''
   for (const file of files.filter((each) => !alone.includes(each))) {
@@ -203,7 +173,8 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   })
   clearTimeout(killed)
   children.delete(child)
-  const reports = readReports(files, tap, code)
+  const read = readReports(files, tap, code)
+  const reports = values['no-skips'] ? read.map(withSkipsFailed) : read
   for (const { file, failed, seconds } of reports) {
     print(`${failed === 0 ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${file}`)
   }

@@ -1,6 +1,6 @@
 /**
  * Safety invariants: what no run may ever show, however slow the machine is. Two holders of a lease and a lost acknowledged
- * write are examples. Such a bug shows in few runs, so `npm test` gives a file that saw one no second try.
+ * write are examples. Such a bug shows in few runs, so `npm test` lists a file that saw one apart from other failures.
  */
 import type { Test } from 'tap'
 

@@ -1,12 +1,10 @@
 /** Runs the test files named in TEST_FILES, one a line, in this process. A comment in the TAP tells where each begins. */
-import type { ChildProcess } from 'node:child_process'
-import { subscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { flushCompileCache } from 'node:module'
-import { basename, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
-import { BEGIN, REACHED, STARTED_PROCESS } from './report.ts'
+import { BEGIN, REACHED } from './report.ts'
 import './strict-patterns.ts'
 
 const root = process.cwd()
@@ -16,22 +14,7 @@ t.teardown = t.after
 t.after(() => {})
 t.beforeEach((test) => test.after(() => {}))
 
-let current = ''
-const withProcesses = new Set<string>()
-// Node publishes `spawn`, `exec`, `execFile` and `fork` here, but not their synchronous forms.
-subscribe('child_process', (message) => {
-  const [file, { process: child }] = [current, message as { process: ChildProcess }]
-  // At this point Node has not yet tried to start the process.
-  queueMicrotask(() => {
-    // esbuild is a library that happens to work in a process.
-    if (child.pid === undefined || basename(child.spawnfile) === 'esbuild' || withProcesses.has(file)) return
-    withProcesses.add(file)
-    process.stdout.write(`${STARTED_PROCESS}${file}\n`)
-  })
-})
-
 for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
-  current = file
   process.stdout.write(`${REACHED}${file}\n`)
   t.comment(`${BEGIN}${file}`)
   await import(pathToFileURL(resolve(root, file)).href)

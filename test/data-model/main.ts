@@ -45,7 +45,6 @@ interface Options {
   readonly keepGoing?: true
   readonly shrink: boolean
   readonly logs: string
-  readonly ci?: true
 }
 
 const SHRINK_MS_MAX = 20 * 60_000
@@ -64,7 +63,6 @@ const tell = (line: string): boolean =>
 
 async function main(options: Options): Promise<void> {
   const reason = dockerHostsUnavailable() ?? disksUnavailable()
-  if (reason !== null && options.ci) return void print(`skipped: ${reason}\n0 passed, 0 failed`)
   if (reason !== null) throw new Error(reason)
   const batches = batchesOf(options)
   const shared = await providePackage(options.deb)
@@ -226,7 +224,6 @@ try {
     .option('--keep-going', 'go on with a sequence after it has broken a rule')
     .option('--no-shrink', 'print a failed sequence as it is')
     .option('--logs <folder>', 'where to write the commands and their output', join(ROOT, 'dist/data-model'))
-    .option('--ci', 'succeed on a machine that cannot boot the hosts')
     .addHelpText('after', EXAMPLES)
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 64))
     .action(main)

@@ -6,11 +6,7 @@ import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-n
 const reason = unavailable(['dockerd', 'containerd', 'runc', BUSYBOX])
 if (reason !== null) {
   const { default: t } = await import('tap')
-  t.test(
-    'the names, the account and the protection of data in real Docker engines',
-    { skip: reason },
-    () => {},
-  )
+  t.test('the account and the protection of data in real Docker engines', { skip: reason }, () => {})
 } else if (isInOwnNamespace()) {
   await import('./project-data/keeping.ts')
 } else {

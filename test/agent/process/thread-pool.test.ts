@@ -28,7 +28,7 @@ async function threads(t: { testdir(): string }, size: string | undefined): Prom
 t.test(
   'the program has 16 threads for files and lookups, unless the environment says another number',
   async (t) => {
-    if (!existsSync('/proc/self/task')) return t.comment('skipped: needs /proc to count threads')
+    if (!existsSync('/proc/self/task')) return t.pass(t.name, { skip: 'needs /proc to count threads' })
     t.equal(await threads(t, undefined), 16)
     t.equal(await threads(t, '5'), 5)
   },

@@ -263,7 +263,7 @@ t.test('dig understands the answers', async (t) => {
   try {
     await run('dig', ['-v'])
   } catch {
-    t.comment('skipped: needs dig (Debian package bind9-dnsutils)')
+    t.pass(t.name, { skip: 'needs dig (Debian package bind9-dnsutils)' })
     return
   }
   const { port } = await start(t)

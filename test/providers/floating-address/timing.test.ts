@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { sleep } from './virtual-time.ts'
 import { type Machine, play, type World } from './world.ts'

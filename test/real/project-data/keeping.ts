@@ -2,11 +2,9 @@ import t from 'tap'
 import { accountScenarios } from './account.ts'
 import { anchorScenarios } from './anchors.ts'
 import { TestHost } from './hosts.ts'
-import { nameScenarios } from './names.ts'
 import { nestedLinkScenarios } from './nested-links.ts'
 import { oddFileScenarios } from './odd-files.ts'
 import { releaseScenarios } from './releases.ts'
-import { staleNameScenarios } from './stale-names.ts'
 import { witnessScenarios } from './witnesses.ts'
 
 t.setTimeout(600_000)
@@ -18,8 +16,6 @@ await n2.start()
 accountScenarios(t, n1)
 nestedLinkScenarios(t, n1, n2)
 oddFileScenarios(t, n1, n2)
-nameScenarios(t, n1, n2)
-staleNameScenarios(t, n1, n2)
 releaseScenarios(t, n1)
 witnessScenarios(t, n2)
 // These prune what the others have left.

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -177,7 +177,7 @@ t.test(
 t.test('checks a certificate unless told not to', async (t) => {
   const files = certificate(t.testdir())
   if (files === null) {
-    t.comment('skipped: needs openssl to make a certificate')
+    t.pass(t.name, { skip: 'needs openssl to make a certificate' })
     return
   }
   const server = https.createServer(files, (_request, response) => response.end())

@@ -33,7 +33,7 @@ async function listen(t: Test, server: Server | Http2Server): Promise<number> {
 
 function tlsFiles(t: Test) {
   const files = certificate(t.testdir())
-  if (files === null) t.comment('skipped: needs openssl to make a certificate')
+  if (files === null) t.pass(t.name, { skip: 'needs openssl to make a certificate' })
   return files
 }
 
@@ -202,7 +202,7 @@ t.test('a gRPC health check with TLS', async (t) => {
 t.test('a server name that is an IP address is looked for in the certificate', async (t) => {
   const files = certificate(t.testdir(), 'IP:10.9.8.7,IP:fd00::7')
   if (files === null) {
-    t.comment('skipped: needs openssl to make a certificate')
+    t.pass(t.name, { skip: 'needs openssl to make a certificate' })
     return
   }
   // Trusted for this test as one of the machine's, which every kind of check asks.

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import v8 from 'node:v8'
 import { AbstractMessageStream } from '@libp2p/utils'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import type { GroupForecast } from '../../../../providers/projects/forecast/answers.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'

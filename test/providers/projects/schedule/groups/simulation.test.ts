@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { safety } from '../../../../safety.ts'
 import { GroupsSimulation } from './simulation.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'

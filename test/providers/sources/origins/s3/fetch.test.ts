@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { hash } from 'node:crypto'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'

@@ -1,0 +1,67 @@
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import { allEntries } from './list.ts'
+import { divide, drawnBy } from './shares.ts'
+import { resultOf, stepsOf } from './steps.ts'
+
+const entry = (name, kind = 'group', isCore = false) => ({ name, kind, args: [name], isCore })
+const namesOf = ({ entries }) => entries.map(({ name }) => name)
+
+t.test('each test of the repository is in the core or in one share', async (t) => {
+  const entries = allEntries()
+  const times = JSON.parse(readFileSync('test/ci/times.json', 'utf8'))
+  const { core, shares } = divide(entries, times)
+  const names = [core, ...shares].flatMap(namesOf)
+  t.same(names.toSorted(), [...new Set(namesOf({ entries }))].sort())
+  for (const name of [
+    'test/ci/ci.test.ts',
+    'test/real/nat.test.ts',
+    'test/packages/npm.trial.ts',
+    'lab cable',
+    'lab backup-wipe',
+  ])
+    t.ok(names.includes(name), name)
+  t.same(
+    Object.keys(times).filter((name) => !names.includes(name)),
+    ['npm test'],
+    'no time is of a test that is gone',
+  )
+})
+
+t.test('shares are filled by time, a new test is in the core, and only timed shares are drawn', async (t) => {
+  const times = { fixed: 5, a: 400, b: 400, c: 200, huge: 2000, untimed: null }
+  const { core, shares } = divide(
+    [...Object.keys(times), 'new'].map((name) => entry(name, 'group', name === 'fixed')),
+    times,
+  )
+  t.same([core, ...shares].map(namesOf), [['fixed', 'new'], ['a', 'c'], ['b'], ['huge'], ['untimed']])
+  t.same(
+    [...'0123'].map((digit) => drawnBy(`0000000${digit}ff`, shares).name),
+    ['share 1', 'share 2', 'share 3', 'share 1'],
+  )
+})
+
+t.test('a step that dies or plays nothing fails, and only what has passed gets a time', async (t) => {
+  const entries = [entry('a.ts', 'long'), entry('b.ts', 'long')]
+  const [build, step] = stepsOf(entries, entries)
+  for (const [output, code, failed] of [
+    ['3 passed, 0 failed\n', 0, 0],
+    ['3 passed, 0 failed\n', 1, 1],
+    ['0 passed, 0 failed\n', 0, 1],
+    ['3 passed, 0 failed\nand more\n', 0, 1],
+    ['', null, 1],
+  ])
+    t.equal(resultOf(step, output, code, 9).failed, failed, JSON.stringify([output, code]))
+  t.same(
+    [0, 1].map((code) => resultOf(build, '', code, 9).failed),
+    [0, 1],
+  )
+  const output =
+    'ok        1.5 s  a.ts\nFAILED    2.0 s  b.ts\n\nfailed:\n  b.ts\n    not ok 1 - x\n      diff\n\n3 passed, 2 failed\n'
+  t.same(resultOf(step, output, 1, 9), {
+    passed: 3,
+    failed: 2,
+    failures: ['long tests: 3 passed, exit code 1', '  b.ts', '    not ok 1 - x'],
+    seconds: { 'a.ts': 1.5 },
+  })
+})

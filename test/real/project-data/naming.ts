@@ -1,0 +1,13 @@
+import t from 'tap'
+import { TestHost } from './hosts.ts'
+import { nameScenarios } from './names.ts'
+import { staleNameScenarios } from './stale-names.ts'
+
+t.setTimeout(600_000)
+const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
+t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
+await n1.start()
+await n2.start()
+
+nameScenarios(t, n1, n2)
+staleNameScenarios(t, n1, n2)
