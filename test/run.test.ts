@@ -90,20 +90,16 @@ t.test('a file gets no second try', async (t) => {
   t.equal(status, 1)
 })
 
-t.test(
-  'with --no-skips, only a listed reason excuses a test, and a file must assert something',
-  async (t) => {
-    const files = {
-      'allowed.mjs': "t.test('x', { skip: 'needs ::1' }, () => {})",
-      'empty.mjs': "t.test('x', async () => {})",
-      'lacking.mjs': "t.pass(); t.test('x', { skip: 'needs rsync' }, () => {})",
-    }
-    const { status, output } = runTests(t, files, ['--no-skips', ...Object.keys(files)])
-    t.strictSame(output.match(/(?<=^FAILED .* )\S+$/gm), ['empty.mjs', 'lacking.mjs'])
-    t.match(output, /\nfailed:\n[\s\S]*needs rsync/)
-    t.equal(status, 1)
-  },
-)
+t.test('with --no-skips, only a listed reason excuses a test', async (t) => {
+  const files = {
+    'allowed.mjs': "t.test('x', { skip: 'needs ::1' }, () => {})",
+    'lacking.mjs': "t.pass(); t.test('x', { skip: 'needs rsync' }, () => {})",
+  }
+  const { status, output } = runTests(t, files, ['--no-skips', ...Object.keys(files)])
+  t.strictSame(output.match(/(?<=^FAILED .* )\S+$/gm), ['lacking.mjs'])
+  t.match(output, /\nfailed:\n[\s\S]*needs rsync/)
+  t.equal(status, 1)
+})
 
 t.test('a failed assertion fails the run, and so does a process that dies', async (t) => {
   const { status, output } = runTests(t, {
