@@ -161,6 +161,7 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+  const startedS = process.uptime()
   children.add(child)
   const killed = setTimeout(() => child.kill('SIGKILL'), Number(values.timeout) * 1000 + HANG_MS)
   let tap = ''
@@ -176,7 +177,9 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   const read = readReports(files, tap, code)
   const reports = values['no-skips'] ? read.map(withSkipsFailed) : read
   for (const { file, failed, seconds } of reports) {
-    print(`${failed === 0 ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${file}`)
+    // The seconds of a report are a sum, also of tests that ran side by side.
+    const took = files.length === 1 ? process.uptime() - startedS : seconds
+    print(`${failed === 0 ? 'ok    ' : 'FAILED'} ${took.toFixed(1).padStart(6)} s  ${file}`)
   }
   const rest = files.slice(reports.length)
   return rest.length === 0 || isInterrupted ? reports : [...reports, ...(await runTogether(rest))]

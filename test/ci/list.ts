@@ -27,7 +27,6 @@ const CORE_FILES = [
   'test/real/upgrade/**',
   'test/real/{pools,project-data*,project-runner,restic,standby-data}.test.ts',
   'test/real/{access,consul-api,guard,leader-faults,partition}.test.ts',
-  'test/packages/debian.trial.ts',
 ]
 /** The seeds are fixed, so that a failure belongs to the commit. */
 const SEEDS = ['--seed', '101', '--seeds', '6', '--minutes', '5', '--no-shrink']

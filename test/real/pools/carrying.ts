@@ -137,7 +137,7 @@ export async function editsInPool(t: Test, site: PoolSite, { host, standbys, kee
   t.equal(await read(restored['volume:queue']), 'jobs until the stop', safety('what the backup lacks stays'))
 
   const named = (key: string): File => [
-    { web: ['./files:/files', `${key}:/x`] },
+    { ...files('db', [])[0], gallery: [`${key}:/x`] },
     { volumes: { [key]: { name: 'photos' } } },
   ]
   const before = world.record
