@@ -29,7 +29,7 @@ t.test('each test of the repository is in the core or in one share', async (t) =
 })
 
 t.test('shares are filled by time, a new test is in the core, and only timed shares are drawn', async (t) => {
-  const times = { fixed: 5, a: 400, b: 400, c: 200, huge: 2000, untimed: null }
+  const times = { fixed: 5, a: 400, b: 400, c: 100, huge: 2000, untimed: null }
   const { core, shares } = divide(
     [...Object.keys(times), 'new'].map((name) => entry(name, 'group', name === 'fixed')),
     times,

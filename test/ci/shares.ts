@@ -19,11 +19,11 @@ export interface Division {
 }
 
 /** How many files of a kind run at a time. */
-export const JOBS: Partial<Record<Entry['kind'], number>> = { short: 6, long: 4, trial: 3 }
+export const JOBS: Partial<Record<Entry['kind'], number>> = { short: 6, long: 3, trial: 3 }
 /** The core leaves this much of a run's 50 minutes. An entry that takes longer is a share of its own. */
-const SHARE_SECONDS = 660
+const SHARE_SECONDS = 540
 /** Guesses, which only decide how many untimed entries form a share. */
-const GUESSED_SECONDS = { group: 330, other: 150 }
+const GUESSED_SECONDS = { group: 270, other: 135 }
 
 /** Puts each entry into the core or into one share. One that `times` does not name is new, and stays in the core until it is timed. */
 export function divide(entries: readonly Entry[], times: Times): Division {
