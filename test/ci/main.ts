@@ -33,7 +33,7 @@ async function main(options: Options): Promise<void> {
   if (options.list) return print(...[core, ...shares].flatMap(linesOf))
   if (options.record) return record()
   const interruption = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interruption.abort())
   process.exitCode = (await play(partsOf(options), options.resume === true, interruption.signal)) ? 0 : 1
 }
 
