@@ -5,7 +5,7 @@ import type { Registry } from 'prom-client'
 import { CatalogError } from '../../discovery/catalog/errors.ts'
 import type { LocalCatalog, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { catalogCheck } from '../../discovery/health/check-state.ts'
-import { maintenanceCheck } from '../../discovery/health/maintenance.ts'
+import { maintenanceCheck, SET_ASIDE } from '../../discovery/health/maintenance.ts'
 import { dropRegistration } from '../../discovery/health/registration.ts'
 import type { CheckDefinition, HealthRunner } from '../../discovery/health/types.ts'
 import type { HostPort } from '../../discovery/host-port.ts'
@@ -81,7 +81,6 @@ export interface ContainerFate {
 const AWAY_MS = 5_000
 /** How long a starting agent waits for the first scan. */
 const FIRST_LOOK_MS = 3_000
-const SET_ASIDE = 'Its project sends the requests to another version.'
 
 /**
  * Keeps the instances of this node's containers in its record. A change travels like this: the engine reports an event, the

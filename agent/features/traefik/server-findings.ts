@@ -1,4 +1,4 @@
-import { isMaintenance } from '../../../discovery/health/maintenance.ts'
+import { isMaintenance, SET_ASIDE } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { mayConnect } from '../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
@@ -27,7 +27,7 @@ export function emptyRouteFindings(contributions: readonly Contribution[]): read
       // A service under a new name may have taken the routes over.
       if (!copies.every(isWithdrawn) || copies.flatMap(rulesOf).every((rule) => served.has(rule))) return []
       // A project is stopped and moved on purpose, and has findings of its own when a host is away.
-      if (copies.every(({ gone, labels }) => gone && labels.has('constellation.project'))) return []
+      if (copies.every(isWithdrawnByProject)) return []
       const nodes = listed([...new Set(copies.map(({ instance }) => instance.node.record.name))])
       const why = copies.some(({ gone }) => gone)
         ? `it has ended or was removed on ${nodes}, or the agent there has stopped`
@@ -45,6 +45,12 @@ export function emptyRouteFindings(contributions: readonly Contribution[]): read
 function isWithdrawn({ gone, placement, instance }: Contribution): boolean {
   return (
     gone === true || placement.drain === true || instance.node.cordoned || instance.checks.some(isMaintenance)
+  )
+}
+
+function isWithdrawnByProject({ gone, labels, instance }: Contribution): boolean {
+  return (
+    labels.has('constellation.project') && (gone || instance.checks.some(({ notes }) => notes === SET_ASIDE))
   )
 }
 

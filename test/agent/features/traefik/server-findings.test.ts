@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
 import { emptyRouteFindings, serverSources } from '../../../../agent/features/traefik/server-findings.ts'
+import { maintenanceCheck, SET_ASIDE } from '../../../../discovery/health/maintenance.ts'
 import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
 import { SnapshotMap } from '../../../../runtime/snapshot-map.ts'
 import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
@@ -121,6 +122,16 @@ t.test('routes without a server are named if every copy was taken out', async (t
   t.same(seen(copy({ cordoned: true, labels: {} })), [], 'it has no route')
   t.match(seen({ ...out, gone: true }), [/it has ended/])
   t.same(seen({ ...copy({}, { 'constellation.project': 'shop' }), gone: true }), [], 'its project tells')
+  const aside = (reason) => {
+    const own = copy({}, { 'constellation.project': 'shop' })
+    return {
+      ...own,
+      excluded: reason,
+      instance: { ...own.instance, checks: [maintenanceCheck('web', reason)] },
+    }
+  }
+  t.same(seen(aside(SET_ASIDE)), [], 'its project drains it before a stop')
+  t.match(seen(aside('by hand')), [/it is taken out/])
 })
 
 t.test('status names a service whose last copy is gone', async (t) => {
