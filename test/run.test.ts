@@ -38,11 +38,6 @@ t.test('each file is in the short run or in the long one, and runs when it is na
       'files left to `npm run test:long`: 1\n\n2 passed',
     ],
     [['--long'], ['test/a/long.test.ts'], 'files left to `npm test`: 2\n\n1 passed'],
-    [
-      ['--except', 'test/a/*'],
-      ['test/real/short.test.ts'],
-      'left out by --except:\n  test/a/short.test.ts\n\nfiles left to `npm run test:long`: 1\n\n1 passed',
-    ],
     [['test/a/*.ts'], ['test/a/long.test.ts', 'test/a/short.test.ts'], '.test.ts\n\n2 passed'],
     [['test/a'], ['test/a/long.test.ts', 'test/a/short.test.ts'], '.test.ts\n\n2 passed'],
   ] as const) {

@@ -11,13 +11,13 @@
 
 import { spawn } from 'node:child_process'
 import { globSync, readFileSync, statSync } from 'node:fs'
-import { join, matchesGlob } from 'node:path'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { isLong } from './long.ts'
 import { type Report, readReports } from './report.ts'
 import { withSkipsFailed } from './skips.ts'
 
-const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--except PATTERN ...] [--no-skips] [FILE, FOLDER or PATTERN ...]
+const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--no-skips] [FILE, FOLDER or PATTERN ...]
 
   npm test                                       all files without the line "// @long"
   npm run test:long                              all files with it
@@ -41,7 +41,6 @@ const TOGETHER = join(import.meta.dirname, 'together.ts')
 const { values, positionals } = parseArgs({
   options: {
     jobs: { type: 'string', short: 'j', default: '6' },
-    except: { type: 'string', multiple: true, default: [] },
     'no-skips': { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
     timeout: { type: 'string', short: 't', default: '400' },
@@ -64,9 +63,7 @@ else process.exitCode = await main()
 async function main(): Promise<number> {
   const isNamed = positionals.length > 0
   const found = globSync((isNamed ? positionals : ['test']).map(patternOf)).sort()
-  const suite = isNamed ? found : found.filter((file) => isLong(file) === values.long)
-  const excepted = suite.filter((file) => values.except.some((pattern) => matchesGlob(file, pattern)))
-  const files = suite.filter((file) => !excepted.includes(file))
+  const files = isNamed ? found : found.filter((file) => isLong(file) === values.long)
   if (files.length === 0) {
     process.stderr.write(
       `no test file is ${isNamed ? `called ${positionals.join(' or ')}` : 'there to run'}\n`,
@@ -75,7 +72,6 @@ async function main(): Promise<number> {
   }
   const reports = await run(grouped(files), Number(values.jobs))
 
-  list('left out by --except', excepted)
   list(
     'skipped',
     reports.flatMap(({ file, skipped }) => skipped.map((why) => `${file}: ${why}`)),
@@ -90,7 +86,7 @@ async function main(): Promise<number> {
       .filter(({ violations }) => violations.length > 0)
       .map(({ file, violations, failures }) => indented(file, [...violations, ...failures])),
   )
-  const left = found.length - suite.length
+  const left = found.length - files.length
   if (left > 0) print('', `files left to \`${values.long ? 'npm test' : 'npm run test:long'}\`: ${left}`)
   const sum = (name: 'passed' | 'failed') => reports.reduce((total, report) => total + report[name], 0)
   print('', `${sum('passed')} passed, ${sum('failed') || (isInterrupted ? 1 : 0)} failed`)
