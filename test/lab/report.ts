@@ -49,6 +49,7 @@ export function reportText(results: LabResults, contenders: readonly Contender[]
   const failed = verdicts.filter((problems) => problems.length > 0).length
   return [
     otherWork.isQuiet || isShort ? tables.filter(Boolean).join('\n\n') : `${busyText(otherWork)}.`,
+    ...rows.flatMap(({ excused }) => excused.map((miss) => `not judged: ${miss}`)),
     ...projects.flatMap(({ what, error, isSlow }) =>
       isSlow && !judgesTimes ? `not judged: ${what}: ${error}` : [],
     ),

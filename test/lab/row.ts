@@ -15,8 +15,8 @@ export interface Target {
   readonly text: string
   /** Gets the median of each figure, and that of the first other contender in the same run. */
   isMet(ours: Figures, peer: Figures | undefined): boolean
-  /** What holds however slow the machine is, for a run that judges no time. Without it, the row only has to reach its end there. */
-  isSane?(ours: Figures): boolean
+  /** For a target that depends on a time: what a run that judges no time demands instead. A target without it always counts. */
+  isSane?(ours: Figures, peer: Figures | undefined): boolean
 }
 
 export const NONE_FAILS: Target = {
@@ -25,6 +25,12 @@ export const NONE_FAILS: Target = {
   // One request may be in flight.
   isSane: (ours) => figure(ours, 'errors') <= 1,
 }
+
+export const FEW_FAIL = {
+  text: 'at most 3 failed',
+  isMet: (ours) => figure(ours, 'failed') <= 3,
+  isSane: (ours) => figure(ours, 'errors') <= 3,
+} satisfies Target
 
 /** One row of the table. `rows/all.ts` lists them. */
 export interface Row {

@@ -13,6 +13,8 @@ export interface Judged {
   readonly results: Readonly<Record<string, Played>>
   /** For each Constellation that played it, why it has not passed; an empty list if it has. */
   readonly problems: Readonly<Record<string, readonly string[]>>
+  /** The missed targets that do not count, because the run judges no time. */
+  readonly excused: readonly string[]
 }
 
 /** Figures that the table leaves to `--json`, or prints in its own words. */
@@ -35,25 +37,26 @@ export function judge(
   const peer = contenders.find(({ name, findings }) => findings === undefined && results.has(name))
   const peerPlayed = results.get(peer?.name ?? '')
   const theirs = peerPlayed?.error === null ? peerPlayed.median : undefined
-  const problemsOf = ({ median, violations, error }: Played): string[] => {
-    if (error !== null) return [...violations, error]
-    const isMet = ignoresTimes ? (row.target.isSane?.(median) ?? true) : row.target.isMet(median, theirs)
-    return [
-      ...violations,
-      ...(isMet ? [] : [`${figuresText(median)}, but the target is: ${row.target.text}`]),
-    ]
-  }
-  const problems = contenders.flatMap(({ name, findings }) => {
-    const played = results.get(name)
-    return played === undefined || findings === undefined ? [] : [[name, problemsOf(played)]]
-  })
   const { name, what, target } = row
+  const isEnough = (ignoresTimes && target.isSane) || target.isMet
+  const problems: Record<string, string[]> = {}
+  const excused: string[] = []
+  for (const contender of contenders) {
+    const played = results.get(contender.name)
+    if (played === undefined || contender.findings === undefined) continue
+    const { median, violations, error } = played
+    const miss = `${figuresText(median)}, but the target is: ${target.text}`
+    const failure = error ?? (isEnough(median, theirs) ? null : miss)
+    problems[contender.name] = failure === null ? [...violations] : [...violations, failure]
+    if (failure === null && !target.isMet(median, theirs)) excused.push(`${name}, ${contender.name}: ${miss}`)
+  }
   return {
     name,
     what,
     target: target.text,
     results: Object.fromEntries(results),
-    problems: Object.fromEntries(problems),
+    problems,
+    excused,
   }
 }
 

@@ -85,6 +85,22 @@ t.test(
   },
 )
 
+t.test(
+  'a run that judges no time still fails each row with bad figures, and names what it excuses',
+  async (t) => {
+    const median = { failed: 99, errors: 99, flaps: 9, spanMs: 99_000, silenceMs: 99_000, answerMs: 99_000 }
+    for (const { name } of ROWS) {
+      const [strict, lenient] = [false, true].map((is) => judged(name, { constellation: { median } }, is))
+      t.same(lenient.problems, strict.problems, name)
+    }
+    const out = (failed) => ({ median: { failed, errors: 0, spanMs: 0, silenceMs: 3000 } })
+    const beside = (failed) => judged('cable-holder', { constellation: out(failed), peer: out(60) }, true)
+    t.same(beside(59).problems, { constellation: [] })
+    t.match(beside(59).excused, [/^cable-holder, constellation: 59 failed/])
+    t.match(beside(61).problems, { constellation: [/61 failed/] }, 'worse than the peer')
+  },
+)
+
 t.test('the table has a column for each contender, and the problems below it', async (t) => {
   const row = judged('cable', {
     constellation: { median: { asked: 200, failed: 4, spanMs: 300, silenceMs: 60, 'failed POSTs': 0 } },

@@ -4,7 +4,17 @@ import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { COMPOSE_FILE, type Lab } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
-import { cost, type Figures, figure, KIND, NONE_FAILS, type Round, type Row, type Target } from '../row.ts'
+import {
+  cost,
+  FEW_FAIL,
+  type Figures,
+  figure,
+  KIND,
+  NONE_FAILS,
+  type Round,
+  type Row,
+  type Target,
+} from '../row.ts'
 
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`
 /** Compose replaces a container for a new image in just this way. */
@@ -14,15 +24,11 @@ const ASK_MS = 250
 /** keepalived takes over after three missed advertisements of 1 s, and 156/256 s more at its default priority. */
 const VRRP_DOWN_MS = 3609
 
-const FEW_FAIL: Target = {
-  text: 'at most 3 failed',
-  isMet: (ours) => figure(ours, 'failed') <= 3,
-  isSane: (ours) => figure(ours, 'errors') <= 3,
-}
 const BEFORE_KEEPALIVED: Target = {
   text: "two thirds of keepalived's time",
   isMet: (ours, peer) =>
     ['silenceMs', 'spanMs'].every((name) => figure(ours, name) <= (2 / 3) * (peer?.[name] ?? VRRP_DOWN_MS)),
+  isSane: (ours, peer) => FEW_FAIL.isSane(ours) && figure(ours, 'failed') <= (peer?.failed ?? Infinity),
 }
 const HOST_GONE = ['host-failed', 'host-suspect', 'voter-silent']
 
@@ -30,7 +36,7 @@ export const EVENTS: readonly Row[] = [
   {
     name: 'route',
     what: 'a registered route answers through Traefik',
-    target: { text: 'under 0.5 s', isMet: (ours) => figure(ours, 'answerMs') < 500 },
+    target: { ...NONE_FAILS, text: 'under 0.5 s', isMet: (ours) => figure(ours, 'answerMs') < 500 },
     isTimed: true,
     short: 'access',
     play: newRoute,
@@ -139,7 +145,7 @@ async function newRoute(lab: Lab, round: Round): Promise<Figures> {
   const host = await otherHost(lab, round)
   const name = `route${Math.round(nowMs())}`
   let answerMs = Number.NaN
-  const { failed = 0 } = await cost(lab, async () => {
+  const { failed = 0, errors = 0 } = await cost(lab, async () => {
     const from = nowMs()
     const [at] = await Promise.all([
       lab.visitor.firstAnswerFor(`${name}.example.com`),
@@ -148,7 +154,7 @@ async function newRoute(lab: Lab, round: Round): Promise<Figures> {
     answerMs = at - from
   })
   await lab.contender.deregister(lab, host, name)
-  return { answerMs, failed }
+  return { answerMs, failed, errors }
 }
 
 /** Pulls a cable until the host is declared dead and the visitor is served. What its return costs is counted apart. */

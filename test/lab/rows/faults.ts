@@ -5,7 +5,7 @@ import { until } from '../../until.ts'
 import type { Contender, Found } from '../contender.ts'
 import { api } from '../contenders/constellation.ts'
 import { COMPOSE_FILE, type Lab, SITE } from '../lab.ts'
-import { cost, figure, type Row, type Target, timed } from '../row.ts'
+import { cost, FEW_FAIL, type Row, type Target, timed } from '../row.ts'
 import { cableBack } from './cable-back.ts'
 
 const TRAEFIK = 'constellation-traefik'
@@ -23,7 +23,7 @@ const signalCopies =
 
 /** These rows throw if that does not happen. */
 const reaches = (text: string): Target => ({ text, isMet: () => true })
-const served = (text: string): Target => ({ text, isMet: (ours) => figure(ours, 'failed') <= 3 })
+const served = (text: string): Target => ({ ...FEW_FAIL, text })
 const isOurs = ({ access }: Contender): boolean => access !== undefined
 
 const SCENARIOS: readonly Row[] = [

@@ -1,6 +1,6 @@
 /* ufw closes the ports for visitors on the host that has the address. */
 import { until } from '../../until.ts'
-import { cost, figure, type Row, timed } from '../row.ts'
+import { cost, FEW_FAIL, figure, type Row, timed } from '../row.ts'
 import { named } from './faults.ts'
 
 export const FIREWALL: Row = {
@@ -9,6 +9,7 @@ export const FIREWALL: Row = {
   target: {
     text: 'the address leaves within 15 s; status names it',
     isMet: (ours) => figure(ours, 'spanMs') <= 15_000,
+    isSane: FEW_FAIL.isSane,
   },
   causes: ['entry-closed'],
   isOnce: true,
