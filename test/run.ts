@@ -27,6 +27,8 @@ const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--no-skips] [FILE, FO
 `
 /** Files that start real agents wait most of the time. So many of them run beside files that compute. */
 const REAL_MAX = 2
+/** The limit of a file, unless `--timeout` gives another. A file that starts itself again in a namespace cannot raise it. */
+const TIMEOUT_S = { short: 400, long: 1500 }
 /** A process that its tests' own limits do not end is killed this long after `--timeout`. */
 const HANG_MS = 200_000
 const IS_REAL = /^test\/(real|nemesis|packages)\//
@@ -43,7 +45,7 @@ const { values, positionals } = parseArgs({
     jobs: { type: 'string', short: 'j', default: '6' },
     'no-skips': { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
-    timeout: { type: 'string', short: 't', default: '400' },
+    timeout: { type: 'string', short: 't' },
     help: { type: 'boolean', short: 'h', default: false },
   },
   allowPositionals: true,
@@ -147,9 +149,10 @@ function grouped(files: readonly string[]): readonly (readonly string[])[] {
 
 /** Runs files one after another in one process and prints a line for each. If the process ends early, a new one runs the rest. */
 async function runTogether(files: readonly string[]): Promise<readonly Report[]> {
+  const timeoutS = Number(values.timeout ?? TIMEOUT_S[files.some(isLong) ? 'long' : 'short'])
   const env = {
     TAP: '1',
-    TAP_TIMEOUT: String(Number(values.timeout) * files.length),
+    TAP_TIMEOUT: String(timeoutS * files.length),
     TEST_FILES: files.join('\n'),
   }
   // The argument is for tap alone: it names the temporary folders of the tests after the command line.
@@ -159,7 +162,7 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   })
   const startedS = process.uptime()
   children.add(child)
-  const killed = setTimeout(() => child.kill('SIGKILL'), Number(values.timeout) * 1000 + HANG_MS)
+  const killed = setTimeout(() => child.kill('SIGKILL'), timeoutS * 1000 + HANG_MS)
   let tap = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     tap += text

@@ -59,7 +59,8 @@ for (const { kind, method, name } of projects)
         ...KINDS[kind],
       },
       volumes: ['/usr:/usr:ro', './start:/start:ro', './client:/sql:ro', 'data:/data'],
-      healthcheck: { test: ready, interval: '1s', retries: 120 },
+      // Eight databases run side by side, and a check of each every second would take a whole core.
+      healthcheck: { test: ready, interval: '5s', retries: 24 },
     }
     await site.deploy(
       name,

@@ -69,8 +69,9 @@ export class RealEngine {
   async start(): Promise<void> {
     const [program, args, env] = this.product === 'docker' ? this.#dockerd() : this.#podman()
     const log = openSync(this.#logFile, 'a')
-    const [command = program, ...words] = [...this.#launcher, program, ...args]
-    const child = spawn(command, words, { stdio: ['ignore', log, log], env: { ...process.env, ...env } })
+    // A file that runs out of time ends without its teardowns, and its engine would burden all later tests.
+    const words = ['--pdeathsig', 'TERM', ...this.#launcher, program, ...args]
+    const child = spawn('setpriv', words, { stdio: ['ignore', log, log], env: { ...process.env, ...env } })
     closeSync(log)
     this.#child = child
     let ended = false

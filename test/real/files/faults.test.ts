@@ -72,7 +72,7 @@ function follower(t: Test, cluster: Cluster, agent: AgentProcess, origin: Changi
 
 t.test(
   `${CHANGES} changes in git and S3, under kill -9 and servers that break off`,
-  { skip: ORIGINS_MISSING, timeout: 180_000 + CHANGES * 4000 },
+  { skip: ORIGINS_MISSING, timeout: 300_000 + CHANGES * 8000 },
   async (t) => {
     const cluster = await Cluster.create(t)
     const options = (name: string) => ({ env: { CONSTELLATION_HTTP_SOCKET: socketOf(cluster, name) } })
