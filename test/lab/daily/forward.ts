@@ -15,7 +15,7 @@ export const FORWARD: readonly Scene<ProjectSite>[] = [
     what: 'a forwarded port follows a move, and the former host gives its logs until the removal',
     async play(site) {
       const [asking, from, to] = site.lab.hosts
-      await makeImages(from, ['redis'])
+      await makeImages(from, 'redis')
       await site.write('store', { 'compose.yaml': COMPOSE })
       await site.command(`deploy ./store --on ${from.name}`)
       await asking.must('systemd-run --unit forward constellation projects forward store cache 6379')

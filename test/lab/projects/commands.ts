@@ -111,10 +111,7 @@ function outputIn(page: string, command: string): readonly string[] {
   return shown.split('\n').filter((line) => line !== '' && line !== '…')
 }
 
-/** A line without what differs between two runs: times, the chosen hosts, and the id of a move. */
+/** A line without what differs between two runs: times, and the chosen hosts. */
 function form(line: string): string {
-  return line
-    .replace(/[\d.]+ (s|min)\b/, 'TIME')
-    .replace(/\bn\d\b/g, 'HOST')
-    .replace(/_[\da-f]{8}$/, '_ID')
+  return line.replace(/[\d.]+ (s|min)\b/, 'TIME').replace(/\bn\d\b/g, 'HOST')
 }

@@ -114,11 +114,11 @@ export const DATA: readonly Scene<ProjectSite>[] = [
     what: 'without its volume it does not start, until the user chooses to begin empty',
     async play(site) {
       const [, , n3] = site.lab.hosts
-      const volumes = 'docker volume ls -q -f name=vault_db_'
+      const volumes = "docker volume ls -q -f 'name=^vault_db$'"
       await site.command('projects stop vault')
       await site.deleteVolumes(n3, `$(${volumes})`)
       await site.command('projects start vault --detach')
-      demand(await refusal(site, n3), /"vault_db_\w+" is missing on n3/)
+      demand(await refusal(site, n3), /"vault_db" is missing on n3/)
       demand(await n3.must(volumes), /^$/)
       await site.command('projects move vault n3 --empty --yes')
       await runsOn(site, n3)

@@ -6,6 +6,7 @@ import { asAdmin } from '../lab.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { REGISTRY, startRegistry, stopRegistry } from './registry.ts'
 import type { ProjectSite } from './site.ts'
+import { demand } from './vault.ts'
 import { ROUTE } from './visited.ts'
 
 const PLUGIN = '/usr/libexec/docker/cli-plugins/docker-compose'
@@ -162,7 +163,8 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
           `printf '${base}\\nENV BUILD=${release}' | docker build -q -t ${image} -; docker push -q ${image}; docker rmi ${image}`,
         )
       const builds = async () => {
-        const each = `for id in $(docker ps -q --filter label=constellation.project=private); do docker exec $id sh -c 'echo $BUILD' || :; done`
+        // For a container that is just stopping, Docker prints its error to the standard output.
+        const each = `for id in $(docker ps -q --filter label=constellation.project=private); do docker exec $id sh -c 'echo build $BUILD' | sed -n 's/^build //p'; done`
         return (await Promise.all(site.lab.hosts.map((host) => host.must(each)))).join('').replace(/\s/g, '')
       }
       await startRegistry(site)
@@ -174,7 +176,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
         await deploy(site, 'private', { image, labels: {} }, '--on n2')
         await publish(2)
         await site.command('projects move private n3 --yes')
-        must(/^1+$/.test(await builds()), 'the image has changed')
+        demand(await builds(), /^1+$/)
         await asAdmin(n1, `docker logout ${REGISTRY}`)
         const refusal = await deploy(site, 'private', { image, labels: {} }).catch(
           (error: Error) => error.message,
@@ -184,7 +186,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
         await stopRegistry(site)
       }
       await site.command('projects move private n1 --yes')
-      must(/^1+$/.test(await builds()), 'it does not run without the registry')
+      demand(await builds(), /^1+$/)
       await site.command('projects remove private --yes')
     },
   },

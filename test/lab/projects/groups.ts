@@ -35,7 +35,12 @@ export const GROUPS: readonly Group[] = [
     what: 'ten updates of a site for each round, under the visitor',
     scenes: UPDATES,
   },
-  { name: 'projects-once', what: 'one copy under faults, for two minutes a round', scenes: ONCE },
+  {
+    name: 'projects-once',
+    what: 'one copy under faults, for two minutes a round',
+    isTimed: true,
+    scenes: ONCE,
+  },
   {
     name: 'projects-placement',
     what: 'copies through drains, failback, a lost leader and no quorum',
@@ -58,7 +63,12 @@ export const GROUPS: readonly Group[] = [
     scenes: VERSIONS,
   },
   { name: 'projects-sources', what: 'a site that mounts and follows a pushed folder', scenes: SOURCES },
-  { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
+  {
+    name: 'projects-swarm',
+    what: 'updates and a lost copy, beside Docker swarm',
+    isTimed: true,
+    scenes: BESIDE_SWARM,
+  },
   {
     name: 'projects-commands',
     what: 'docs/guides/projects.md, logs, and watching under faults',

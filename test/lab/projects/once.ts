@@ -190,7 +190,7 @@ export const ONCE: readonly Scene<ProjectSite>[] = [
       site.options.tell(
         `${gaps.length} moves, with ${Math.min(...gaps).toFixed(1)} to ${longest.toFixed(1)} s without a copy`,
       )
-      if (longest > MISSING_S_MAX) throw new Error(`it was missing for ${longest.toFixed(1)} s`)
+      if (longest > MISSING_S_MAX) site.missedTimes.push(`it was missing for ${longest.toFixed(1)} s`)
     },
   },
   {

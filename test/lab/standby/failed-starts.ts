@@ -63,8 +63,7 @@ export const UNFIT: Scene<ProjectSite> = {
     for (const words of ['projects fragile', 'status', 'what-if n1'])
       await eventually(`${words} names the port`, async () => {
         const { out } = await n1.run(`constellation ${words} || :`)
-        if (!(words === 'status' ? /standby n2 cannot start it/ : taken).test(out.replace(/\s+/g, ' ')))
-          throw new Error(out)
+        if (!taken.test(out.replace(/\s+/g, ' '))) throw new Error(out)
         site.options.tell(`$ constellation ${words}\n${out}`)
       })
     await fails(site, 'projects move fragile n2', taken)

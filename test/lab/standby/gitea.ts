@@ -121,6 +121,7 @@ export class Gitea extends Application {
     this.site.options.tell(
       `${what}: ${acknowledged} writes acknowledged, ${failures.length} failed, ${lost.length} lost; none for ${seconds(gapMs)}`,
     )
+    if (failures.length > 0) this.site.options.tell(`the first failure: ${failures[0]?.trim()}`)
     if (lost.length > 0) throw new Error(`${what} has lost ${JSON.stringify(lost)}`)
     return writing
   }

@@ -84,6 +84,7 @@ export const CONVERSION: Scene<ProjectSite> = {
     const volumes = await n2.must('docker volume ls -q | xargs')
     await gitea.losesNothing('--standby', () => gitea.deploy('--standby-on n3').then(() => gitea.armed()))
     await n2.must(`docker volume inspect ${volumes}`)
+    await n2.must(`test -s /var/lib/docker/volumes/${gitea.name}_database_replaced_*/_data/PG_VERSION`)
     for (const host of ['n3', 'n2'])
       await gitea.losesNothing(`move to ${host}`, () =>
         site.command(`projects move ${gitea.name} ${host} --yes`),

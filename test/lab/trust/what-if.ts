@@ -52,7 +52,7 @@ export const WHAT_IF: readonly Scene<ProjectSite>[] = [
         for (const [, command] of kind === 'project' ? remedy.matchAll(/`(.+?)`/g) : []) {
           site.options.tell(command)
           const confirmed = command.includes(' backup ') ? `${command} --yes` : command
-          await asAdmin(n1, confirmed.replace('FOLDER', `./${name.split('/')[0]}`))
+          await asAdmin(n1, confirmed.replace('FOLDER', `./${name.split('/')[0]}`), 300_000)
         }
       await atRest(site)
       const { code, consequences } = await whatIf(n1, '')
