@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { ROWS } from '../lab/rows/all.ts'
 import { allEntries } from './list.ts'
 import { divide, drawnBy } from './shares.ts'
 import { resultOf, stepsOf } from './steps.ts'
 
-const entry = (name, kind = 'group', isCore = false) => ({ name, kind, args: [name], isCore })
+const entry = (name, kind = 'lab', isCore = false) => ({ name, kind, args: [name], isCore })
 const namesOf = ({ entries }) => entries.map(({ name }) => name)
 
 t.test('each test of the repository is in the core or in one share', async (t) => {
@@ -17,10 +18,15 @@ t.test('each test of the repository is in the core or in one share', async (t) =
     'test/ci/ci.test.ts',
     'test/real/nat.test.ts',
     'test/packages/npm.trial.ts',
-    'lab cable',
     'lab backup-wipe',
   ])
     t.ok(names.includes(name), name)
+  const words = entries.flatMap(({ args }) => args)
+  t.same(
+    ROWS.filter(({ name }) => words.filter((word) => word === name).length !== 1),
+    [],
+    'each row is played once',
+  )
   t.same(
     Object.keys(times).filter((name) => !names.includes(name)),
     ['npm test'],
@@ -31,7 +37,7 @@ t.test('each test of the repository is in the core or in one share', async (t) =
 t.test('shares are filled by time, a new test is in the core, and only timed shares are drawn', async (t) => {
   const times = { fixed: 5, a: 400, b: 400, c: 100, huge: 2000, untimed: null }
   const { core, shares } = divide(
-    [...Object.keys(times), 'new'].map((name) => entry(name, 'group', name === 'fixed')),
+    [...Object.keys(times), 'new'].map((name) => entry(name, 'lab', name === 'fixed')),
     times,
   )
   t.same([core, ...shares].map(namesOf), [['fixed', 'new'], ['a', 'c'], ['b'], ['huge'], ['untimed']])

@@ -1,17 +1,21 @@
 /* The one list of all tests. It is derived from the files and from the lab, so that a new test cannot be forgotten. */
+
 import { globSync } from 'node:fs'
 import { matchesGlob } from 'node:path'
 import { CERTIFICATES } from '../lab/certificates/play.ts'
+import { CONTENDERS } from '../lab/contenders/all.ts'
 import { GROUP_SETS } from '../lab/groups.ts'
 import { RENTED } from '../lab/rented/play.ts'
+import type { Row } from '../lab/row.ts'
 import { ROWS } from '../lab/rows/all.ts'
+import { plays } from '../lab/run.ts'
 import { isLong } from '../long.ts'
 
 /** Something that passes or fails by itself. */
 export interface Entry {
   /** A file, or `lab ` and what the lab plays. */
   readonly name: string
-  readonly kind: 'lint' | 'short' | 'long' | 'trial' | 'row' | 'group' | 'data-model'
+  readonly kind: 'lint' | 'short' | 'long' | 'trial' | 'lab' | 'data-model'
   /** Its arguments for the command of its kind. */
   readonly args: readonly string[]
   /** Each run plays it. */
@@ -28,6 +32,8 @@ const CORE_FILES = [
   'test/real/{pools,project-data*,project-runner,restic,standby-data}.test.ts',
   'test/real/{access,consul-api,guard,leader-faults,partition}.test.ts',
 ]
+/** The rows that keepalived and Consul play too. */
+const BESIDE_PEERS = ['loss', 'route', 'cable-holder']
 /** The seeds are fixed, so that a failure belongs to the commit. */
 const SEEDS = ['--seed', '101', '--seeds', '6', '--minutes', '5', '--no-shrink']
 
@@ -41,14 +47,6 @@ export function allEntries(): readonly Entry[] {
       args: [name],
       isCore: kind === 'short' || CORE_FILES.some((pattern) => matchesGlob(name, pattern)),
     }))
-  const lab = (kind: Entry['kind'], plays: readonly { name: string }[]): Entry[] =>
-    plays.map(({ name }) => ({ name: `lab ${name}`, kind, args: [name], isCore: false }))
-  const shortLab = (what: string, plays: readonly { name: string }[], isCore: boolean): Entry => ({
-    name: `lab --short: ${what}`,
-    kind: 'group',
-    args: ['--short', ...plays.map(({ name }) => name)],
-    isCore,
-  })
   return [
     { name: 'lint', kind: 'lint', args: [], isCore: true },
     ...files(
@@ -57,10 +55,22 @@ export function allEntries(): readonly Entry[] {
     ),
     ...files('long', tests.filter(isLong)),
     ...files('trial', globSync('test/**/*.trial.ts').sort()),
-    shortLab('groups', GROUP_SETS, true),
-    shortLab('rows, certificates and rented', [...ROWS, CERTIFICATES, RENTED], false),
-    ...lab('row', ROWS),
-    ...lab('group', [CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)]),
+    { ...lab(GROUP_SETS, '--short'), name: 'lab --short: groups', isCore: true },
+    ...[...Map.groupBy(ROWS, contendersOf)].map(([names, rows]) =>
+      lab(rows, '--contender', ...names.split(' ')),
+    ),
+    ...[CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) => lab([group])),
     { name: 'data-model', kind: 'data-model', args: SEEDS, isCore: true },
   ]
+}
+
+function lab(played: readonly { name: string }[], ...flags: readonly string[]): Entry {
+  const args = [...played.map(({ name }) => name), ...flags]
+  return { name: `lab ${args.join(' ')}`, kind: 'lab', args, isCore: false }
+}
+
+/** One set-up of Constellation plays each row. The rows of one set-up share its hosts, since those take longer to set up than most rows to play. */
+function contendersOf(row: Row): string {
+  if (BESIDE_PEERS.includes(row.name)) return 'constellation keepalived keepalived-tuned'
+  return row.short ?? CONTENDERS.filter((contender) => plays(contender, row, false))[0].name
 }

@@ -21,9 +21,9 @@ export interface Division {
 /** How many files of a kind run at a time. */
 export const JOBS: Partial<Record<Entry['kind'], number>> = { short: 6, long: 3, trial: 3 }
 /** The core leaves this much of a run's 50 minutes. An entry that takes longer is a share of its own. */
-const SHARE_SECONDS = 540
+const SHARE_SECONDS = 780
 /** Guesses, which only decide how many untimed entries form a share. */
-const GUESSED_SECONDS = { group: 270, other: 135 }
+const GUESSED_SECONDS = { lab: 270, other: 135 }
 
 /** Puts each entry into the core or into one share. One that `times` does not name is new, and stays in the core until it is timed. */
 export function divide(entries: readonly Entry[], times: Times): Division {
@@ -35,7 +35,7 @@ export function divide(entries: readonly Entry[], times: Times): Division {
     isCore || times[name] === undefined ? 'core' : times[name] === null ? 'untimed' : 'timed',
   )
   const usual = ({ name }: Entry): number => times[name] ?? 0
-  const guessed = ({ kind }: Entry): number => GUESSED_SECONDS[kind === 'group' ? kind : 'other']
+  const guessed = ({ kind }: Entry): number => GUESSED_SECONDS[kind === 'lab' ? kind : 'other']
   const shares = [
     ...packed(timed, usual).map((share) => ({ entries: share, seconds: durationOf(share, usual) })),
     ...packed(untimed, guessed).map((share) => ({ entries: share, seconds: null })),

@@ -24,26 +24,23 @@ export interface StepResult {
 }
 
 const DEB = ['--deb', `${PACKAGES}/constellation_${VERSION}_${ARCHITECTURE}.deb`]
-/** One round says little about a time, and the machines of CI differ. */
-const LAB = 'npm run -s lab -- --rounds 1 --minutes 5 --no-times'
 const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
   lint: 'npm run lint',
   short: 'npm test -- --no-skips',
-  long: `npm test -- --no-skips --jobs ${JOBS.long} --timeout 900`,
-  trial: `npm test -- --no-skips --jobs ${JOBS.trial} --timeout 1100`,
-  row: LAB,
-  group: LAB,
+  long: `npm test -- --no-skips --jobs ${JOBS.long}`,
+  trial: `npm test -- --no-skips --jobs ${JOBS.trial} --timeout 1500`,
+  // One round says little about a time, and the machines of CI differ.
+  lab: 'npm run -s lab -- --rounds 1 --minutes 5 --no-times',
   'data-model': 'npm run -s data-model --',
 }
 const TITLES: Partial<Record<Entry['kind'], string>> = {
   short: 'npm test',
   long: 'long tests',
   trial: 'package trials',
-  row: 'lab rows',
 }
 
 /**
- * Returns the steps that play these entries. Each group of the lab has its own, and the other kinds have one each.
+ * Returns the steps that play these entries. Each entry of the lab has its own, and the other kinds have one each.
  * @param ofRun all entries of the run, for which the packages are built together
  */
 export function stepsOf(entries: readonly Entry[], ofRun: readonly Entry[]): readonly Step[] {

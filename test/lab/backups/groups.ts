@@ -1,5 +1,5 @@
 import type { Group } from '../projects/groups.ts'
-import { KILLS } from './kills.ts'
+import { AGENT_KILLS, FIRST_RESTORE, TRANSFER_KILLS } from './kills.ts'
 import { SCHEDULE } from './schedule.ts'
 import { SIZE } from './size.ts'
 import { SPLIT } from './split.ts'
@@ -12,9 +12,19 @@ export const BACKUP = { name: 'backup', what: 'all groups that begin with backup
 
 export const BACKUP_GROUPS: readonly Group[] = [
   {
-    name: 'backup-faults',
-    what: 'kill -9 at each step, bad targets, and a schedule',
-    scenes: [...KILLS, ...TARGETS, SCHEDULE, ...WITH_STANDBY],
+    name: 'backup-kills',
+    what: 'kill -9 of the agent at each step',
+    scenes: [FIRST_RESTORE, ...AGENT_KILLS],
+  },
+  {
+    name: 'backup-targets',
+    what: 'broken transfers and bad targets',
+    scenes: [FIRST_RESTORE, ...TRANSFER_KILLS, ...TARGETS],
+  },
+  {
+    name: 'backup-schedule',
+    what: 'a schedule, and restores with a standby',
+    scenes: [FIRST_RESTORE, SCHEDULE, ...WITH_STANDBY],
   },
   { name: 'backup-size', what: '2 GB and 50,000 files, beside plain restic', isTimed: true, scenes: [SIZE] },
   { name: 'backup-split', what: 'a project with two groups that have data', scenes: [SPLIT] },

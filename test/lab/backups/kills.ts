@@ -21,25 +21,27 @@ const RESTORE_STEPS = [/^preparing: opening/, /^preparing: restoring/, /^stoppin
 const VERIFY_STEPS = [/^opening/, /^on n\d: restoring from/, /^on n\d: starting/, /^removing/]
 const LOCKS = `${SFTP_FOLDER}/ledger/locks`
 
-export const KILLS: readonly Scene<ProjectSite>[] = [
-  ledgerScene(
-    'a volume, a folder, an absolute bind and a single file are restored, and the replaced data are kept',
-    async (ledger, { lab }) => {
-      const [, n2] = lab.hosts
-      await n2.must('mkdir -p /srv/ledger; echo new >/srv/ledger.conf')
-      await ledger.deploy('--on n2')
-      await ledger.write('saved')
-      await ledger.add(PEER, '--every never')
-      await ledger.write('replaced')
-      const said = await ledger.restore()
-      await ledger.demandWord('saved')
-      demand(await filesWith(n2, 'replaced'), /^4$/)
-      await deleteReplaced(n2, said)
-      demand(await filesWith(n2, 'replaced'), /^0$/)
-      await ledger.demandWord('saved')
-      await ledger.recovers()
-    },
-  ),
+/** The other scenes need the project and the backup that this one leaves. */
+export const FIRST_RESTORE: Scene<ProjectSite> = ledgerScene(
+  'a volume, a folder, an absolute bind and a single file are restored, and the replaced data are kept',
+  async (ledger, { lab }) => {
+    const [, n2] = lab.hosts
+    await n2.must('mkdir -p /srv/ledger; echo new >/srv/ledger.conf')
+    await ledger.deploy('--on n2')
+    await ledger.write('saved')
+    await ledger.add(PEER, '--every never')
+    await ledger.write('replaced')
+    const said = await ledger.restore()
+    await ledger.demandWord('saved')
+    demand(await filesWith(n2, 'replaced'), /^4$/)
+    await deleteReplaced(n2, said)
+    demand(await filesWith(n2, 'replaced'), /^0$/)
+    await ledger.demandWord('saved')
+    await ledger.recovers()
+  },
+)
+
+export const AGENT_KILLS: readonly Scene<ProjectSite>[] = [
   ledgerScene('the agent is killed at each step of a backup', (ledger, { lab }) =>
     ledger.keepsBackups(PEER, async () => {
       for (const step of BACKUP_STEPS) {
@@ -85,11 +87,14 @@ export const KILLS: readonly Scene<ProjectSite>[] = [
           demandFailure(ended, /the agent on n1 has restarted/)
         await ledger.recovers()
       }
-      await ledger.backUp('--verify')
+      demand(await ledger.backUp('--verify'), /, and got healthy/)
       if ((await ledger.command('projects')).includes('-verify-')) throw new Error('a restored copy is left')
       if ((await started()) !== before) throw new Error('the original has been restarted')
     },
   ),
+]
+
+export const TRANSFER_KILLS: readonly Scene<ProjectSite>[] = [
   ledgerScene(
     'restic is killed while it holds a lock, and the next backup clears that lock',
     async (ledger, { lab }) => {

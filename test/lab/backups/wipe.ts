@@ -34,7 +34,8 @@ export const WIPE: readonly Scene<ProjectSite>[] = [
   {
     what: '`--verify` starts the backup on another host, and fails no request of the original',
     async play({ lab }) {
-      demandNoFailure(await gitea.losesNothing('verification', () => backups.backUp('--verify')))
+      const verify = async () => demand(await backups.backUp('--verify'), /(, and got healthy.*){3}/s)
+      demandNoFailure(await gitea.losesNothing('verification', verify))
       const left = await lab.onAll(
         '{ docker ps -a; docker volume ls; docker network ls; } | grep -e -verify- || :',
       )

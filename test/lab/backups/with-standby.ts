@@ -1,5 +1,6 @@
 import { until } from '../../until.ts'
 import type { ProjectSite } from '../projects/site.ts'
+import { demand } from '../projects/vault.ts'
 import type { Scene } from '../scenes.ts'
 import { Application } from '../standby/application.ts'
 import { ON_THE_PAIR } from '../standby/gitea.ts'
@@ -17,7 +18,7 @@ export const WITH_STANDBY: readonly Scene<ProjectSite>[] = [
       await ledger.setSecret(S3)
       await ledger.write('saved')
       await ledger.add(S3, '--every never')
-      await ledger.backUp('--verify')
+      demand(await ledger.backUp('--verify'), /, and got healthy/)
       await ledger.write('replaced')
       await ledger.restore()
       await ledger.demandWord('saved')
