@@ -31,7 +31,7 @@ t.test('held polls', { timeout: 110_000, skip: NO_TRAEFIK }, async (t) => {
     const before = await lastPoll(n1)
     const began = performance.now()
     await n2.ask('/v1/agent/check/pass/service:web', { method: 'PUT' })
-    // The bound is the agent's. Traefik's reload is left out, because it takes seconds on a busy machine.
+    // The bound is the agent's. Traefik's reload is left out, because its time depends on the load of the machine.
     const { etag } = await until(() => lastPoll(n1).then((poll) => poll?.etag !== before?.etag && poll))
     t.ok(performance.now() - began < 3000, `${Math.round(performance.now() - began)} ms`)
     await traefik.serves('web')

@@ -59,7 +59,7 @@ for (const { kind, method, name } of projects)
         ...KINDS[kind],
       },
       volumes: ['/usr:/usr:ro', './start:/start:ro', './client:/sql:ro', 'data:/data'],
-      // Eight databases run side by side, and a check of each every second would take a whole core.
+      // Eight databases run side by side, and each check starts a process in a container.
       healthcheck: { test: ready, interval: '5s', retries: 24 },
     }
     await site.deploy(
