@@ -92,7 +92,7 @@ export async function cost(lab: Lab, act: () => Promise<unknown>): Promise<Figur
     failed,
     errors,
     ...kinds,
-    'failed POSTs': lab.visitor.failedPostsSince(from),
+    'failed POSTs': lab.visitor.failedPostsSince(from).length,
     spanMs,
     silenceMs,
   }

@@ -92,9 +92,9 @@ export class Visitor {
       .sort((a, b) => a.at - b.at)
   }
 
-  /** How many POST requests have failed that began at this time or later. */
-  failedPostsSince(from: number): number {
-    return this.#posts.filter(({ at, result }) => at >= from && !result.startsWith('2')).length
+  /** The POST requests that have failed, from this time on. */
+  failedPostsSince(from: number): Visit[] {
+    return this.#posts.filter(({ at, result }) => at >= from && !result.startsWith('2'))
   }
 
   /** The POST requests that have succeeded. */

@@ -49,7 +49,7 @@ export async function countUpdates(
   }
   const eachMs = (nowMs() - from) / times
   const outage = await lab.visitor.outageSince(from)
-  return { ...outage, failedPosts: lab.visitor.failedPostsSince(from), eachMs }
+  return { ...outage, failedPosts: lab.visitor.failedPostsSince(from).length, eachMs }
 }
 
 /** Cuts the power of a host that runs one of two copies. Answers the milliseconds until a new copy answers through Traefik. */

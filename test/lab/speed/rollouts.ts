@@ -155,7 +155,7 @@ async function withoutFailure(
   const from = nowMs()
   await act()
   const { asked, failed, results } = await visitor.outageSince(from)
-  const posts = visitor.failedPostsSince(from)
+  const posts = visitor.failedPostsSince(from).length
   visitor.rest(true)
   options.tell(`${failed} of ${asked} GET and ${posts} POST requests failed`)
   if (failed + posts > 0) throw new Error(`requests have failed: ${JSON.stringify(results)}`)

@@ -70,9 +70,11 @@ export class MinifluxVisitor extends Visitor {
     await act()
     await this.served(3000)
     const { asked, failed, results } = await this.outageSince(from)
-    const posts = this.failedPostsSince(from)
-    const text = `${failed} of ${asked} GET requests ${JSON.stringify(results)} and ${posts} POST requests failed`
-    return { failed: failed + posts, text }
+    const posts = this.failedPostsSince(from).map(
+      ({ result, at }) => `${result} at ${Math.round(at - from)} ms`,
+    )
+    const text = `${failed} of ${asked} GET requests ${JSON.stringify(results)} and ${posts.length} POST requests [${posts.slice(0, 5).join(', ')}] failed`
+    return { failed: failed + posts.length, text }
   }
 
   /** The acknowledged writes that the database lacks. @throws Error if none was acknowledged */
