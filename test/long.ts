@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-/** Tells whether a test file belongs to `npm run test:long` instead of `npm test`. */
+/** Tells whether a test file is too long for `npm test`: it has the line `// @long`, or is a package trial. */
 export function isLong(file: string): boolean {
-  return /^\/\/ @long\b/m.test(readFileSync(file, 'utf8'))
+  return file.endsWith('.trial.ts') || /^\/\/ @long\b/m.test(readFileSync(file, 'utf8'))
 }

@@ -6,7 +6,6 @@ import { CERTIFICATES } from '../lab/certificates/play.ts'
 import { CONTENDERS } from '../lab/contenders/all.ts'
 import { GROUP_SETS } from '../lab/groups.ts'
 import { RENTED } from '../lab/rented/play.ts'
-import type { Row } from '../lab/row.ts'
 import { ROWS } from '../lab/rows/all.ts'
 import { plays } from '../lab/run.ts'
 import { isLong } from '../long.ts'
@@ -56,9 +55,7 @@ export function allEntries(): readonly Entry[] {
     ...files('long', tests.filter(isLong)),
     ...files('trial', globSync('test/**/*.trial.ts').sort()),
     { ...lab(GROUP_SETS, '--short'), name: 'lab --short: groups', isCore: true },
-    ...[...Map.groupBy(ROWS, contendersOf)].map(([names, rows]) =>
-      lab(rows, '--contender', ...names.split(' ')),
-    ),
+    ...rowEntries(),
     ...[CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) => lab([group])),
     { name: 'data-model', kind: 'data-model', args: SEEDS, isCore: true },
   ]
@@ -70,7 +67,14 @@ function lab(played: readonly { name: string }[], ...flags: readonly string[]): 
 }
 
 /** One set-up of Constellation plays each row. The rows of one set-up share its hosts, since those take longer to set up than most rows to play. */
-function contendersOf(row: Row): string {
-  if (BESIDE_PEERS.includes(row.name)) return 'constellation keepalived keepalived-tuned'
-  return row.short ?? CONTENDERS.filter((contender) => plays(contender, row, false))[0].name
+function rowEntries(): readonly Entry[] {
+  const compared = ROWS.filter(({ name }) => BESIDE_PEERS.includes(name))
+  const others = Map.groupBy(
+    ROWS.filter((row) => !compared.includes(row)),
+    (row) => row.short ?? CONTENDERS.filter((contender) => plays(contender, row, false))[0].name,
+  )
+  return [
+    lab(compared, '--contender', 'constellation', 'keepalived', 'keepalived-tuned'),
+    ...[...others].map(([contender, rows]) => lab(rows, '--contender', contender)),
+  ]
 }

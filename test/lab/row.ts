@@ -52,7 +52,7 @@ export interface Row {
    * A handover of the address is such a time: it must end within the second after which the visitor repeats a SYN.
    */
   readonly isTimed?: true
-  /** The name of the contender that plays it in the short form. */
+  /** The name of the contender that plays it in the short form, and in CI. */
   readonly short?: 'constellation' | 'access' | 'tunnels'
   /** Which contenders play it; all by default. */
   isFor?(contender: Contender): boolean
