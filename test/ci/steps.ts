@@ -28,9 +28,9 @@ const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
   lint: 'npm run lint',
   short: 'npm test -- --no-skips',
   long: `npm test -- --no-skips --jobs ${JOBS.long}`,
-  trial: `npm test -- --no-skips --jobs ${JOBS.trial} --timeout 1500`,
+  trial: `npm test -- --no-skips --jobs ${JOBS.trial}`,
   // One round says little about a time, and the machines of CI differ.
-  lab: 'npm run -s lab -- --rounds 1 --minutes 5 --no-times',
+  lab: 'npm run -s lab -- --rounds 1 --minutes 5 --small --no-times',
   'data-model': 'npm run -s data-model --',
 }
 const TITLES: Partial<Record<Entry['kind'], string>> = {

@@ -33,7 +33,7 @@ import { DATABASES } from './standby/compose.ts'
 import { figuresText, judge, type Results } from './table.ts'
 import { withEarlierPackage } from './upgrade/packages.ts'
 
-interface Options extends Pick<SiteOptions, 'minutes' | 'seed' | 'databases'> {
+interface Options extends Pick<SiteOptions, 'small' | 'minutes' | 'seed' | 'databases'> {
   readonly contender?: readonly string[]
   readonly rounds: number
   readonly jobs: number
@@ -267,6 +267,7 @@ try {
       ).choices(DATABASES),
     )
     .option('--short', 'one round of some rows, judged by what also holds on a busy machine')
+    .option('--small', 'a fifth of the data, in the scenes that copy gigabytes')
     .option('--no-times', 'report a missed time without failing, as on a busy machine')
     .option('--json', 'print every round as JSON instead of the table')
     .option('--deb <file>', 'install this package instead of building one')

@@ -15,15 +15,15 @@ import { Nas, S3, S3_VARIABLES } from './nas.ts'
 const RATIO_MAX = 1.3
 /** The time of a large file is only reported: its bytes pass through the engine, the agent and the client, which `restic dump` spares. */
 const SINGLE_FILES = [
-  { what: '20 kB', path: '50/ab', ratioMax: 2 },
-  { what: '1 GB', path: 'big', ratioMax: Number.POSITIVE_INFINITY },
+  { what: 'a file of 20 kB', path: '10/ab', ratioMax: 2 },
+  { what: 'the large file', path: 'big', ratioMax: Number.POSITIVE_INFINITY },
 ]
 const EXTRA_MEGABYTES_MAX = 100
 const COMPOSE = { services: { store: { image: 'nginx', volumes: ['data:/data'] } }, volumes: { data: {} } }
 const ENTER = `cd $(docker inspect -f '{{(index .Mounts 0).Source}}' $(docker ps -q -f label=com.docker.compose.project=large))`
-/** One file of 1 GB, 50,000 of 20 kB, and one of each odd kind. */
-const FILL = `head -c 1GB /dev/urandom >big
-  for n in $(seq 100); do mkdir $n; head -c 10MB /dev/urandom | split -b 20kB - $n/; done
+/** One file of $MEGABYTES, as many bytes in files of 20 kB, and one of each odd kind. */
+const FILL = `head -c $((MEGABYTES * 1000000)) /dev/urandom >big
+  for n in $(seq $((MEGABYTES / 10))); do mkdir $n; head -c 10MB /dev/urandom | split -b 20kB - $n/; done
   chown -R 70:71 1; chmod 2750 2; chmod 1777 3; chmod 4711 4/aa; chmod 0 4/ab; chown 1000:1000 .; chmod 750 .
   ln 5/aa 6/hard; ln -s ../big 6/soft; ln -s /nowhere 6/dangling; chown -h 70 6/soft; mkfifo 6/pipe; mkdir empty; : >'6/ä b'
   setfattr -n user.note -v kept 7 7/aa; setfacl -m u:70:rw 7/ab; setfacl -dm g:71:rx 8
@@ -35,7 +35,7 @@ const SCRATCH = `${PROJECTS_DIR}/.plain`
 const PLAIN = `${S3_VARIABLES.join(' ')} RESTIC_PASSWORD=plain restic -q --cache-dir ${SCRATCH}/cache -r ${S3.address}/plain`
 
 export const SIZE: Scene<ProjectSite> = {
-  what: '2 GB and 50,000 files come back equal, in at most 1.3 times the time of plain restic',
+  what: 'a large file and many small ones come back equal, in at most 1.3 times the time of plain restic',
   async play(site) {
     const { lab, options } = site
     const [n1, n2] = lab.hosts
@@ -59,7 +59,9 @@ export const SIZE: Scene<ProjectSite> = {
     await site.write('large', { 'compose.yaml': JSON.stringify(COMPOSE) })
     await site.command('deploy ./large --on n2')
     await backups.setSecret(S3)
-    await inVolume(`${FILL}; ${DESCRIBE} >/root/described; grep -q 7/aa.user.note /root/described`)
+    await inVolume(
+      `MEGABYTES=${site.scaled(1000)}; ${FILL}; ${DESCRIBE} >/root/described; grep -q 7/aa.user.note /root/described`,
+    )
 
     const plainBackup = await timed(() => inVolume(`${PLAIN} init; ${PLAIN} backup .`))
     // A restore by Constellation also ends only when the files are on the disk.
@@ -90,7 +92,7 @@ export const SIZE: Scene<ProjectSite> = {
           own.push(await timed(() => run(`constellation projects cp large store:/data/${path} own --at 0s`)))
           await run('cmp plain own && rm plain own')
         }
-        compare(`one file of ${what} from ${from}`, median(own), median(plain), ratioMax)
+        compare(`${what} from ${from}`, median(own), median(plain), ratioMax)
       }
     }
     compare('first backup to S3', await timed(() => backups.add(S3)), plainBackup)

@@ -20,7 +20,7 @@ export const DATA: readonly Scene<ProjectSite>[] = [
     isShort: true,
     async play(site) {
       const [n1, n2] = site.lab.hosts
-      const [megabytes, files] = site.options.isShort ? [20, 100] : [1000, 50_000]
+      const [megabytes, files] = site.options.isShort ? [20, 100] : [site.scaled(1000), site.scaled(50_000)]
       await startByCompose(site, n2, megabytes, files)
       original = await fingerprint(n2)
       await site.command('deploy ./vault', n2)

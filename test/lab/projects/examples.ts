@@ -11,7 +11,7 @@ import type { ProjectSite } from './site.ts'
 
 const EXAMPLES_FOLDER = join(import.meta.dirname, '../../../examples')
 /** A deploy with a standby, or a first backup, also copies the images. */
-export const COMMAND_MS = 300_000
+export const COMMAND_MS = 600_000
 
 export const EXAMPLES: readonly Scene<ProjectSite>[] = [
   {

@@ -8,7 +8,8 @@ export interface SiteOptions {
   /** The value of `--rounds`: 5 by default, 1 with `--short`. */
   readonly rounds: number
   readonly isShort: boolean
-  /** The values of `--minutes`, `--seed` and `--databases`. */
+  /** The values of `--small`, `--minutes`, `--seed` and `--databases`. */
+  readonly small?: true
   readonly minutes: number
   readonly seed?: number
   readonly databases?: readonly GiteaDatabase[]
@@ -25,6 +26,11 @@ export class ProjectSite {
   constructor(lab: Lab, options: SiteOptions) {
     this.lab = lab
     this.options = options
+  }
+
+  /** Returns this amount of data, or a fifth of it with `--small`. */
+  scaled(amount: number): number {
+    return this.options.small ? amount / 5 : amount
   }
 
   /** Ends the site of the quick start, and lets each host run projects. */

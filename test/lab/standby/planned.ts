@@ -13,11 +13,11 @@ const MOVE_MS_MAX = 15_000
 const PAUSE_MS_MAX = 300
 
 export const MOVES: Scene<ProjectSite> = {
-  what: '`move`, `drain` and `reboot` switch 2 GB over in less than 15 s, and lose nothing',
+  what: '`move`, `drain` and `reboot` switch a large Gitea over in less than 15 s, and lose nothing',
   async play(site) {
     using gitea = new Gitea(site)
     await gitea.start()
-    await gitea.grow(2000)
+    await gitea.grow(site.scaled(2000))
     const digest = () => gitea.exec('server', 'cat /data/tmp.*/* | md5sum')
     const before = await digest()
     const ways: Record<string, (holder: Host, standby: Host) => Promise<unknown>> = {
@@ -34,7 +34,7 @@ export const MOVES: Scene<ProjectSite> = {
       await gitea.tellOwnStart(standby)
       if (gapMs >= MOVE_MS_MAX) site.missedTimes.push(`Gitea was down ${seconds(gapMs)} for ${way}`)
     }
-    if ((await digest()) !== before) throw new Error('the 2 GB have changed')
+    if ((await digest()) !== before) throw new Error('the files have changed')
   },
 }
 
@@ -49,15 +49,15 @@ async function reboot(site: ProjectSite, host: Host): Promise<void> {
 }
 
 export const PAUSES: Scene<ProjectSite> = {
-  what: 'snapshots of 200 MB and of 2 GB pause Gitea for less than 0.3 s, and fail no request',
+  what: 'snapshots pause a small and a large Gitea for less than 0.3 s, and fail no request',
   async play(site) {
     using gitea = new Gitea(site)
     await gitea.start()
-    for (const [size, more] of [
-      ['200 MB', 200],
-      ['2 GB', 1800],
-    ] as const) {
-      await gitea.grow(more)
+    let grownMegabytes = 0
+    for (const megabytes of [200, site.scaled(2000)]) {
+      await gitea.grow(megabytes - grownMegabytes)
+      grownMegabytes = megabytes
+      const size = `${megabytes} MB`
       const pauses: number[] = []
       const { failures } = await gitea.losesNothing(size, async () => {
         while (pauses.length < 4 * site.options.rounds) {

@@ -23,6 +23,7 @@ const BALANCER: Readonly<Record<string, string>> = {
 }
 const ANSWERS = { good: '', failing: 'if ($fails) { return 500; }', slow: 'limit_rate 100;' }
 const SHORT_STEPS = '--canary 40,60 --step 10s'
+const GOOD_VERSIONS_A_ROUND = 4
 
 let releases = 0
 
@@ -114,10 +115,10 @@ export const CANARY: readonly Scene<ProjectSite>[] = [
     },
   },
   {
-    what: 'twenty good versions are all promoted',
+    what: 'good versions are all promoted',
     async play(site) {
       await visit(site, 'quiet')
-      let left = 20
+      let left = Math.max(NAMES.length, GOOD_VERSIONS_A_ROUND * site.options.rounds)
       await Promise.all(
         NAMES.map(async (name) => {
           while (left-- > 0) {

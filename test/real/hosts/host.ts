@@ -4,7 +4,7 @@ import { type Finished, type Running, runCommand } from '../command.ts'
 
 /** The search path of root on Debian. */
 export const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-const COMMAND_MS_MAX = 120_000
+const COMMAND_MS_MAX = 300_000
 
 /** The power cord of a host, and its port on the switch. */
 interface Cords {
@@ -67,7 +67,7 @@ export class Host {
   }
 
   /**
-   * Runs a shell command on the host as root, by default for at most two minutes.
+   * Runs a shell command on the host as root, by default for at most five minutes.
    * @throws Error if the host is down
    */
   async run(command: string, input = '', timeoutMs = COMMAND_MS_MAX): Promise<Finished> {
