@@ -85,6 +85,13 @@ t.test('a file gets no second try', async (t) => {
   t.equal(status, 1)
 })
 
+t.test('with --no-skips, a file without a test fails', async (t) => {
+  const files = { 'empty.mjs': '', 'waits.mjs': "t.test('waits', async () => {})" }
+  const { status, output } = runTests(t, files, ['--no-skips', ...Object.keys(files)])
+  t.equal(status, 1)
+  t.match(output, /empty.mjs\n +not ok - the file has run no test\n\n0 passed, 1 failed/)
+})
+
 t.test('with --no-skips, only a listed reason excuses a test', async (t) => {
   const files = {
     'allowed.mjs': "t.test('x', { skip: 'needs ::1' }, () => {})",

@@ -11,11 +11,13 @@ const ALLOWED = [
   'on etcd a wiped host finds its cluster again',
 ]
 
-/** Adds a failure for each skip that is not allowed. */
+/** Adds a failure for each skip that is not allowed, and for a file that has run no test at all. */
 export function withSkipsFailed(report: Report): Report {
-  const { failed, skipped, failures } = report
+  const { passed, failed, skipped, failures, seconds } = report
   const added = skipped
     .filter((why) => !ALLOWED.includes(why))
     .map((why) => `not ok - skipped, which test/skips.ts does not allow: ${why}`)
+  // A test that only waits for something has no assertion, but it has a time.
+  if (passed + failed + skipped.length === 0 && seconds === 0) added.push('not ok - the file has run no test')
   return { ...report, failed: failed + added.length, failures: [...failures, ...added] }
 }
