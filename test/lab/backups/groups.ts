@@ -1,10 +1,10 @@
 import type { Group } from '../projects/groups.ts'
+import { GITEA, WIPE } from './gitea.ts'
 import { AGENT_KILLS, FIRST_RESTORE, TRANSFER_KILLS } from './kills.ts'
 import { SCHEDULE } from './schedule.ts'
 import { SIZE } from './size.ts'
 import { SPLIT } from './split.ts'
 import { TARGETS } from './targets.ts'
-import { WIPE } from './wipe.ts'
 import { WITH_STANDBY } from './with-standby.ts'
 
 /** For the command line, where it stands among the rows. */
@@ -28,5 +28,6 @@ export const BACKUP_GROUPS: readonly Group[] = [
   },
   { name: 'backup-size', what: '2 GB and 50,000 files, beside plain restic', isTimed: true, scenes: [SIZE] },
   { name: 'backup-split', what: 'a project with two groups that have data', scenes: [SPLIT] },
-  { name: 'backup-wipe', what: 'Gitea comes back after the loss of one host, and of all', scenes: WIPE },
+  { name: 'backup-gitea', what: 'Gitea is backed up in each way, and loses its host', scenes: GITEA },
+  { name: 'backup-wipe', what: 'Gitea comes back after the loss of all hosts', scenes: WIPE },
 ]

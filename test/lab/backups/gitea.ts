@@ -7,27 +7,21 @@ import type { ProjectSite } from '../projects/site.ts'
 import { demand } from '../projects/vault.ts'
 import type { Scene } from '../scenes.ts'
 import { Application, seconds } from '../standby/application.ts'
-import { Gitea } from '../standby/gitea.ts'
+import { Gitea, ON_THE_PAIR } from '../standby/gitea.ts'
 import { PEER, ProjectBackups, wordsOf } from './backups.ts'
-import { Nas, S3, SFTP } from './nas.ts'
+import { type LabTarget, Nas, S3, SFTP } from './nas.ts'
 
-/** Set by the first scene. */
+/** Set by the first scene of each group. */
 let gitea: Gitea
 let backups: ProjectBackups
 /** When the command for the newest backup was typed. */
 let backedUpMs = 0
 
-export const WIPE: readonly Scene<ProjectSite>[] = [
+export const GITEA: readonly Scene<ProjectSite>[] = [
   {
     what: 'Gitea is stopped briefly for backups to a peer, to S3 and over SFTP',
     async play(site) {
-      gitea = new Gitea(site, 'postgres')
-      backups = new ProjectBackups(site, gitea.name, await Nas.of(site.lab))
-      await gitea.start('--on n2')
-      for (const target of [PEER, S3, SFTP]) {
-        await backups.setSecret(target)
-        await backups.add(target)
-      }
+      await start(site, '--on n2', [PEER, S3, SFTP])
       await backUp('backup to all three, with a stop')
     },
   },
@@ -66,9 +60,21 @@ export const WIPE: readonly Scene<ProjectSite>[] = [
   {
     what: 'a backup from the standby fails no request',
     async play() {
+      using _watched = gitea
       await gitea.deploy('--standby-on n3')
       await gitea.armed()
       demandNoFailure(await backUp('backup with a standby'))
+    },
+  },
+]
+
+export const WIPE: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'Gitea with a standby is backed up to S3 and over SFTP',
+    async play(site) {
+      await start(site, ON_THE_PAIR, [S3, SFTP])
+      await gitea.armed()
+      demandNoFailure(await backUp('backup to both'))
     },
   },
   {
@@ -148,6 +154,17 @@ export const WIPE: readonly Scene<ProjectSite>[] = [
     },
   },
 ]
+
+/** Deploys Gitea with these flags, and makes the first backup to each target. */
+async function start(site: ProjectSite, flags: string, targets: readonly LabTarget[]): Promise<void> {
+  gitea = new Gitea(site, 'postgres')
+  backups = new ProjectBackups(site, gitea.name, await Nas.of(site.lab))
+  await gitea.start(flags)
+  for (const target of targets) {
+    await backups.setSecret(target)
+    await backups.add(target)
+  }
+}
 
 /** Backs up while the visitor writes. */
 function backUp(what: string, flags = ''): Promise<Writing> {
