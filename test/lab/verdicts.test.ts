@@ -2,7 +2,7 @@ import t from 'tap'
 import type { Contender } from './contender.ts'
 import { constellation } from './contenders/constellation.ts'
 import { failingForMs } from './invariants.ts'
-import { outageOf, servedForMs, type Visit } from './machines/visitor.ts'
+import { coversPeriod, outageOf, servedForMs, type Visit } from './machines/visitor.ts'
 import type { Played } from './play.ts'
 import { verdictsOf } from './report.ts'
 import type { Figures, Row } from './row.ts'
@@ -120,6 +120,13 @@ t.test('the visitor is served although one of the newest requests is still on it
   t.equal(servedForMs(visits('x......').toSpliced(5, 1)), 3000)
   t.equal(servedForMs(visits('.....').toSpliced(2, 1)), 1000, 'the missing request may still fail')
   t.ok(servedForMs(visits('.....x')) < 0)
+})
+
+t.test('a period is judged only once each of its requests has ended', async (t) => {
+  const all = visits('.....')
+  const covers = (ended) => coversPeriod(ended, all[1].at, all[3].at)
+  t.ok(covers(all.toReversed()))
+  for (const at of all.keys()) t.notOk(covers(all.toSpliced(at, 1)), `request ${at} is open`)
 })
 
 t.test('a missed time counts only where times are judged, and a run of nothing fails', async (t) => {

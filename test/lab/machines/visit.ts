@@ -1,6 +1,7 @@
 /*
  * The visitor's process, which runs in the visitor's network namespace: `visit.ts ADDRESS NAME REQUESTS`. It prints one `Visit` a
- * line, and ends with its input. Each line of the input is a host name that it then asks for until that has a route.
+ * line, and ends with its input. A line of the input is `rest true`, `rest false`, `timeout MS`, or a host name that it then
+ * asks for until that has a route.
  */
 import { request } from 'node:http'
 import { createInterface } from 'node:readline'
@@ -13,6 +14,7 @@ const ROUTE_MS_MAX = 60_000
 const [address = '', site = '', json = ''] = process.argv.slice(2)
 const requests: Requests = JSON.parse(json)
 const counts = new Map<string, number>()
+let timeoutMs = TIMEOUT_MS
 
 function visit(method: Visit['method'], name: string): Promise<Visit> {
   const number = (counts.get(method + name) ?? 0) + 1
@@ -25,7 +27,7 @@ function visit(method: Visit['method'], name: string): Promise<Visit> {
   return new Promise((resolve) => {
     const end = (result: string) =>
       resolve({ method, name, number, at, connectedAt, endedAt: nowMs(), result })
-    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    const signal = AbortSignal.timeout(timeoutMs)
     const fail = (error: NodeJS.ErrnoException) =>
       end(signal.aborted ? 'timeout' : (error.code ?? error.message))
     request({ host: address, method, path, headers, agent: false, signal }, (response) => {
@@ -55,6 +57,7 @@ setInterval(() => isResting || void visit('POST', site).then(print), POST_EVERY_
 createInterface({ input: process.stdin })
   .on('line', (line) => {
     if (line.startsWith('rest ')) isResting = line === 'rest true'
+    else if (line.startsWith('timeout ')) timeoutMs = Number(line.split(' ')[1])
     else void awaitRoute(line)
   })
   .on('close', () => process.exit())

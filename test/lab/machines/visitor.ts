@@ -123,6 +123,22 @@ export class Visitor {
     return outageOf(this.between(from, to))
   }
 
+  /** Waits for the end of all GET and POST requests that began between `from` and now, and returns them. The visitor must not rest. */
+  async allSince(from: number, within: number): Promise<Visit[]> {
+    const to = nowMs()
+    const both = [this.#visits, this.#posts]
+    await until(() => both.every((visits) => coversPeriod(visits, from, to)), {
+      within,
+      why: 'the requests of the visitor end',
+    })
+    return both.flat().filter(({ at }) => at >= from && at <= to)
+  }
+
+  /** Sets the timeout of the requests that begin from now on. */
+  giveUpAfter(timeoutMs: number): void {
+    this.#child.stdin.write(`timeout ${timeoutMs}\n`)
+  }
+
   /** Asks for another host name until it is served. Answers the time of that answer. */
   firstAnswerFor(name: string): Promise<number> {
     this.#child.stdin.write(`${name}\n`)
@@ -137,6 +153,18 @@ export class Visitor {
   stop(): void {
     this.#child.stdin.end()
   }
+}
+
+/** Tells whether these ended requests of one method include one from before a period, one from after it, and each number in between. */
+export function coversPeriod(
+  visits: readonly Pick<Visit, 'number' | 'at'>[],
+  from: number,
+  to: number,
+): boolean {
+  const sorted = visits.toSorted((a, b) => a.number - b.number)
+  const before = sorted.findLastIndex(({ at }) => at < from)
+  const after = sorted.findIndex(({ at }) => at > to)
+  return before >= 0 && sorted[after]?.number === (sorted[before]?.number ?? 0) + after - before
 }
 
 /** Sums up requests, which are in the order of their starts. */

@@ -5,6 +5,7 @@ import { asAdmin, SITE } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { swarm } from '../projects/swarm.ts'
+import { withoutFailure } from '../projects/unfailing.ts'
 import { ROUTE } from '../projects/visited.ts'
 import { timed } from '../row.ts'
 import { eventually, type Scene } from '../scenes.ts'
@@ -47,7 +48,7 @@ export const UPDATE: readonly Scene<ProjectSite>[] = [
       await updateUnderSlowRequests(site, {})
       await timeDeploy(site, 2)
       await writeSite(site, 'shop', { command: ['sh', '-c', 'httpd -h /tmp; sleep 2; exit 3'] })
-      await withoutFailure(site, async () => {
+      await underVisitor(site, async () => {
         const said = await site.command('deploy ./shop').catch(String)
         if (!/exit code 3; version \d+ runs again/.test(said)) throw new Error(said)
       })
@@ -64,7 +65,7 @@ export const UPDATE: readonly Scene<ProjectSite>[] = [
       const other = swarm(site, {})
       const times = { ours: [] as number[], swarm: [] as number[], plain: [] as number[] }
       await Promise.all([other.create(), recreate()])
-      await withoutFailure(site, async () => {
+      await underVisitor(site, async () => {
         for (let round = 0; round < site.options.rounds; round++) {
           times.ours.push(await timeDeploy(site, 2))
           times.swarm.push(await timed(() => other.update(round)))
@@ -140,25 +141,17 @@ async function timeDeploy(site: ProjectSite, copies: number): Promise<number> {
 async function timeUpdates(site: ProjectSite, copies: number): Promise<number> {
   const times: number[] = []
   await site.command(`deploy ./shop --copies ${copies}`)
-  await withoutFailure(site, async () => {
+  await underVisitor(site, async () => {
     for (let round = 0; round < site.options.rounds; round++) times.push(await timeDeploy(site, copies))
   })
   return tellMedian(site, `${copies} copies`, times)
 }
 
-async function withoutFailure(
-  { lab: { visitor }, options }: ProjectSite,
-  act: () => Promise<void>,
-): Promise<void> {
+async function underVisitor(site: ProjectSite, act: () => Promise<void>): Promise<void> {
+  const { visitor } = site.lab
   visitor.rest(false)
-  await visitor.served(500)
-  const from = nowMs()
-  await act()
-  const { asked, failed, results } = await visitor.outageSince(from)
-  const posts = visitor.failedPostsSince(from).length
+  await withoutFailure(site, visitor, act)
   visitor.rest(true)
-  options.tell(`${failed} of ${asked} GET and ${posts} POST requests failed`)
-  if (failed + posts > 0) throw new Error(`requests have failed: ${JSON.stringify(results)}`)
 }
 
 function tellMedian({ options }: ProjectSite, what: string, times: readonly number[]): number {

@@ -1,10 +1,12 @@
 /* Miniflux on three hosts and its PostgreSQL with a standby, under faults and updates. */
+
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
+import { withoutFailure } from '../projects/unfailing.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { Application, seconds } from '../standby/application.ts'
 import { containerOf, containersOf, inside } from './containers.ts'
@@ -40,8 +42,8 @@ export const FAULTS: readonly Scene<ProjectSite>[] = [
     async play(site) {
       using visitor = new MinifluxVisitor(site)
       const { id } = await containerOf(site.lab.hosts, DB)
-      const { failed, text } = await visitor.cost(() => update(site, { RELEASE: 2 }, {}))
-      equal(failed, 0, text)
+      await withoutFailure(site, visitor, () => update(site, { RELEASE: 2 }, {}))
+      deepEqual(await visitor.lost(site.lab.hosts), [])
       deepEqual(await releases(site), { web: ['2', '2', '2'], db: [''] })
       equal((await containerOf(site.lab.hosts, DB)).id, id)
     },

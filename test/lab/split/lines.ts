@@ -1,4 +1,5 @@
 /* Miniflux with its database at the end of a bad line, and behind NAT. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { join } from 'node:path'
 import { runCommand, startCommand } from '../../real/command.ts'
@@ -7,6 +8,7 @@ import { median } from '../../real/thirty/table.ts'
 import { until } from '../../until.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
+import { withoutFailure } from '../projects/unfailing.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { Application, seconds } from '../standby/application.ts'
 import { containerOf, containersOf, networkOf } from './containers.ts'
@@ -16,6 +18,8 @@ const LINE = join(import.meta.dirname, '../../real/tunnels/line.py')
 const DELAY_MS = 50
 const LOSS = 0.05
 const WRITES = 20
+/** A project under a lease keeps running if its crashed agent is back within this time. */
+const RETURN_MS_MAX = 7000
 
 export const LINES: readonly Scene<ProjectSite>[] = [
   {
@@ -47,17 +51,18 @@ export const LINES: readonly Scene<ProjectSite>[] = [
       const invitation = /constellation join \S+/.exec(await site.command('invite'))?.[0]
       await home.must('apt-get install -y /mnt/constellation_*.deb')
       match(await home.must(`${invitation} --docker --projects`), /behind NAT/)
-      await deployMiniflux(site, home)
+      // Under a lease, the speed of this machine would decide whether the database keeps running. split-miniflux has that case.
+      await deployMiniflux(site, home, '--takeover manual')
       {
         using visitor = new MinifluxVisitor(site)
-        const { failed, text } = await visitor.cost(() => visitor.served(10_000))
-        equal(failed, 0, text)
+        await withoutFailure(site, visitor, () => visitor.served(10_000))
         deepEqual(await visitor.lost([home]), [])
       }
       const from = (await containersOf(hosts, WEB))[0]?.host as Host
-      site.options.tell(
-        `the commit is acknowledged ${seconds(await commitThroughKill(from, home))} after the kill`,
-      )
+      const tookMs = await commitThroughKill(from, home)
+      const text = `the commit is acknowledged ${seconds(tookMs)} after the kill`
+      site.options.tell(text)
+      if (tookMs > RETURN_MS_MAX) site.missedTimes.push(text)
       await site.clear()
       await home.powerOff()
       await eventually('the host is forgotten', () => site.command('forget home'))

@@ -17,11 +17,11 @@ export const DB = 'miniflux/db'
 const API_KEY = 'key-of-the-lab'
 
 /** Types the commands of the example with the database on this host, and checks that three copies can write to it. */
-export async function deployMiniflux(site: ProjectSite, dbHost: Host): Promise<void> {
+export async function deployMiniflux(site: ProjectSite, dbHost: Host, flags = ''): Promise<void> {
   const { hosts } = site.lab
   await makeImages(hosts[0], 'postgres', 'miniflux')
   await copyExamples(hosts[0])
-  await typeExample(site, 'miniflux', (command) => command.replace('db=n1', `db=${dbHost.name}`))
+  await typeExample(site, 'miniflux', (command) => command.replace('db=n1', `db=${dbHost.name} ${flags}`))
   await sql(
     [dbHost],
     `INSERT INTO api_keys (user_id, token, description) SELECT id, '${API_KEY}', 'lab' FROM users`,
