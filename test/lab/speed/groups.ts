@@ -17,7 +17,8 @@ export const SPEED_GROUPS: readonly Group[] = [
   {
     name: 'speed-memory',
     what: 'the memory of idle hosts, with helper containers and without',
-    scenes: MEMORY,
+    installs: 'eeb878ce',
+    scenes: [MEMORY],
   },
   { name: 'speed-move', what: 'the downtime of Gitea in a move without a standby', scenes: MOVE },
 ]

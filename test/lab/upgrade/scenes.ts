@@ -85,7 +85,8 @@ export const HOST_BY_HOST: readonly Scene<ProjectSite>[] = [
   },
 ]
 
-async function upgrade(site: ProjectSite, host: Host): Promise<void> {
+/** Installs the package under test on a host that has an earlier one, and waits until all hosts vote again. */
+export async function upgrade(site: ProjectSite, host: Host): Promise<void> {
   const release = async (): Promise<string> => (await api<{ version: string }>(host, 'status')).version
   const earlier = await release()
   await host.must(`apt-get install -y -o Dpkg::Options::=--force-confold /mnt/${NEXT_PACKAGE}`, '', LONG_MS)
