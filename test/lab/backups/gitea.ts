@@ -125,15 +125,27 @@ export const WIPE: readonly Scene<ProjectSite>[] = [
     },
   },
   {
-    what: 'after another wipe, `snapshot restore --from` and `projects restore --all` bring back the cluster and Gitea',
-    async play(site) {
+    what: 'the restored Gitea gets a standby, and is backed up',
+    async play() {
       using _watched = gitea
       await gitea.deploy('--standby-on n3')
+      await gitea.armed()
+      await backUp('backup in the new cluster')
+    },
+  },
+]
+
+export const CLUSTER: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'all hosts are wiped, and `snapshot restore --from` and `projects restore --all` bring back the cluster and Gitea',
+    async play(site) {
+      await start(site, ON_THE_PAIR, [S3])
+      using _watched = gitea
       await gitea.armed()
       await backups.command('kv put greeting hello')
       await site.write('pages', { 'index.html': 'pushed' })
       await site.command('files push pages ./pages')
-      await backUp('backup in the new cluster')
+      await backUp('backup to S3')
       await backups.command(`snapshot backup --to ${wordsOf(S3)} --yes`)
       await wipe(site)
       await site.start()

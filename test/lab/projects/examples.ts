@@ -10,8 +10,6 @@ import { eventually, type Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
 
 const EXAMPLES_FOLDER = join(import.meta.dirname, '../../../examples')
-/** A deploy with a standby, or a first backup, also copies the images. */
-export const COMMAND_MS = 600_000
 
 export const EXAMPLES: readonly Scene<ProjectSite>[] = [
   {
@@ -128,8 +126,7 @@ export async function typeExample(
   edit = (command: string) => command,
 ): Promise<string[]> {
   const printed: string[] = []
-  for (const command of commandsOf(example).deploy)
-    printed.push(await asAdmin(lab.hosts[0], edit(command), COMMAND_MS))
+  for (const command of commandsOf(example).deploy) printed.push(await asAdmin(lab.hosts[0], edit(command)))
   return printed
 }
 

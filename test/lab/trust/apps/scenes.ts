@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { asAdmin, FLOATING_ADDRESS, quoted } from '../../lab.ts'
 import { makeImages } from '../../machines/images.ts'
-import { COMMAND_MS, commandsOf, copyExamples, typeExample } from '../../projects/examples.ts'
+import { commandsOf, copyExamples, typeExample } from '../../projects/examples.ts'
 import type { ProjectSite } from '../../projects/site.ts'
 import { eventually, type Scene } from '../../scenes.ts'
 import { Application } from '../../standby/application.ts'
@@ -52,8 +52,7 @@ export const APPS: readonly Scene<ProjectSite>[] = [
     what: 'each is backed up, and takes another write',
     play: (site) =>
       forEach(site, async (client) => {
-        for (const command of commandsOf(client.name).backup)
-          await asAdmin(site.lab.hosts[0], command, COMMAND_MS)
+        for (const command of commandsOf(client.name).backup) await asAdmin(site.lab.hosts[0], command)
         await client.write(await signIn(site, client), LATE)
       }),
   },
@@ -76,11 +75,7 @@ export const APPS: readonly Scene<ProjectSite>[] = [
     async play(site) {
       await site.mend()
       await forEach(site, async (client) => {
-        await asAdmin(
-          site.lab.hosts[2],
-          `sudo constellation projects restore ${client.name} --yes`,
-          COMMAND_MS,
-        )
+        await asAdmin(site.lab.hosts[2], `sudo constellation projects restore ${client.name} --yes`)
         await expectWords(site, client, [EARLY])
       })
     },
