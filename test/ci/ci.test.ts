@@ -34,13 +34,13 @@ t.test('each test of the repository is in the core or in one share', async (t) =
   )
 })
 
-t.test('shares are filled by time, a new test is in the core, and only timed shares are drawn', async (t) => {
-  const times = { fixed: 5, a: 400, b: 400, c: 100, huge: 2000, untimed: null }
+t.test('shares are filled by time, a new test is in the core, and each share can be drawn', async (t) => {
+  const times = { fixed: 5, a: 400, b: 400, c: 100, huge: 2000 }
   const { core, shares } = divide(
     [...Object.keys(times), 'new'].map((name) => entry(name, 'lab', name === 'fixed')),
     times,
   )
-  t.same([core, ...shares].map(namesOf), [['fixed', 'new'], ['a', 'c'], ['b'], ['huge'], ['untimed']])
+  t.same([core, ...shares].map(namesOf), [['fixed', 'new'], ['a', 'c'], ['b'], ['huge']])
   t.same(
     [...'0123'].map((digit) => drawnBy(`0000000${digit}ff`, shares).name),
     ['share 1', 'share 2', 'share 3', 'share 1'],

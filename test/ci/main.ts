@@ -43,22 +43,18 @@ function partsOf(options: Options): readonly Part[] {
   if (options.core) return [core, ...named]
   if (named.length > 0) return named
   const share = drawnBy(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }), shares)
-  const untimed = shares.filter(({ seconds }) => seconds === null).length
   print(`This commit draws ${share?.name ?? 'no share'} of ${shares.length}.`)
-  if (untimed > 0)
-    print(
-      `No commit draws the last ${untimed}, which are untimed. Play them with --share, and then run --record.`,
-    )
   return share === undefined ? [core] : [core, share]
 }
 
 function linesOf({ name, entries, seconds }: Part): readonly string[] {
-  const timeOf = (key: string): string => (times[key] == null ? '-' : minutesText(times[key])).padStart(7)
+  const timeOf = (key: string): string =>
+    (times[key] === undefined ? '-' : minutesText(times[key])).padStart(7)
   const { short = [], others = [] } = Object.groupBy(entries, ({ kind }) =>
     kind === 'short' ? kind : 'others',
   )
   return [
-    `${name}: ${seconds === null ? 'untimed, so no commit draws it' : minutesText(seconds)}`,
+    `${name}: ${minutesText(seconds)}`,
     ...others.map((entry) => `${timeOf(entry.name)}  ${entry.name}`),
     ...(short.length > 0 ? [`${timeOf('npm test')}  npm test`] : []),
     ...short.map((entry) => `${' '.repeat(11)}${entry.name}`),
