@@ -1,6 +1,10 @@
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Project } from './project.ts'
-import type { Standby } from './standby.ts'
+import { without } from './record.ts'
+import type { DataEpoch, Standby } from './standby.ts'
+
+const EPOCHS_KEPT = 10
+const RETIRED_KEPT = 5
 
 /* Pure functions on the record of a project with a standby. `standby.ts` describes the model. */
 
@@ -51,4 +55,17 @@ export function recoveryLimitMs(project: Project): number {
 /** Returns the name of a new pool. @param id random, and valid in the name of a volume */
 export function poolName(project: string, id: string): string {
   return `${project}.main.${id}`
+}
+
+/** Adds an epoch, and forgets the oldest ones. */
+export function withEpoch(project: PooledProject, epoch: DataEpoch): PooledProject {
+  return withStandby(project, { epochs: [...project.standby.epochs, epoch].slice(-EPOCHS_KEPT) })
+}
+
+/** Takes the standby out of a record, and tells the hosts to delete their pools. */
+export function withoutStandby(project: Project): Project {
+  const { standby, retiredPools = [] } = project
+  if (standby === undefined) return project
+  const retired = { pool: standby.pool, epoch: epochOf(project) }
+  return { ...without(project, 'standby'), retiredPools: [...retiredPools, retired].slice(-RETIRED_KEPT) }
 }

@@ -9,6 +9,7 @@
  * - The mode (`mode.ts`) says what happens to a lost copy: a floating copy is replaced, a guarded copy is replaced once the project's
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
+ * - An operation (`operation.ts`) gives a project another host or other data: a move, a conversion, a switchover, a takeover or a restore.
  * - A split project (`groups/split.ts`) has a record for each group of its services.
  * - A scheduled job (`jobs/history.ts`) is a service that runs at given times, on one of the copies.
  * - Backups (`backups/policy.ts`) keep the data and the version outside the cluster.
@@ -20,7 +21,7 @@
  * - A report confirms an assignment only if both have the same generation.
  * - A single project starts on another host only after the old copy has stopped or lost its lease, or a user has written its host off.
  * - A host never starts a project without the local data that the record lists for it.
- * - A move or a restore whose start fails goes back at most once, and only after its target has stopped (`schedule/returning.ts`).
+ * - A move or a restore whose start fails goes back at most once, and only after its target has stopped (`schedule/operations/returning.ts`).
  *
  * A deploy
  * 1. The command collects the files (`spec/`), and sends them to an agent twice: for the plan, and to confirm it.
@@ -53,8 +54,9 @@
 
 import type { TargetAccess } from './backups/policy.ts'
 import type { StoredBackup } from './backups/tags.ts'
+import type { PoolMoveKind } from './operation.ts'
 import type { Release } from './release/release.ts'
-import type { PoolMoveKind, Standby } from './standby.ts'
+import type { Standby } from './standby.ts'
 import type { AutoUpdate } from './updates/auto-update.ts'
 import type { Version } from './version.ts'
 
@@ -198,7 +200,7 @@ export interface Rollout {
   readonly jobs?: { readonly node: string | null; readonly completed: readonly string[] }
 }
 
-/** The move of a copy to another host, with its local data if it has any. */
+/** The stored form of an operation. `operationOf` in `operation.ts` tells its kind. */
 export interface Move {
   /** Distinguishes the volumes of this move from those of earlier attempts. */
   readonly id: string

@@ -2,7 +2,6 @@ import type {
   Assignment,
   CanarySteps,
   ChangeOutcome,
-  Move,
   Placement,
   Project,
   Rollout,
@@ -107,11 +106,6 @@ export function without<T extends object>(value: T, ...fields: readonly (keyof T
   return copy
 }
 
-/** Returns the kind by which users know a move. The restore of a backup has no `kind` unless the data are in a pool. */
-export function kindOfMove({ kind, backup }: Move): Move['kind'] {
-  return backup === undefined ? kind : 'restore'
-}
-
 /** Returns the steps of a canary that is judged by its figures; undefined for any other strategy. */
 export function stepsOf(strategy: Strategy): CanarySteps | undefined {
   return strategy.kind === 'canary' ? strategy.steps : undefined
@@ -126,4 +120,28 @@ export function canaryPercent({ strategy, canary }: Rollout): number {
 /** Tells whether a canary has been unable to advance for so long that a user should look at it. */
 export function isCanaryStalled({ step, canary }: Rollout, nowMs: number): boolean {
   return step === 'waiting' && nowMs - (canary?.heldSinceMs ?? nowMs) >= CANARY_STALLED_MS
+}
+
+/** Gives `to` the place of `from` in `--on` and its copy's number, and forgets any former home on `to`, whose data are now stale. */
+export function withHostReplaced(project: Project, from: string, to: string): Project {
+  const { placement } = project
+  const { on } = placement
+  const number = project.copyNumbers?.[from]
+  const next = {
+    ...project,
+    ...(number && { copyNumbers: { ...project.copyNumbers, [to]: number } }),
+    formerHomes: (project.formerHomes ?? []).filter(({ node }) => node !== to),
+  }
+  if (on.kind !== 'nodes' || on.nodes.includes(to)) return next
+  const nodes = on.nodes.includes(from)
+    ? on.nodes.map((node) => (node === from ? to : node))
+    : [...on.nodes, to]
+  return { ...next, placement: { ...placement, on: { kind: 'nodes', nodes } } }
+}
+
+/** Makes the version that a restore has replaced the current one again. The version of the restore counts as failed. */
+export function withVersionBack(project: Project, version: number): Project {
+  const { current, failed = [] } = project
+  if (current === null || current === version) return project
+  return { ...project, current: version, failed: [...failed, current] }
 }

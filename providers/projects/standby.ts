@@ -20,25 +20,10 @@
  *
  * Files
  * - `pooled.ts` reads and edits this part of a record.
- * - `schedule/standby/` decides: `choosing.ts` the host, `takeover.ts` arming and takeovers, `switching.ts` the steps of the moves.
+ * - `schedule/standby/` decides: `choosing.ts` the host, `takeover.ts` arming and takeovers, `switching.ts` when a conversion or a
+ *   switchover begins. `schedule/operations/kinds/in-pool.ts` has the rules for their steps.
  * - `data/standby/` acts on a host (start at `pool-keeper.ts`), and `snapshots.ts` names snapshots and chooses which to keep.
  */
-
-/**
- * What a move does with the pool. `adoption` copies the data into it, and `release` out of it. `switchover` changes the holder without
- * loss, and `takeover` without the old holder; `forced-takeover` is a user's. `restore` goes back to a snapshot.
- */
-export type PoolMoveKind = 'adoption' | 'release' | 'switchover' | 'takeover' | 'forced-takeover' | 'restore'
-
-/** Names each kind of move for users. */
-export const POOL_MOVE_NAMES: Readonly<Record<PoolMoveKind, string>> = {
-  adoption: 'the conversion to --standby',
-  release: 'the conversion to --no-standby',
-  switchover: 'the switchover',
-  takeover: 'the takeover',
-  'forced-takeover': 'the takeover',
-  restore: 'the restore',
-}
 
 export interface DataEpoch {
   /** Counts from 1. Epoch 0 receives the data during an adoption or the restore of a backup, and no container uses it. */
@@ -107,3 +92,5 @@ export const ROUND_MS = 5_000
 export const LAG_MS = 30_000
 /** The greatest age of a copy for an automatic takeover: a minute, plus the longest time in which the holder's lease runs out. */
 export const TAKEOVER_AGE_MS_MAX = 72_000
+/** How long a holder that answers gossip may lack its lease, as while it starts its guard, before the standby takes over. */
+export const LEASELESS_MS = 30_000

@@ -3,7 +3,7 @@ import { parseLike } from '../../../consensus/records/json.ts'
 import { projectOf } from '../../../providers/projects/groups/records.ts'
 import type { Project } from '../../../providers/projects/project.ts'
 import { isRemoved, isVerification, liveVersions, sourcesOf } from '../../../providers/projects/record.ts'
-import { withRestoreEnded } from '../../../providers/projects/schedule/restoring.ts'
+import { abortOperation } from '../../../providers/projects/schedule/operations/advance.ts'
 import { PROJECT_EXAMPLE, sealedNamesOf } from '../../../providers/projects/store.ts'
 import type { Version } from '../../../providers/projects/version.ts'
 import { counted } from '../../../runtime/words.ts'
@@ -127,9 +127,13 @@ function withoutBackupWork(record: KeyRecord): readonly KeyRecord[] {
   const ended =
     project.move.step === 'starting'
       ? { ...project, move: null }
-      : withRestoreEnded(project, 'given-up', 'a snapshot of the cluster was restored', {
-          nowMs: project.move.sinceMs,
-        })
+      : abortOperation(
+          project,
+          { result: 'given-up', reason: 'a snapshot of the cluster was restored' },
+          {
+            nowMs: project.move.sinceMs,
+          },
+        )
   return [{ ...record, value: Buffer.from(JSON.stringify(ended)) }]
 }
 

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { PROJECT_TIMING } from '../../guard/timing.ts'
+import { operationOf } from '../operation.ts'
 import { epochOf, isPooled } from '../pooled.ts'
 import type { Assignment, Project } from '../project.ts'
 import type { CopyReport, Fitness, MoveReport } from '../report.ts'
@@ -71,7 +72,7 @@ export function moveReportOf(record: Project, cluster: Cluster, present: Present
   const known = present.cluster.moveOf(name)
   if (move === null || (known?.id === move.id && (known.state === 'equal' || known.state === 'failed')))
     return known
-  const needsSource = move.backup === undefined && move.kind !== 'takeover' && move.kind !== 'forced-takeover'
+  const needsSource = operationOf(move) !== 'backup-restore' && operationOf(move) !== 'takeover'
   if (statusOf(cluster, move.to) !== 'up' || (needsSource && statusOf(cluster, move.from) !== 'up'))
     return known
   const report = {

@@ -80,3 +80,8 @@ export function addressOf(record: Project): string {
 export function byProject(records: Iterable<Project>): readonly (readonly [Project, ...Project[]])[] {
   return [...Map.groupBy([...records].sort(byName), projectOf).values()] as [Project, ...Project[]][]
 }
+
+/** Tells whether a record takes the steps before the switch of a restore together with other groups. */
+export function isRestoredTogether({ move }: Project): boolean {
+  return move?.backup?.together !== undefined && move.step !== 'starting'
+}

@@ -6,16 +6,17 @@
 import type { Move, Project } from '../project.ts'
 import { versionOf } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
-import { type Cluster, hasDone, isLost, type SchedulerView, troubleOf } from '../schedule/cluster.ts'
+import { type Cluster, hasDone, isLost, type SchedulerView } from '../schedule/cluster.ts'
 import { removed } from '../schedule/commands.ts'
-import { advanceRestore, withRestoreEnded } from '../schedule/restoring.ts'
-import { isOverdue } from '../schedule/rollout.ts'
+import { abortOperation, advanceOperation } from '../schedule/operations/advance.ts'
+import { whoDoesNotStop } from '../schedule/operations/steps.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
+import { isRestoredTogether } from './records.ts'
 import type { ViewOfGroup } from './rollout.ts'
 
 /** Takes a restore one step further in all groups. Returns `groups` itself if there is nothing to do. */
 export function advanceRestoreOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
-  const restoring = groups.filter(({ move }) => move?.backup?.together && move.step !== 'starting')
+  const restoring = groups.filter(isRestoredTogether)
   const move = restoring[0]?.move
   if (!move) return withUndoneRestoreShared(groups, viewOf)
   const tried = new Map(restoring.map((each) => [each, advanceGroup(each, viewOf(each))]))
@@ -26,7 +27,9 @@ export function advanceRestoreOfGroups(groups: readonly Project[], viewOf: ViewO
     })
   const cancelled = move.backup?.together?.find((name) => !restoring.some((each) => each.name === name))
   if (cancelled !== undefined)
-    return inAll((each) => withRestoreEnded(each, 'given-up', `it has ended in "${cancelled}"`, viewOf(each)))
+    return inAll((each) =>
+      abortOperation(each, { result: 'given-up', reason: `it has ended in "${cancelled}"` }, viewOf(each)),
+    )
   const failure = tried
     .values()
     .find((next) => next.move === null)
@@ -34,26 +37,22 @@ export function advanceRestoreOfGroups(groups: readonly Project[], viewOf: ViewO
   // The group that has failed may be a new one, whose record is about to go, so all groups keep its reason.
   if (failure !== undefined)
     return inAll((each) => {
-      const ended = withRestoreEnded(each, 'failed', '', viewOf(each))
+      const ended = abortOperation(each, { result: 'failed', reason: '' }, viewOf(each))
       return { ...ended, outcomes: ended.outcomes.with(-1, { ...failure, of: each.move?.id ?? '' }) }
     })
   if (tried.values().some((next) => next.move?.step === move.step)) return groups
   return inAll((each, next) => (move.step === 'copying' ? switchedGroup(each, next, viewOf(each)) : next))
 }
 
-/** As `advanceRestore`, but waits until all copies have stopped. */
+/** As `advanceOperation`, but waits until all copies have stopped. */
 function advanceGroup(record: Project, cluster: SchedulerView): Project {
-  const next = advanceRestore(record, cluster)
+  const next = advanceOperation(record, cluster)
   if (record.move?.step !== 'stopping' || next.move === null) return next
   const busy = record.assignments.filter(
     (each) => each.role !== 'spare' && !isLost(cluster, each.node) && !hasDone(record, each, cluster),
   )
-  for (const copy of busy) {
-    const trouble = isOverdue(record, copy, cluster)
-      ? 'it does not answer'
-      : troubleOf(record, copy, cluster)?.text
-    if (trouble !== undefined) return withRestoreEnded(record, 'failed', `${copy.node}: ${trouble}`, cluster)
-  }
+  const reason = whoDoesNotStop(record, busy, cluster)
+  if (reason !== null) return abortOperation(record, { result: 'failed', reason }, cluster)
   return busy.length === 0 ? next : record
 }
 

@@ -3,9 +3,10 @@
 import type { Move, Project } from '../project.ts'
 import { without } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
-import { advanceMove, whyStartFails } from '../schedule/moving.ts'
-import { advanceReturn, whyNoReturn, withReturn } from '../schedule/returning.ts'
-import { advancePoolMove } from '../schedule/standby/switching.ts'
+import { advanceOperation } from '../schedule/operations/advance.ts'
+import { whyNoReturn, withReturn } from '../schedule/operations/returning.ts'
+import type { Operation } from '../schedule/operations/rules.ts'
+import { whyStartFails } from '../schedule/operations/starting.ts'
 import { awaitsReturn, endMove } from '../schedule/way-back.ts'
 import { labelOf } from './records.ts'
 import type { ViewOfGroup } from './rollout.ts'
@@ -37,24 +38,26 @@ function isReturning(record: Project): boolean {
 
 function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Project, Project> {
   const moveOf = ({ move }: Project): Move => move as Move
+  const operationIn = (project: Project): Operation => ({
+    project,
+    move: moveOf(project),
+    cluster: viewOf(project),
+  })
   const inAll = (change: (record: Project) => Project) => new Map(groups.map((each) => [each, change(each)]))
   const together = groups.map(({ name }) => name)
   const [text] = groups.flatMap((each) => {
-    const reason = whyStartFails(each, moveOf(each), viewOf(each))
+    const reason = whyStartFails(operationIn(each))
     return reason === null
       ? []
       : `the group of ${labelOf(each)} does not run on ${moveOf(each).to}: ${reason}`
   })
   const canReturn = groups.every(
     (each) =>
-      moveOf(each).backup?.together?.length === groups.length &&
-      whyNoReturn(each, moveOf(each), viewOf(each)) === null,
+      moveOf(each).backup?.together?.length === groups.length && whyNoReturn(operationIn(each)) === null,
   )
   if (text !== undefined && canReturn)
-    return inAll((each) =>
-      withReturn(each, moveOf(each), { of: moveOf(each).id, text, together }, viewOf(each)),
-    )
-  const results = groups.map((each) => advanceMove(each, viewOf(each)))
+    return inAll((each) => withReturn(operationIn(each), { of: moveOf(each).id, text, together }))
+  const results = groups.map((each) => advanceOperation(each, viewOf(each)))
   const isDecided =
     results.every(({ move }) => move === null) ||
     results.some(({ move, outcomes }) => move === null && outcomes.at(-1)?.result !== 'done')
@@ -64,9 +67,7 @@ function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Pr
 
 /** The groups stop one by one, and one transaction gives all of them their former data and version. */
 function advanced(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Project, Project> {
-  const tried = new Map(
-    groups.map((each) => [each, advanceReturn(advancePoolMove(each, viewOf(each)), viewOf(each))]),
-  )
+  const tried = new Map(groups.map((each) => [each, advanceOperation(each, viewOf(each))]))
   const results = [...tried.values()]
   const isCut = groups.some(({ move }) => move?.undoes?.together?.length !== groups.length)
   const failure = isCut

@@ -1,7 +1,7 @@
 import { isSplit, labelOf } from '../groups/records.ts'
+import { kindOfMove, POOL_MOVES } from '../operation.ts'
 import type { Project } from '../project.ts'
-import { canaryPercent, copiesOf, copiesWanted, kindOfMove, versionOf } from '../record.ts'
-import { POOL_MOVE_NAMES } from '../standby.ts'
+import { canaryPercent, copiesOf, copiesWanted, versionOf } from '../record.ts'
 
 /** A change of a project, for the log and the event stream. `text` follows the project's name, as in "shop goes to n2". */
 export interface ProjectEvent {
@@ -43,7 +43,7 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   for (const { of, kind, result, text } of after.outcomes) {
     if (before?.outcomes.some((each) => each.of === of) || (!isMain && typeof of === 'number')) continue
     const what =
-      typeof of === 'number' ? 'a rollout' : kind && result === 'done' ? POOL_MOVE_NAMES[kind] : 'a move'
+      typeof of === 'number' ? 'a rollout' : kind && result === 'done' ? POOL_MOVES[kind].name : 'a move'
     events.push({
       type: result === 'failed' ? 'project-failed' : 'project-changed',
       text: `has ended ${what}: ${text}${typeof of === 'number' && result !== 'done' ? '' : group}`,
@@ -64,7 +64,7 @@ export function eventsBetween(before: Project | null, after: Project | null): re
           ? `goes back to what ran before on ${move.to}${group}`
           : moveKind === undefined
             ? `moves from ${move.from} to ${move.to}${group}`
-            : `begins ${POOL_MOVE_NAMES[moveKind]} on ${move.to}${group}`,
+            : `begins ${POOL_MOVES[moveKind].name} on ${move.to}${group}`,
       ),
     )
   if (before !== null && copiesWanted(before) !== copiesWanted(after))

@@ -2,9 +2,9 @@ import { ProjectError } from '../errors.ts'
 import { isSplit } from '../groups/records.ts'
 import { isExpendable } from '../groups/regrouping.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
+import { kindOfMove, POOL_MOVES } from '../operation.ts'
 import type { Placement, Project } from '../project.ts'
-import { copiesOf, isRemoved, kindOfMove, liveVersions, without } from '../record.ts'
-import { POOL_MOVE_NAMES } from '../standby.ts'
+import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { whyNoMemory } from './memory.ts'
@@ -47,7 +47,7 @@ export function requireNoMove({ name, move }: Project): void {
       : `, or give it up with \`constellation projects move ${name} ${move.from}\``
   const kind = kindOfMove(move)
   const doing =
-    kind === undefined ? `is moving to ${move.to}` : `is in the middle of ${POOL_MOVE_NAMES[kind]}`
+    kind === undefined ? `is moving to ${move.to}` : `is in the middle of ${POOL_MOVES[kind].name}`
   throw new ProjectError('PRJ_BUSY', `"${name}" ${doing}; wait for that${way}`)
 }
 

@@ -6,8 +6,8 @@ import { assign, reissued } from './assigning.ts'
 import { placed, requireNoMove, requireNoRelease, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
+import { abortOperation } from './operations/advance.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
-import { withRestoreEnded } from './restoring.ts'
 import { endAbortedRollout } from './rollout.ts'
 import { requirePoolable } from './standby/wish.ts'
 import { secretChanged } from './versions.ts'
@@ -123,7 +123,7 @@ export function removed(
     move === null
       ? idle
       : move.backup && move.step !== 'starting'
-        ? withRestoreEnded(idle, 'given-up', 'the project was removed', cluster)
+        ? abortOperation(idle, { result: 'given-up', reason: 'the project was removed' }, cluster)
         : endMove(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
   const unfinished = [...cluster.reportsOf(project.name).values()].filter(
     ({ generation, state, running }) => generation > 0 || state !== 'ready' || running !== null,

@@ -1,5 +1,6 @@
 /* What the scheduler concludes from the checks by which a host tries whether it could start a project (`../runner/fitness/`). */
 
+import { operationOf } from '../operation.ts'
 import type { Move, Project } from '../project.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -26,8 +27,10 @@ export function hasChecked(project: Project, node: string | null, cluster: Clust
 }
 
 /** Tells whether the target of a move repeats its checks before the source stops. A return has nothing to lose by trying. */
-export function isCheckedFirst({ step, from, to, kind, backup, undoes }: Move): boolean {
-  return step === 'preparing' && from !== to && (kind ?? 'switchover') === 'switchover' && !backup && !undoes
+export function isCheckedFirst(move: Move): boolean {
+  const { step, from, to, undoes } = move
+  const kind = operationOf(move)
+  return step === 'preparing' && from !== to && (kind === 'move' || kind === 'switchover') && !undoes
 }
 
 /** Returns the target's verdict on a move: whether the source may stop, or else the reason for which the move must fail. */

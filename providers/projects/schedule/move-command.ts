@@ -1,23 +1,23 @@
 import { placesToRejoin, withSharingNoted } from '../data/account/sharing.ts'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
+import { kindOfMove } from '../operation.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
-import { copiesOf, newAssignment, withAssignment, without } from '../record.ts'
+import { copiesOf, newAssignment, withAssignment, withHostReplaced, without } from '../record.ts'
 import { requirePrivatePaths } from '../spec/isolation.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
-import { withHostReplaced } from './moving.ts'
+import { abortOperation } from './operations/advance.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
-import { withRestoreEnded } from './restoring.ts'
 import { endAbortedRollout } from './rollout.ts'
 import { poolReportOf } from './standby/choosing.ts'
-import { withPoolMove, withPoolMoveEnded } from './standby/switching.ts'
+import { withPoolMove } from './standby/switching.ts'
 import { whyUnreadable } from './unreadable.ts'
-import { endMove, wayBackOf } from './way-back.ts'
+import { wayBackOf } from './way-back.ts'
 
 export interface MoveOrder {
   /** A random id that is valid in the name of a volume. */
@@ -43,27 +43,13 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   requireNotRemoved(project)
   const { name, move } = project
   const { id, to, data } = order
-  if (
-    (move?.kind ?? move?.backup) !== undefined &&
-    move?.from === to &&
-    move.step !== 'starting' &&
-    data === undefined
-  )
-    return (move.backup ? withRestoreEnded : withPoolMoveEnded)(
-      project,
-      'given-up',
-      'a user has asked for that',
-      cluster,
-    )
-  if (move?.to === to && data === undefined) return project
-  if (move?.from === to && move.step !== 'starting' && data === undefined)
-    return endMove(
-      project,
-      move,
-      'given-up',
-      `the move was given up; it stays on ${to} with its data`,
-      cluster.nowMs,
-    )
+  if (move !== null && data === undefined) {
+    // A return that puts replaced data back on one host is already going where the user wants the project.
+    const isRepeated = move.to === to && kindOfMove(move) === undefined
+    if (move.from === to && move.step !== 'starting' && !isRepeated)
+      return abortOperation(project, { result: 'given-up', reason: 'a user has asked for that' }, cluster)
+    if (move.to === to) return project
+  }
   requireNoMove(project)
   requirePrivatePaths(name, project.versions.at(-1)?.shape)
   const from = sourceOf(project, order)

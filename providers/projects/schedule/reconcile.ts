@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { lacksUpstream } from '../groups/dependencies.ts'
+import { isRestoredTogether } from '../groups/records.ts'
 import { isMovedTogether } from '../groups/returning.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
@@ -7,15 +8,13 @@ import { assign } from './assigning.ts'
 import { type Cluster, currentReport, type SchedulerView, statusOf } from './cluster.ts'
 import { recordPlaces } from './homes.ts'
 import { failBack, retry, retryInPlace } from './improving.ts'
-import { advanceMove } from './moving.ts'
+import { advanceOperation, judgeStart } from './operations/advance.ts'
 import { place } from './placing.ts'
 import { advanceRelease } from './releasing.ts'
-import { advanceRestore } from './restoring.ts'
-import { advanceReturn, beginReturn } from './returning.ts'
 import { advanceRollout } from './rollout.ts'
 import { scale } from './scaling.ts'
 import { chooseStandby } from './standby/choosing.ts'
-import { advancePoolMove, beginPoolMove, recordEpoch } from './standby/switching.ts'
+import { beginPoolMove, recordEpoch } from './standby/switching.ts'
 import { arm, takeOver } from './standby/takeover.ts'
 import { whyUnreadable } from './unreadable.ts'
 import { secretChanged } from './versions.ts'
@@ -26,25 +25,14 @@ import { secretChanged } from './versions.ts'
  */
 const PASSES_MAX = 5
 
-const DECISIONS = [
-  place,
-  advanceRestore,
-  beginReturn,
-  advanceReturn,
-  advanceMove,
-  advanceRollout,
-  secretChanged,
-  improve,
-]
+const DECISIONS = [place, advanceOperation, advanceRollout, secretChanged, improve]
 const DECISIONS_WITH_STANDBY = [
   recordEpoch,
   chooseStandby,
   place,
-  advanceRestore,
-  beginReturn,
-  advanceReturn,
-  advancePoolMove,
-  advanceMove,
+  advanceOperation,
+  // The rollout of `rollback --with-data` must learn at once if its restore ends with the switch.
+  judgeStart,
   advanceRollout,
   takeOver,
   beginPoolMove,
@@ -83,8 +71,7 @@ export function awaitedByRemoval(project: Project, cluster: Cluster): readonly s
 function decide(project: Project, cluster: SchedulerView, isGroup: boolean): Project {
   const skipped = [
     ...(isGroup ? SHARED_DECISIONS : []),
-    ...(project.move?.backup?.together ? [advanceRestore] : []),
-    ...(isMovedTogether(project) ? [advanceMove, advancePoolMove, advanceReturn] : []),
+    ...(isRestoredTogether(project) || isMovedTogether(project) ? [advanceOperation, judgeStart] : []),
   ]
   let next = project
   for (let pass = 0; pass < PASSES_MAX; pass++) {

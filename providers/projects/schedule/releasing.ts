@@ -1,6 +1,6 @@
 import { ProjectError } from '../errors.ts'
 import { addressOf, projectOf } from '../groups/records.ts'
-import { isPooled, withStandby } from '../pooled.ts'
+import { isPooled, withoutStandby, withStandby } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
 import type { Release, ReleaseTarget } from '../release/release.ts'
@@ -11,7 +11,7 @@ import { removed } from './commands.ts'
 import { whyDown } from './eligibility.ts'
 import { requireNoBorrower } from './lenders.ts'
 import { refused } from './placement-change.ts'
-import { withoutStandby, withPoolMove } from './standby/switching.ts'
+import { withPoolMove } from './standby/switching.ts'
 
 /* The command release, and the scheduler's part in it. `../release/release.ts` describes the steps. */
 

@@ -2,7 +2,7 @@
  * The scheduler turns records and reports into assignments. `../project.ts` describes the model.
  *
  * In each round it calls `reconcile` for every project, and commits the record if it has changed. `reconcile` does no I/O. It
- * chooses hosts (`placing.ts`), advances a move (`moving.ts`) or a rollout (`rollout.ts`), rolls out changed secrets
+ * chooses hosts (`placing.ts`), advances an operation (`operations/`) or a rollout (`rollout.ts`), rolls out changed secrets
  * (`versions.ts`), and then retries, scales and fails back (`improving.ts`, `scaling.ts`). After each decision, `assigning.ts` derives
  * what each host must run. Users' commands (`deploy.ts`, `commands.ts`, `move-command.ts`) are pure functions on the record too,
  * but the node that receives the request commits their result.

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { addressOf } from '../groups/records.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
+import { kindOfMove, POOL_MOVES } from '../operation.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
-import { canaryPercent, copiesOf, copiesWanted, isRemoved, kindOfMove, stepsOf } from '../record.ts'
+import { canaryPercent, copiesOf, copiesWanted, isRemoved, stepsOf } from '../record.ts'
 import type { CopyReport } from '../report.ts'
-import { POOL_MOVE_NAMES } from '../standby.ts'
 import { assign, awaitedBy } from './assigning.ts'
 import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves } from './cluster.ts'
 import { candidates, isAmong, whyDown } from './eligibility.ts'
@@ -155,7 +155,7 @@ function activity(
     const kind = kindOfMove(move)
     const way =
       move.backup || (move.from === move.to && kind) ? `on ${move.to}` : `from ${move.from} to ${move.to}`
-    return { state: 'moving', text: `${kind ? `${POOL_MOVE_NAMES[kind]} ` : ''}${way}: ${detail}` }
+    return { state: 'moving', text: `${kind ? `${POOL_MOVES[kind].name} ` : ''}${way}: ${detail}` }
   }
   if (rollout !== null) return rolling(project, rollout, facts, cluster)
   if (project.wanted === 'stopped') {

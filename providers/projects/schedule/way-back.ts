@@ -1,8 +1,9 @@
-/* What a record notes so that a failed start can be undone, and how a return is reported. `returning.ts` takes its steps. */
+/* What a record notes so that a failed start can be undone, and how a return is reported. `operations/returning.ts` takes its steps. */
 
+import { kindOfMove } from '../operation.ts'
 import { dataHolderOf, isPooled } from '../pooled.ts'
 import type { ChangeOutcome, FailedStart, Move, Project, Rollout } from '../project.ts'
-import { kindOfMove, withOutcome } from '../record.ts'
+import { withOutcome } from '../record.ts'
 import { unsuccessfulText } from '../wording.ts'
 import { type Cluster, statusOf } from './cluster.ts'
 

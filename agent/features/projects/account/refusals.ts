@@ -5,6 +5,7 @@ import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
 import { areOverlapping, splitKey } from '../../../../providers/projects/data/places.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { operationOf } from '../../../../providers/projects/operation.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project, RestoredBackup } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions, versionOf } from '../../../../providers/projects/record.ts'
@@ -30,7 +31,7 @@ export async function requireUnusedFor(
   { keys, others = [] }: { readonly keys?: readonly string[]; readonly others?: readonly DataPlace[] } = {},
 ): Promise<void> {
   const { name: project, move } = next
-  if (move === null || move.kind === 'takeover' || move.kind === 'forced-takeover') return
+  if (move === null || operationOf(move) === 'takeover') return
   // `--existing` and `--empty` begin with the start, and take no data away.
   if (move.step === 'starting') return
   const { from, to, kind, backup } = move

@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { POOL_MOVES, type PoolMoveKind } from '../../../../providers/projects/operation.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 import { AutoUpdateDetail } from '../updates/answers.ts'
 import { BackupEntry, BackupStatus } from './backups/answers.ts'
@@ -113,7 +114,7 @@ const RecordDetail = Type.Object({
       to: Type.String(),
       step: Type.Enum(['preparing', 'stopping', 'copying', 'starting']),
       kind: Type.Optional(
-        Type.Enum(['adoption', 'release', 'switchover', 'takeover', 'forced-takeover', 'restore'], {
+        Type.Enum(Object.keys(POOL_MOVES) as [PoolMoveKind], {
           description: 'What it does with the pool of a project that has a standby',
         }),
       ),

@@ -1,4 +1,4 @@
-import { POOL_MOVE_NAMES } from '../../../../providers/projects/standby.ts'
+import { POOL_MOVES } from '../../../../providers/projects/operation.ts'
 import { sized } from '../../../../runtime/words.ts'
 import type { ProjectDetail, RecordDetail } from '../api/answers.ts'
 import { shortDigests } from './words.ts'
@@ -80,7 +80,7 @@ function stepText({ rollout, move, standby }: RecordDetail): string {
     if (move.undoes !== undefined && move.step !== 'starting')
       return `The start has failed; going back to what ran before on ${move.to}`
     const steps = {
-      preparing: `Preparing ${move.kind ? `${POOL_MOVE_NAMES[move.kind]} on ` : ''}${move.to}`,
+      preparing: `Preparing ${move.kind ? `${POOL_MOVES[move.kind].name} on ` : ''}${move.to}`,
       stopping: `Stopping on ${move.from}`,
       copying: copyingText(move),
       starting: `Starting on ${move.to}`,

@@ -1,11 +1,10 @@
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
-import { without } from '../../record.ts'
+import { withHostReplaced, without } from '../../record.ts'
 import type { PoolReport } from '../../standby.ts'
 import { type Cluster, nodeOf, type SchedulerView, statusOf, troubleOf, zoneOf } from '../cluster.ts'
 import { ranked, whyNot } from '../eligibility.ts'
 import { hasChecked, reportedObstacleOn, whyUnfitStandby } from '../fitness.ts'
-import { withHostReplaced } from '../moving.ts'
 
 /** How long a standby may be away or broken before another host is filled. A reboot must not cost a full copy. */
 const ABSENCE_MS = 300_000

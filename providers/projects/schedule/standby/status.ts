@@ -1,4 +1,5 @@
 import { lasting } from '../../../../runtime/words.ts'
+import { operationOf } from '../../operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
@@ -90,8 +91,7 @@ function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   const [holder, { node }] = [dataHolderOf(project), standby]
   const down = node === null ? 'has no host' : whyDown(cluster, node)
   if (down !== null) return ['waiting', `the standby ${down}; bring ${holder} back`]
-  if (move?.kind === 'takeover' || move?.kind === 'forced-takeover')
-    return ['taking-over', `${node} takes over`]
+  if (move !== null && operationOf(move) === 'takeover') return ['taking-over', `${node} takes over`]
   const unfit = whyUnfitStandby(project, node, cluster)
   if (unfit !== null && poolReportOf(project, node, cluster)?.newestEpoch)
     return [

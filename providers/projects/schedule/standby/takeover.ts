@@ -1,9 +1,9 @@
 import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
+import { LEASELESS_MS } from '../../standby.ts'
 import { type Cluster, type SchedulerView, serves, statusOf } from '../cluster.ts'
 import { hasChecked, whyUnfitStandby } from '../fitness.ts'
-import { LEASELESS_MS } from '../moving.ts'
 import { hasCurrentCopy } from './choosing.ts'
 import { withPoolMove } from './switching.ts'
 

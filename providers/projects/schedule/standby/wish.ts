@@ -2,7 +2,7 @@ import { itemText } from '../../data/changes.ts'
 import { historyOf, originsOf } from '../../data/origins.ts'
 import { areOverlapping, splitKey } from '../../data/places.ts'
 import type { FoundPool } from '../../data/survey.ts'
-import { dataHolderOf, isPooled, poolName, withStandby } from '../../pooled.ts'
+import { dataHolderOf, isPooled, poolName, withoutStandby, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf, liveVersions } from '../../record.ts'
 import { requirePrivatePaths } from '../../spec/isolation.ts'
@@ -11,7 +11,6 @@ import type { Cluster } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
 import { place } from '../placing.ts'
 import { poolReportOf, standbyCandidates, whyNotStandby } from './choosing.ts'
-import { withoutStandby } from './switching.ts'
 
 /** What the flags of a deploy say about the standby. Omitted fields keep their values. */
 export interface StandbyWish {

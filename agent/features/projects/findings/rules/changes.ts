@@ -1,4 +1,5 @@
 import { summaryOfGroups } from '../../../../../providers/projects/groups/summary.ts'
+import { POOL_MOVES } from '../../../../../providers/projects/operation.ts'
 import { isPooled } from '../../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import {
@@ -11,7 +12,6 @@ import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
-import { POOL_MOVE_NAMES } from '../../../../../providers/projects/standby.ts'
 import { AUTO_UPDATE, failureIn } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
@@ -81,7 +81,7 @@ export function stuckMove(facts: ProjectFacts): readonly Finding[] {
   const isFlowing = report?.id === move.id && (report.state === 'copying' || report.state === 'comparing')
   const isStarting = move.step === 'starting'
   if (isFlowing || ms < (isStarting ? startingMs(project) : STEP_MS)) return []
-  const what = `${move.kind ? POOL_MOVE_NAMES[move.kind] : 'the move'} of the project "${name}" ${move.from === move.to ? 'on' : 'to'} ${move.to} has been ${move.step} for ${lasting(ms)}`
+  const what = `${move.kind ? POOL_MOVES[move.kind].name : 'the move'} of the project "${name}" ${move.from === move.to ? 'on' : 'to'} ${move.to} has been ${move.step} for ${lasting(ms)}`
   return [stuck(facts, what, isStarting ? null : `move NAME ${argument(move.from, 'FROM')}`)]
 }
 

@@ -1,8 +1,8 @@
 import { type ModeKind, modeOf } from '../../../../../providers/projects/mode.ts'
 import { isPooled } from '../../../../../providers/projects/pooled.ts'
+import { withHostReplaced } from '../../../../../providers/projects/record.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
-import { withHostReplaced } from '../../../../../providers/projects/schedule/moving.ts'
 import {
   isEveryHostEligible,
   whyNoHost,

@@ -1,9 +1,9 @@
 // @long: run by `npm run test:long`
 
 import t from 'tap'
+import { POOL_MOVES } from '../../../../../providers/projects/operation.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
-import { POOL_MOVE_NAMES } from '../../../../../providers/projects/standby.ts'
 import { safety } from '../../../../safety.ts'
 import { StandbyModel } from './model.ts'
 import { StandbySimulation } from './simulation.ts'
@@ -24,7 +24,7 @@ const TO_REACH = [
   ...['converting', 'filling', 'armed', 'manual', 'alone', 'waiting', 'taking-over'].map(
     (state) => `shows ${state}`,
   ),
-  ...Object.keys(POOL_MOVE_NAMES).map((kind) => `${kind} starting`),
+  ...Object.keys(POOL_MOVES).map((kind) => `${kind} starting`),
   ...['in place', 'elsewhere', 'of a lost host'].map((where) => `backup ${where}`),
   ...['switchover', 'restore', 'backup', 'rollback'].map((what) => `return of a ${what}`),
   ...['rest', 'rollout', 'switchover', 'restore'].map((what) => `death during ${what}`),

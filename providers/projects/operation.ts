@@ -1,0 +1,71 @@
+/*
+ * Operations: the changes that give a project another host or other data. The record stores each as a `Move`, and has at most one.
+ *
+ * An operation takes these steps, and skips those that its kind does not need:
+ * 1. `preparing`: the target fetches what it can while the project runs, and reports `checked`.
+ * 2. `stopping`: the source stops the project, and reports that. A takeover or a restore may do without a lost source.
+ * 3. `copying`: the target completes the data, and reports `equal`.
+ * 4. `starting`: the target starts the project. The one write that begins this step is the switch: it names the new data and host.
+ * An operation that fails before its switch leaves the old data in use. After its switch, only another operation can undo it.
+ *
+ * When a host dies
+ * - Before the switch, the operation fails: after a minute, or as soon as the host is `lost` if the data are in a pool. No takeover
+ *   begins during an operation, so an armed standby takes over only then, with the data from before.
+ * - After the switch, the death of the target fails the operation without a return. A standby takes over by itself only if it has
+ *   already copied the new epoch (`data/standby/switch-target.ts`).
+ *
+ * `schedule/operations/advance.ts` takes the steps, by the rules in `schedule/operations/kinds/`. On the target, `data/move/mover.ts`
+ * does the work of the steps 1 and 3.
+ */
+
+/**
+ * The kinds of operation. They are derived from several fields, of which `Move.kind` is set only if the operation uses a pool.
+ *
+ * - `move` brings a copy to another host, with its local data if it has any.
+ * - `conversion` copies the data into a pool for `--standby`, or out of the pool.
+ * - `switchover` makes another host the holder of a pool, and loses no write.
+ * - `takeover` makes the standby the holder, with the copy that it has.
+ * - `snapshot-restore` goes back to a snapshot in the pool.
+ * - `backup-restore` replaces the data and the version with those of a backup, in a pool or outside one.
+ * - `home-restore` undoes a `backup-restore` outside a pool, by putting the replaced data back.
+ */
+export type OperationKind =
+  | 'move'
+  | 'conversion'
+  | 'switchover'
+  | 'takeover'
+  | 'snapshot-restore'
+  | 'backup-restore'
+  | 'home-restore'
+
+/** The values of `Move.kind`, which are stored and must not change. Each has its kind of operation, and its name for users. */
+export const POOL_MOVES = {
+  adoption: { operation: 'conversion', name: 'the conversion to --standby' },
+  release: { operation: 'conversion', name: 'the conversion to --no-standby' },
+  switchover: { operation: 'switchover', name: 'the switchover' },
+  takeover: { operation: 'takeover', name: 'the takeover' },
+  // A user has asked for this takeover, so the standby's copy may have any age.
+  'forced-takeover': { operation: 'takeover', name: 'the takeover' },
+  restore: { operation: 'snapshot-restore', name: 'the restore' },
+} as const satisfies Record<string, { operation: OperationKind; name: string }>
+
+export type PoolMoveKind = keyof typeof POOL_MOVES
+
+/** The fields of a `Move` that tell its kind. */
+interface KindFields {
+  readonly kind?: PoolMoveKind
+  readonly backup?: unknown
+  readonly undoes?: { readonly replaced?: unknown }
+}
+
+/** Derives the kind of an operation from its stored fields. */
+export function operationOf({ kind, backup, undoes }: KindFields): OperationKind {
+  if (backup !== undefined) return 'backup-restore'
+  if (kind !== undefined) return POOL_MOVES[kind].operation
+  return undoes?.replaced === undefined ? 'move' : 'home-restore'
+}
+
+/** Returns the `kind` that outcomes and messages show for an operation. It is `restore` for every backup, also outside a pool. */
+export function kindOfMove({ kind, backup }: KindFields): PoolMoveKind | undefined {
+  return backup === undefined ? kind : 'restore'
+}

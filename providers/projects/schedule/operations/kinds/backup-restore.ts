@@ -1,0 +1,109 @@
+import { withSharingNoted } from '../../../data/account/sharing.ts'
+import { splitKey } from '../../../data/places.ts'
+import { isPooled, withoutStandby } from '../../../pooled.ts'
+import type { Assignment, Home, Move, Project, RestoredBackup } from '../../../project.ts'
+import { withHostReplaced, without } from '../../../record.ts'
+import type { MoveReport } from '../../../report.ts'
+import { type Cluster, isLost } from '../../cluster.ts'
+import { withCopy } from '../../placing.ts'
+import { endMove } from '../../way-back.ts'
+import type { Abort, Operation, Rules } from '../rules.ts'
+import { areUp, assignmentOn } from '../steps.ts'
+import { BACK_TO_SNAPSHOT } from './in-pool.ts'
+import { switched } from './pool-switch.ts'
+
+/** The restore of a backup, which `../../restore-command.ts` begins. `Move.kind` is set if the backup is restored into a pool. */
+export const BACKUP_RESTORE: Rules = {
+  hosts: neededHosts,
+  // A takeover waits for the end of the restore, so the restore must not wait for a lost holder.
+  isPatient: ({ project }) => !isPooled(project),
+  awaited(operation) {
+    const { step, from } = operation.move
+    return step === 'stopping' && needsSource(operation) && assignmentOn(operation.project, from)
+      ? [from]
+      : []
+  },
+  mayStop: (operation) => areUp(neededHosts(operation), operation.cluster),
+  switch: {
+    after: 'copying',
+    apply: ({ project, move, cluster }, report) =>
+      switchedToBackup(withSharingNoted(project, move.from, cluster.projects), move, report, cluster),
+  },
+  aborted: withRestoreAborted,
+  undo: {
+    restoresData: true,
+    obstacle: (failed) => (failed.move.kind === undefined ? null : BACK_TO_SNAPSHOT.obstacle(failed)),
+    // Outside a pool, `home-restore.ts` has the rules of the return.
+    begin: (ended, back, failed) =>
+      back.kind === undefined
+        ? { ...ended, move: { ...back, step: 'stopping' } }
+        : BACK_TO_SNAPSHOT.begin(ended, back, failed),
+  },
+}
+
+function backupOf({ backup }: Move): RestoredBackup {
+  return backup as RestoredBackup
+}
+
+/** Tells whether the source must stop: it has data, and is not a lost host that the user has written off. */
+function needsSource({ move, cluster }: Operation): boolean {
+  const { hasData, isSourceWrittenOff } = backupOf(move)
+  return hasData && !(isSourceWrittenOff && isLost(cluster, move.from))
+}
+
+function neededHosts(operation: Operation): readonly string[] {
+  const { from, to } = operation.move
+  return needsSource(operation) ? [from, to] : [to]
+}
+
+/** Ends a restore before its switch, and takes back the version and the pool that it has added. */
+function withRestoreAborted(project: Project, move: Move, { result, reason }: Abort, nowMs: number): Project {
+  const { version } = backupOf(move)
+  const text = `the restore ${result === 'failed' ? 'failed' : 'was given up'}: ${reason}; no data have changed`
+  const others = project.versions.filter(({ number }) => number !== version || number === project.current)
+  const versions = others.length > 0 ? { versions: others } : { failed: [version] }
+  const next = endMove({ ...project, ...versions }, move, result, text, nowMs)
+  return move.kind !== undefined && !isPooled(next) ? withoutStandby(next) : next
+}
+
+/** Returns the record in which the data and the version of the backup are current. */
+function switchedToBackup(project: Project, move: Move, report: MoveReport, cluster: Cluster): Project {
+  const { id, from, to } = move
+  const backup = backupOf(move)
+  const { standby, current } = project
+  const restored: Project = {
+    ...without(project, 'setbacks'),
+    current: backup.version,
+    move: { ...move, step: 'starting', sinceMs: cluster.nowMs },
+    // A host that has failed for lack of an image can now get it from the target.
+    assignments: project.assignments.map((each) => ({ ...each, generation: 0 })),
+  }
+  if (move.kind !== undefined && standby !== undefined) {
+    const paths = Object.keys(report.places).flatMap((key) =>
+      key.startsWith('path:') ? splitKey(key).rest : [],
+    )
+    const includes = [...new Set([...standby.includes, ...paths])]
+    const versions = current !== null &&
+      current !== backup.version && { versions: { replaced: current, restored: backup.version } }
+    const offer = report.epoch ? { ...report, epoch: { ...report.epoch, ...versions } } : report
+    const pooled = { ...restored, standby: { ...standby, includes } }
+    return withCopy(switched(pooled, move, offer, cluster), to, cluster.nowMs)
+  }
+  const home: Home = {
+    node: to,
+    places: report.places,
+    acceptedAt: new Date(cluster.nowMs).toISOString(),
+    restoredBy: id,
+  }
+  const homes = backup.hasData ? [...project.homes.filter(({ node }) => node !== from), home] : []
+  const isWrittenOff = backup.isSourceWrittenOff && isLost(cluster, from)
+  const assignments = restored.assignments.flatMap((each): readonly Assignment[] => {
+    if (each.node === from && isWrittenOff) return []
+    // A project that had no data may have floated to another host meanwhile.
+    const isHomeless = backup.hasData && !homes.some(({ node }) => node === each.node)
+    return [each.node === from || isHomeless ? { ...each, role: 'leaving' } : each]
+  })
+  return withCopy(withHostReplaced({ ...restored, homes, assignments }, from, to), to, cluster.nowMs, {
+    isChosen: true,
+  })
+}

@@ -1,0 +1,110 @@
+/* The operations on the pool of a project with a standby. */
+
+import { withSharingNoted } from '../../../data/account/sharing.ts'
+import { isPooled, withStandby } from '../../../pooled.ts'
+import { snapshotsIn } from '../../../snapshots.ts'
+import { verdictOnTarget } from '../../fitness.ts'
+import { poolReportOf } from '../../standby/choosing.ts'
+import { whyUnreadable } from '../../unreadable.ts'
+import { awaitsReturn } from '../../way-back.ts'
+import type { Operation, Rules, Undo } from '../rules.ts'
+import { areUp, assignmentOn, bothHosts, withTarget } from '../steps.ts'
+import { switched, withPoolMoveAborted } from './pool-switch.ts'
+
+const IN_POOL: Rules = {
+  hosts: bothHosts,
+  // A takeover waits for the end of the operation, and the project may be stopped until then.
+  isPatient: () => false,
+  awaited({ project, move: { step, from, to } }) {
+    if (step === 'stopping') return [from]
+    // A holder need not be healthy to prepare: a restore is often the remedy for its sickness.
+    const isPreparing = step === 'preparing' && to !== from && !awaitsReturn(project)
+    return isPreparing && assignmentOn(project, to) ? [to] : []
+  },
+  obstacle: ({ project, move, cluster }) =>
+    whyUnreadable(project, project.current, cluster) ?? verdictOnTarget(project, move, cluster).failure,
+  mayStop({ project, move, cluster }) {
+    const { name, rollout } = project
+    const hasNextVersion =
+      rollout === null ||
+      move.undoes !== undefined ||
+      cluster.reportsOf(name).get(move.to)?.prepared?.includes(rollout.to) === true
+    return hasNextVersion && verdictOnTarget(project, move, cluster).isFit && areUp([move.from], cluster)
+  },
+  switch: {
+    after: 'copying',
+    apply({ project, move, cluster }, report) {
+      const { standby } = project
+      if (standby === undefined) return project
+      return switched(
+        { ...withSharingNoted(project, move.from, cluster.projects), standby },
+        move,
+        report,
+        cluster,
+      )
+    },
+  },
+  aborted: withPoolMoveAborted,
+  undo: null,
+}
+
+/** Until the data are in the pool, no standby could take over, so a conversion into the pool waits for its host. */
+export const CONVERSION: Rules = { ...IN_POOL, isPatient: ({ project }) => !isPooled(project) }
+
+/** A switchover returns by another switchover. The host that has failed then no longer counts as able to take over. */
+export const SWITCHOVER: Rules = {
+  ...IN_POOL,
+  undo: {
+    restoresData: false,
+    begin(ended, back, { move: { before }, cluster }) {
+      const failedStart = before &&
+        back.undoes && { node: back.from, version: before.version, text: back.undoes.text }
+      return withTarget(
+        failedStart && isPooled(ended) ? withStandby(ended, { failedStart }) : ended,
+        back,
+        cluster.nowMs,
+      )
+    },
+  },
+}
+
+/** A takeover begins in the step `copying`, or in the step `stopping` if a user takes the project from a holder that is up. */
+export const TAKEOVER: Rules = {
+  ...IN_POOL,
+  hosts: ({ move: { step, from, to } }) => (step === 'copying' ? [to] : [from, to]),
+  // Only an automatic takeover yields to a holder that has its lease again.
+  whyObsolete: ({ project, move, cluster }) =>
+    move.kind === 'takeover' && cluster.holderOf(project.name) === move.from
+      ? { result: 'given-up', reason: `${move.from} is back` }
+      : null,
+}
+
+/** Undoes a restore in a pool by restoring the snapshot of the replaced data, which keeps the present data as another snapshot. */
+export const BACK_TO_SNAPSHOT: Required<Undo> = {
+  restoresData: true,
+  obstacle: (failed) =>
+    replacedSnapshotOf(failed) === undefined
+      ? `${failed.move.from} has no snapshot of the replaced data`
+      : null,
+  begin: (ended, back, failed) =>
+    withTarget(ended, { ...back, snapshot: replacedSnapshotOf(failed) as string }, failed.cluster.nowMs),
+}
+
+/** The restore of a snapshot. For `rollback --with-data`, it fails if the rollout that waits for it is aborted. */
+export const SNAPSHOT_RESTORE: Rules = {
+  ...IN_POOL,
+  whyObsolete: ({ project, move: { forVersion } }) =>
+    forVersion !== undefined && project.rollout?.to !== forVersion
+      ? { result: 'failed', reason: `version ${forVersion} will not start` }
+      : null,
+  undo: BACK_TO_SNAPSHOT,
+}
+
+/** Returns the snapshot with the data that a restore has replaced. If another host has restored, the former holder has them as unsent writes. */
+function replacedSnapshotOf({ project, move: { from, to }, cluster }: Operation): string | undefined {
+  if (!isPooled(project)) return undefined
+  const [former, restored] = [project.standby.epochs.at(-2), project.standby.epochs.at(-1)]
+  if (from === to) return restored?.last ?? undefined
+  const unsent = snapshotsIn(poolReportOf(project, from, cluster)?.unsent ?? [])
+  return unsent.findLast(({ epoch }) => epoch === former?.number)?.name
+}

@@ -1,0 +1,45 @@
+import { modeOf } from '../../../mode.ts'
+import type { Assignment, Project } from '../../../project.ts'
+import { withHostReplaced } from '../../../record.ts'
+import type { MoveReport } from '../../../report.ts'
+import { verdictOnTarget } from '../../fitness.ts'
+import { whyUnreadable } from '../../unreadable.ts'
+import { endMove } from '../../way-back.ts'
+import type { Operation, Rules } from '../rules.ts'
+import { areUp, bothHosts, inStep, withCopyBack, withTarget } from '../steps.ts'
+
+/** The move of a project without a pool, which `../../move-command.ts` begins. Without local data it has only the step `starting`. */
+export const MOVE: Rules = {
+  hosts: bothHosts,
+  isPatient: () => true,
+  awaited: ({ move: { step, from, to } }) =>
+    step === 'preparing' ? [to] : step === 'stopping' ? [from] : [],
+  obstacle: ({ project, move, cluster }) =>
+    verdictOnTarget(project, move, cluster).failure ?? whyUnreadable(project, project.current, cluster),
+  mayStop: ({ project, move, cluster }) =>
+    verdictOnTarget(project, move, cluster).isFit && areUp([move.from], cluster),
+  switch: { after: 'copying', apply: withHomeMoved },
+  aborted(project, move, { result, reason }, nowMs) {
+    const what = result === 'failed' ? `the move to ${move.to} failed: ${reason}` : 'the move was given up'
+    return endMove(project, move, result, `${what}; it stays on ${move.from} with its data`, nowMs)
+  },
+  undo: {
+    restoresData: false,
+    begin: (ended, back, { cluster }) =>
+      modeOf(ended).hasLocalData
+        ? withTarget(ended, back, cluster.nowMs)
+        : withCopyBack({ ...ended, move: { ...back, step: 'starting' } }, back, cluster.nowMs),
+  },
+}
+
+function withHomeMoved(operation: Operation, { places }: MoveReport): Project {
+  const { project, move } = operation
+  const homes = project.homes.map((home) =>
+    home.node === move.from ? { node: move.to, places, movedBy: move.id } : home,
+  )
+  // A source that stayed a copy would be told to run for a moment, and the target would have to await another report of its stop.
+  const assignments = project.assignments.map(
+    (each): Assignment => (each.node === move.from ? { ...each, role: 'leaving' } : each),
+  )
+  return withHostReplaced({ ...inStep(operation, 'starting'), homes, assignments }, move.from, move.to)
+}

@@ -1,0 +1,126 @@
+/* The switch of an operation on a pool, and its abort before the switch. */
+
+import { operationOf, POOL_MOVES, type PoolMoveKind } from '../../../operation.ts'
+import {
+  epochOf,
+  isPooled,
+  type PooledProject,
+  withEpoch,
+  withoutStandby,
+  withStandby,
+} from '../../../pooled.ts'
+import type { Move, Project, Rollout } from '../../../project.ts'
+import {
+  newAssignment,
+  versionOf,
+  withAssignment,
+  withHostReplaced,
+  without,
+  withVersionBack,
+} from '../../../record.ts'
+import type { MoveReport } from '../../../report.ts'
+import { snapshotsIn } from '../../../snapshots.ts'
+import type { Cluster } from '../../cluster.ts'
+import { withCopy } from '../../placing.ts'
+import { abortRollout } from '../../rollout.ts'
+import { poolReportOf } from '../../standby/choosing.ts'
+import { endMove } from '../../way-back.ts'
+import type { Abort } from '../rules.ts'
+
+/**
+ * Returns the record in which the target holds a new epoch. A former holder becomes the standby, unless a user has chosen a third host.
+ * A conversion out of the pool removes the standby instead, and a report without an epoch aborts the operation.
+ */
+export function switched(project: PooledProject, move: Move, report: MoveReport, cluster: Cluster): Project {
+  const { from, to } = move
+  const { rollout, standby } = project
+  const replaced = move.undoes?.replaced
+  const starting: PooledProject = {
+    ...project,
+    ...(replaced && withVersionBack(project, replaced.version)),
+    standby: move.undoes || from === to ? standby : without(standby, 'failedStart'),
+    ...(operationOf(move) === 'takeover' && versionOfSnapshot(project, report.epoch?.base ?? '')),
+    homes: [{ node: to, places: report.places, ...(move.kind === 'release' && { movedBy: move.id }) }],
+    move: { ...move, step: 'starting', sinceMs: cluster.nowMs },
+    rollout: rollout && {
+      ...rollout,
+      // The snapshot may have data that the new version has written, so the new holder must not run the old version on them.
+      ...(rollout.updated?.includes(from) && { updated: [to] }),
+      // Neither may the current version run on the restored data of an earlier version.
+      ...(move.forVersion !== undefined && { wasStopped: true }),
+      ...(move.forVersion !== undefined && wayBackOfRollback(rollout, report, cluster)),
+    },
+  }
+  if (move.kind === 'release')
+    return withoutStandby(project.release ? { ...starting, wanted: 'stopped' } : starting)
+  if (report.epoch === undefined)
+    return withPoolMoveAborted(
+      project,
+      move,
+      { result: 'failed', reason: `${to} has named no snapshot` },
+      cluster.nowMs,
+    )
+  const reported = [...cluster.poolsOf(project.name).keys()].map(
+    (node) => poolReportOf(project, node, cluster)?.newestEpoch ?? 0,
+  )
+  const number = Math.max(report.epoch.number, epochOf(project) + 1, ...reported.map((epoch) => epoch + 1))
+  const { current } = project
+  const versions = replaced &&
+    current !== null &&
+    current !== replaced.version && { versions: { replaced: current, restored: replaced.version } }
+  const next = withEpoch(starting, { ...report.epoch, ...versions, number, isCreated: false })
+  if (from === to) return next
+  const swapped = withStandby(next, {
+    node: standby.node !== to && standby.isChosen ? standby.node : from,
+    state: standby.state === 'declined' ? 'armed' : standby.state,
+  })
+  // The old holder has stopped, is fenced, or was written off by a user, so the new holder does not wait for its answer.
+  const demoted = withAssignment(swapped, { ...newAssignment(from, cluster.nowMs), role: 'spare' })
+  return withCopy(withHostReplaced(demoted, from, to), to, cluster.nowMs)
+}
+
+/** Ends an operation on a pool before it has changed the epoch, and takes back the request that has led to it. */
+export function withPoolMoveAborted(
+  project: Project,
+  move: Move,
+  { result, reason }: Abort,
+  nowMs: number,
+): Project {
+  const { rollout } = project
+  const text = `${POOL_MOVES[move.kind as PoolMoveKind].name} ${result === 'failed' ? 'failed' : 'was given up'}: ${reason}`
+  const next = endMove(project, move, result, `${text}; the data on ${move.from} are unchanged`, nowMs)
+  if (!isPooled(next)) return withoutStandby(next)
+  if (move.kind === 'release') return withStandby(without(next, 'release'), { isWanted: true })
+  if (move.kind === 'takeover' && result === 'failed') return withStandby(next, { state: 'declined' })
+  return rollout !== null && rollout.to === move.forVersion ? abortRollout(next, rollout, text, nowMs) : next
+}
+
+/**
+ * Returns the version for a takeover whose snapshot is from before the restore of a backup; null for any other takeover. The data
+ * continue with the version that has written them, since the version of the backup may be too old for them.
+ */
+function versionOfSnapshot(
+  project: PooledProject,
+  snapshot: string,
+): Pick<Project, 'current' | 'failed'> | null {
+  const { standby, current, rollout, failed = [] } = project
+  const epoch = snapshotsIn([snapshot])[0]?.epoch || epochOf(project)
+  const missed = standby.epochs.flatMap(({ number, versions }) => (number > epoch && versions) || [])
+  const version = versionOf(project, missed[0]?.replaced ?? null)
+  if (version === undefined || rollout !== null || missed.at(-1)?.restored !== current) return null
+  const all = new Set([...failed, ...missed.map(({ restored }) => restored)])
+  return { current: version.number, failed: [...all].filter((number) => number !== version.number) }
+}
+
+/**
+ * Returns the fields by which a failed `rollback --with-data` gets the replaced data back. The current version fits only those data,
+ * so they come back whether that version was healthy or not.
+ */
+function wayBackOfRollback(
+  { wasStopped }: Rollout,
+  { epoch }: MoveReport,
+  cluster: Cluster,
+): Pick<Rollout, 'replacedData' | 'resumes'> {
+  if (!cluster.undoesFailedStarts || !epoch?.last || epoch.last === epoch.base) return {}
+  return { replacedData: epoch.last, ...(!wasStopped && { resumes: true }) }
+}

@@ -1,0 +1,22 @@
+import { type OperationKind, operationOf } from '../../../operation.ts'
+import type { Move } from '../../../project.ts'
+import type { Rules } from '../rules.ts'
+import { BACKUP_RESTORE } from './backup-restore.ts'
+import { HOME_RESTORE } from './home-restore.ts'
+import { CONVERSION, SNAPSHOT_RESTORE, SWITCHOVER, TAKEOVER } from './in-pool.ts'
+import { MOVE } from './move.ts'
+
+const RULES: Readonly<Record<OperationKind, Rules>> = {
+  move: MOVE,
+  conversion: CONVERSION,
+  switchover: SWITCHOVER,
+  takeover: TAKEOVER,
+  'snapshot-restore': SNAPSHOT_RESTORE,
+  'backup-restore': BACKUP_RESTORE,
+  'home-restore': HOME_RESTORE,
+}
+
+/** Returns the rules for the kind of this operation. */
+export function rulesOf(move: Move): Rules {
+  return RULES[operationOf(move)]
+}

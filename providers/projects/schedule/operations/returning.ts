@@ -1,0 +1,59 @@
+/*
+ * Undoes an operation whose start has failed. The way back is an operation of its own, called a return (`Move.undoes`), and
+ * `Rules.undo` says which. A return with data switches only after its source has reported the stop.
+ * `../way-back.ts` decides whether an operation may be undone, and begins the return of a `rollback --with-data`.
+ */
+
+import { modeOf } from '../../mode.ts'
+import type { FailedStart, Move, Project } from '../../project.ts'
+import { withHostReplaced } from '../../record.ts'
+import { isLost } from '../cluster.ts'
+import { whyNot } from '../eligibility.ts'
+import { endMove, returnIdOf } from '../way-back.ts'
+import { rulesOf } from './kinds/table.ts'
+import type { Operation, Undo } from './rules.ts'
+import { whyStartFails } from './starting.ts'
+
+/** Begins a return if the start has failed, or ends the operation if the way back is barred. Returns null if no return is due. */
+export function beginReturn(operation: Operation): Project | null {
+  const { project, move, cluster } = operation
+  if (move.before === undefined || rulesOf(move).undo === null) return null
+  // `groups/returning.ts` undoes the restore of several groups, and the rollout of `rollback --with-data` goes back by itself.
+  if (move.backup?.together || move.forVersion !== undefined) return null
+  const reason = whyStartFails(operation)
+  if (reason === null) return null
+  const text = `it does not run on ${move.to}: ${reason}`
+  const hindrance = whyNoReturn(operation)
+  return hindrance === null
+    ? withReturn(operation, { of: move.id, text })
+    : endMove(project, move, 'failed', `${text}; it cannot go back, because ${hindrance}`, cluster.nowMs)
+}
+
+/** Returns why an operation cannot be undone now; null if it can. */
+export function whyNoReturn(operation: Operation): string | null {
+  const { project, move, cluster } = operation
+  const { from, to } = move
+  const lost = [from, to].find((node) => isLost(cluster, node))
+  if (lost !== undefined) return `${lost} is away`
+  const mustBeEligible = from !== to && modeOf(project).isRelocatable
+  return (
+    rulesOf(move).undo?.obstacle?.(operation) ??
+    (mustBeEligible ? whyNot(withHostReplaced(project, to, from), from, cluster) : null)
+  )
+}
+
+/** Ends an operation whose start has failed, and begins its return. Its kind must have an undo, and `whyNoReturn` must be null. */
+export function withReturn(operation: Operation, failed: FailedStart): Project {
+  const { project, move } = operation
+  const { nowMs } = operation.cluster
+  const { from: to, to: from, kind, before } = move
+  const undo = rulesOf(move).undo as Undo
+  const where = undo.restoresData ? 'the data from before' : to
+  const ended = endMove(project, move, 'failed', `${failed.text}; it goes back to ${where}`, nowMs)
+  const back: Move = {
+    ...{ id: returnIdOf(move.id, nowMs), from, to, step: 'preparing', sinceMs: nowMs },
+    ...(kind && { kind }),
+    undoes: { ...failed, ...(undo.restoresData && { replaced: before }) },
+  }
+  return undo.begin(ended, back, operation)
+}

@@ -1,0 +1,66 @@
+/* The last step of every operation, in which the target starts the project. */
+
+import type { Assignment, Project } from '../../project.ts'
+import { copiesOf } from '../../record.ts'
+import { LEASELESS_MS } from '../../standby.ts'
+import { awaitedBy } from '../assigning.ts'
+import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
+import { isOverdue } from '../rollout.ts'
+import { whyUnreadable } from '../unreadable.ts'
+import { endMove, returnedText } from '../way-back.ts'
+import type { Operation } from './rules.ts'
+import { reportOn, whoIsAbsent } from './steps.ts'
+
+/** Ends an operation once the copy runs on the target or has failed there. `returning.ts` has by then taken the failures that it can undo. */
+export function endOnceDecided(operation: Operation): Project {
+  const { project, move, cluster } = operation
+  const copy = copiesOf(project).find(({ node }) => node === move.to)
+  const shouldRun = project.wanted === 'running' && project.current !== null
+  const report = reportOn(operation)
+  const kept = report && !move.undoes ? `; ${report.text}` : ''
+  const others = move.backup?.together && copiesOf(project).length > 1 ? ', and its other copies follow' : ''
+  if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
+    return endMove(
+      project,
+      move,
+      'done',
+      move.undoes
+        ? returnedText(project, move, shouldRun)
+        : `it ${shouldRun ? 'runs' : 'is now'} on ${move.to}${others}${kept}`,
+      cluster.nowMs,
+    )
+  const failure =
+    copy === undefined
+      ? 'another host has taken its place'
+      : (whoIsAbsent(move, [move.to], cluster) ??
+        (move.kind === undefined ? null : whyHolderFails(project, copy, cluster)) ??
+        whyUnreadable(project, copy.version, cluster) ??
+        troubleOf(project, copy, cluster)?.text ??
+        (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
+        (currentReport(project, copy, cluster)?.state === 'ready'
+          ? whoIsAbsent(move, [move.from, awaitedBy(project, move.to, cluster) ?? move.from], cluster)
+          : null))
+  if (failure === null) return project
+  return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
+}
+
+/** Returns why the target of an operation, which is up, cannot start the project; null if it has started it or may still do so. */
+export function whyStartFails({ project, move, cluster }: Operation): string | null {
+  const copy = copiesOf(project).find(({ node }) => node === move.to)
+  if (copy?.version == null || statusOf(cluster, copy.node) !== 'up') return null
+  if (hasDone(project, copy, cluster) || whyUnreadable(project, copy.version, cluster) !== null) return null
+  return (
+    (move.kind === undefined ? null : whyHolderFails(project, copy, cluster)) ??
+    troubleOf(project, copy, cluster)?.text ??
+    (isOverdue(project, copy, cluster) ? 'it does not answer' : null)
+  )
+}
+
+/** Returns why the new holder of a pool will not start. That must be known soon, because a takeover waits for the end of the operation. */
+function whyHolderFails(project: Project, copy: Assignment, cluster: SchedulerView): string | null {
+  if (isLost(cluster, copy.node)) return `${copy.node} is away`
+  const lacksLease = copy.isGuarded && copy.version !== null && cluster.holderOf(project.name) === null
+  return lacksLease && cluster.lasted(`leaseless ${copy.node}`) >= LEASELESS_MS
+    ? 'it does not take the lease'
+    : null
+}

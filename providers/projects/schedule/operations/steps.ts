@@ -1,0 +1,75 @@
+/* The questions and the edits that the kinds of operation share. */
+
+import type { Assignment, Move, Project } from '../../project.ts'
+import { copiesOf, newAssignment, withAssignment, withHostReplaced } from '../../record.ts'
+import type { MoveReport } from '../../report.ts'
+import { type Cluster, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
+import { withCopy, withLeaving } from '../placing.ts'
+import { isOverdue } from '../rollout.ts'
+import type { Operation } from './rules.ts'
+
+/** How long an operation waits for an absent host. This covers an agent's restart or a quick reboot. */
+const ABSENCE_MS_MAX = 60_000
+
+/** Returns the target's report on this operation; null if there is none yet. */
+export function reportOn({ project, move, cluster }: Operation): MoveReport | null {
+  const report = cluster.moveOf(project.name)
+  return report?.id === move.id ? report : null
+}
+
+/** Returns the record in which the operation has just begun this step. */
+export function inStep({ project, move, cluster }: Operation, step: Move['step']): Project {
+  return { ...project, move: { ...move, step, sinceMs: cluster.nowMs } }
+}
+
+/** Returns the source and the target, which may be one host. */
+export function bothHosts({ move }: Operation): readonly string[] {
+  return [move.from, move.to]
+}
+
+/** Returns the assignment of a host, if it has one. */
+export function assignmentOn({ assignments }: Project, name: string): Assignment | undefined {
+  return assignments.find(({ node }) => node === name)
+}
+
+/** Tells whether all these hosts are up. */
+export function areUp(nodes: readonly string[], cluster: Cluster): boolean {
+  return nodes.every((node) => statusOf(cluster, node) === 'up')
+}
+
+/** Names one of these hosts that has been away for too long, in a sentence; null if none has. */
+export function whoIsAbsent(move: Move, nodes: readonly string[], cluster: SchedulerView): string | null {
+  const absent = nodes.find(
+    (node) =>
+      statusOf(cluster, node) !== 'up' && cluster.lasted(`absent ${node} ${move.id}`) >= ABSENCE_MS_MAX,
+  )
+  return absent === undefined ? null : `${absent} is away`
+}
+
+/** Names the first of these copies that fails to stop, with the reason; null if each has stopped or may still do so. */
+export function whoDoesNotStop(
+  project: Project,
+  copies: readonly Assignment[],
+  cluster: SchedulerView,
+): string | null {
+  for (const copy of copies) {
+    const text = isOverdue(project, copy, cluster)
+      ? 'it does not answer'
+      : troubleOf(project, copy, cluster)?.text
+    if (text !== undefined) return `${copy.node}: ${text}`
+  }
+  return null
+}
+
+/** Begins a return, and has its target prepare as a spare. */
+export function withTarget(project: Project, move: Move, nowMs: number): Project {
+  if (move.from === move.to) return { ...project, move }
+  const had = assignmentOn(project, move.to) ?? newAssignment(move.to, nowMs)
+  return withAssignment({ ...project, move }, { ...had, role: 'spare' })
+}
+
+/** Gives the target of a return its copy back, and has the copy whose start has failed leave. */
+export function withCopyBack(project: Project, { from, to }: Move, nowMs: number): Project {
+  const failed = copiesOf(project).find(({ node }) => node === from)
+  return withCopy(withHostReplaced(failed ? withLeaving(project, failed) : project, from, to), to, nowMs)
+}
