@@ -7,7 +7,7 @@ import type { Member } from '../../../discovery/membership/types.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { Host } from '../../contract/host.ts'
-import { visit } from '../traefik/server-probe.ts'
+import { visit } from '../traefik/findings/server-probe.ts'
 import type { Visits } from './ports-check.ts'
 import type { LbConfig } from './settings.ts'
 

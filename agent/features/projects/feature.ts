@@ -1,8 +1,8 @@
 import type { Feature } from '../../contract/feature.ts'
 import { extendSnapshotCommand } from './cli/backups/cluster-commands.ts'
-import { deployCommand } from './cli/deploy-command.ts'
+import { deployCommand } from './cli/deploy/deploy-command.ts'
 import { projectsCommand } from './cli/projects-command.ts'
-import { secretsCommand } from './cli/secrets-command.ts'
+import { secretsCommand } from './cli/secrets/secrets-command.ts'
 import { PROJECT_CODES } from './findings/codes.ts'
 import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
 

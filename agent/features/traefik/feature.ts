@@ -1,8 +1,8 @@
 import type { Feature } from '../../contract/feature.ts'
-import { TRAEFIK_CODES } from './codes.ts'
-import { traefikCommand } from './command.ts'
-import { HIDDEN_CODES } from './hidden-codes.ts'
-import { SERVER_CODES } from './server-codes.ts'
+import { traefikCommand } from './cli/command.ts'
+import { TRAEFIK_CODES } from './findings/codes.ts'
+import { HIDDEN_CODES } from './findings/hidden-codes.ts'
+import { SERVER_CODES } from './findings/server-codes.ts'
 import { TRAEFIK_SETTINGS, type TraefikConfig } from './settings.ts'
 import { IMAGE } from './setup/static-config.ts'
 

@@ -5,7 +5,7 @@ import { UI_NAME, UNTRUSTED_HEADER } from '../../../providers/traefik/targets/ow
 import type { Additions } from '../../../providers/traefik/view/additions.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { checksTokens } from '../../http/base/untrusted.ts'
-import { finding } from './codes.ts'
+import { finding } from './findings/codes.ts'
 import { isLocal } from './poller.ts'
 import type { TraefikConfig } from './settings.ts'
 

@@ -7,7 +7,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { readIfThere } from '../../../runtime/read.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import { compareText } from '../../../runtime/text.ts'
-import { refusal } from '../spec/disk.ts'
+import { refusal } from '../spec/collecting/disk.ts'
 import type { BuildDefinition } from './definitions.ts'
 
 /** The texts that steer a build. They may lie outside its context. */

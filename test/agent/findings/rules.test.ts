@@ -1,7 +1,11 @@
 import t from 'tap'
 import { ingressFindings } from '../../../agent/features/load-balancer/findings.ts'
 import { zoneFindings } from '../../../agent/features/public-dns/findings.ts'
-import { remotePollFindings, routeFindings, unpolledFindings } from '../../../agent/features/traefik/rules.ts'
+import {
+  remotePollFindings,
+  routeFindings,
+  unpolledFindings,
+} from '../../../agent/features/traefik/findings/rules.ts'
 import { diagnose } from '../../../agent/findings/diagnosis.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import { clockFindings, diskFindings, loadFindings } from '../../../agent/findings/rules/host.ts'

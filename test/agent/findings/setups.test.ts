@@ -1,7 +1,7 @@
 import t from 'tap'
 import { bridgeFindings } from '../../../agent/features/docker/address-findings.ts'
 import { dockerFindings } from '../../../agent/features/docker/findings.ts'
-import { remotePollFindings, unpolledFindings } from '../../../agent/features/traefik/rules.ts'
+import { remotePollFindings, unpolledFindings } from '../../../agent/features/traefik/findings/rules.ts'
 import { diagnose } from '../../../agent/findings/diagnosis.ts'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import {

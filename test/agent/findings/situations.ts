@@ -1,5 +1,5 @@
+import { routeFindings } from '../../../agent/features/traefik/findings/rules.ts'
 import { traefikOptions } from '../../../agent/features/traefik/options.ts'
-import { routeFindings } from '../../../agent/features/traefik/rules.ts'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import { type Addresses, addressFindings } from '../../../agent/findings/rules/addresses.ts'
 import type { DiskFacts, ResolverFacts } from '../../../agent/findings/rules/host.ts'

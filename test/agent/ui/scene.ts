@@ -1,6 +1,6 @@
 import { pino } from 'pino'
+import { routeFindings } from '../../../agent/features/traefik/findings/rules.ts'
 import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
-import { routeFindings } from '../../../agent/features/traefik/rules.ts'
 import { type Diagnosis, diagnose } from '../../../agent/findings/diagnosis.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { checkFindings } from '../../../agent/findings/rules/services.ts'

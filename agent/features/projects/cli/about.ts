@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { clientCommand } from '../../../cli/client-command.ts'
-import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy-command.ts'
+import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy/deploy-command.ts'
 import { groupAddress, projectName } from './values.ts'
 
 export const YES_OPTION = ['-y, --yes', 'do not ask first'] as const

@@ -10,9 +10,9 @@ import { separationLines } from '../account/separation.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
-import { goalAfter } from './goals.ts'
 import { groupIn, resolveGroup } from './groups.ts'
-import { type ProjectWatchOptions, watchChange } from './watch.ts'
+import { goalAfter } from './watching/goals.ts'
+import { type ProjectWatchOptions, watchChange } from './watching/watch.ts'
 
 export interface ScaleOptions extends ProjectWatchOptions {
   readonly cpu?: number

@@ -10,15 +10,15 @@ import { releaseCommand } from '../release/command.ts'
 import { about, changing, forGroup, YES_OPTION } from './about.ts'
 import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
-import { CPU_OPTION, JSON_OPTION } from './deploy-command.ts'
-import { execCommand, restartCommand, runCommand } from './exec-commands.ts'
+import { CPU_OPTION, JSON_OPTION } from './deploy/deploy-command.ts'
+import { execCommand, restartCommand, runCommand } from './exec/exec-commands.ts'
 import { topCommand } from './figures/command.ts'
 import { forwardCommand } from './forward/command.ts'
 import { jobsCommand } from './jobs/command.ts'
 import type { LogsOptions } from './logs.ts'
-import { snapshotsCommand, takeoverCommand } from './standby-commands.ts'
+import { snapshotsCommand, takeoverCommand } from './standby/standby-commands.ts'
 import { copies, projectName, whole } from './values.ts'
-import type { ProjectWatchOptions } from './watch.ts'
+import type { ProjectWatchOptions } from './watching/watch.ts'
 
 /** The verbs of 0.7.0. Never add one: a project that is called like a later verb must keep working as `projects NAME`. */
 const RESERVED =
@@ -119,7 +119,7 @@ function rollbackCommand(io: CliIo): Command {
     .option(...YES_OPTION)
     .action(async (name: string, to: number | undefined, options: AskingOptions & { withData?: boolean }) =>
       options.withData
-        ? (await import('./snapshots.ts')).runDataRollback(io, name, to, options)
+        ? (await import('./standby/snapshots.ts')).runDataRollback(io, name, to, options)
         : (await changes()).runRollback(io, name, to, options),
     )
 }
@@ -191,7 +191,7 @@ function startCommand(io: CliIo): Command {
     .option(...YES_OPTION)
     .action(async (name: string, options: AskingOptions & { withoutQuorum?: boolean }) =>
       options.withoutQuorum
-        ? (await import('./takeover.ts')).runWithoutQuorum(io, name, options)
+        ? (await import('./standby/takeover.ts')).runWithoutQuorum(io, name, options)
         : (await changes()).runChange(io, name.replace(/\/.*/, ''), 'start', options),
     )
 }

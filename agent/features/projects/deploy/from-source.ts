@@ -1,5 +1,5 @@
 import type { FollowedSource } from '../../../../providers/projects/project.ts'
-import { collect } from '../../../../providers/projects/spec/collect.ts'
+import { collect } from '../../../../providers/projects/spec/collecting/collect.ts'
 import { offered } from '../../../../providers/projects/spec/environment.ts'
 import type { CallerEnvironment } from '../../../../providers/projects/version.ts'
 import type { Revision, Source } from '../../../../providers/sources/source.ts'

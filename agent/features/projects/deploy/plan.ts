@@ -8,7 +8,7 @@ import { type Deploy, deployed } from '../../../../providers/projects/schedule/d
 import { DEFAULT_PLACEMENT } from '../../../../providers/projects/schedule/placement-change.ts'
 import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { packed } from '../../../../providers/projects/spec/bounds.ts'
-import { notesOnChecks } from '../../../../providers/projects/spec/health.ts'
+import { notesOnChecks } from '../../../../providers/projects/spec/checks/health.ts'
 import { sealedNamesOf } from '../../../../providers/projects/store.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'

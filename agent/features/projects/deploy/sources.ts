@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
-import type { ProjectDisk } from '../../../../providers/projects/spec/disk.ts'
+import type { ProjectDisk } from '../../../../providers/projects/spec/collecting/disk.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
 
@@ -27,7 +27,7 @@ export function sourcesOver(views: Pick<FeatureViews, 'sources'>): DeploySources
     refresh: async (call) => views.sources?.records.sources.refresh('stale', call),
     async open(name, id, signal) {
       const { copies } = view()
-      const { revisionDisk } = await import('../../../../providers/projects/spec/revision-disk.ts')
+      const { revisionDisk } = await import('../../../../providers/projects/spec/collecting/revision-disk.ts')
       const manifest = await copies.manifest(name, id, signal)
       return revisionDisk(name, manifest, async ({ hash }) =>
         Buffer.concat(await copies.read(name, id, [hash], signal)),

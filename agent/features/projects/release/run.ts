@@ -10,8 +10,8 @@ import { section } from '../../../cli/table.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf, refusalOf } from '../cli/calls.ts'
 import { type AskingOptions, warnAndConfirm } from '../cli/changes.ts'
-import { goalAfter, type WatchGoal } from '../cli/goals.ts'
-import { watchChange } from '../cli/watch.ts'
+import { goalAfter, type WatchGoal } from '../cli/watching/goals.ts'
+import { watchChange } from '../cli/watching/watch.ts'
 import type { ReleaseAnswer, ReleasePlan, ReleaseRequest } from './answers.ts'
 
 export interface ReleaseOptions extends AskingOptions {

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { checkFile } from '../../../../agent/features/traefik/check-file.ts'
-import { explainText } from '../../../../agent/features/traefik/explain-text.ts'
+import { checkFile } from '../../../../agent/features/traefik/cli/check-file.ts'
+import { explainText } from '../../../../agent/features/traefik/cli/explain-text.ts'
 import { runInProcess } from '../../cli/run.ts'
 
 const findings = (text: string, release = '3.0') => checkFile(text, release)

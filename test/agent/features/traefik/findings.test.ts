@@ -1,5 +1,5 @@
 import t from 'tap'
-import { traefikSources } from '../../../../agent/features/traefik/findings.ts'
+import { traefikSources } from '../../../../agent/features/traefik/findings/findings.ts'
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
 import { ReloadableTraefik } from '../../../../agent/features/traefik/reloadable-traefik.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'

@@ -1,6 +1,9 @@
 import t from 'tap'
 import { pingPortOf } from '../../../../agent/features/traefik/applied-route.ts'
-import { bridgeFindings, dockerProviderFindings } from '../../../../agent/features/traefik/own-findings.ts'
+import {
+  bridgeFindings,
+  dockerProviderFindings,
+} from '../../../../agent/features/traefik/findings/own-findings.ts'
 import { isInBridge, isOnHost } from '../../../../agent/features/traefik/poller.ts'
 import { readContainer } from '../../../../providers/docker/engine/container.ts'
 

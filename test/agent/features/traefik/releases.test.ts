@@ -5,7 +5,7 @@ import {
   type Evidence,
   releaseFindings,
   runningReleases,
-} from '../../../../agent/features/traefik/running-releases.ts'
+} from '../../../../agent/features/traefik/findings/running-releases.ts'
 import { checkRelease, updatedImage } from '../../../../agent/features/traefik/setup/image.ts'
 import { IMAGE, RELEASE } from '../../../../agent/features/traefik/setup/static-config.ts'
 import { readContainer } from '../../../../providers/docker/engine/container.ts'

@@ -1,8 +1,11 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import t, { type Test } from 'tap'
+import {
+  emptyRouteFindings,
+  serverSources,
+} from '../../../../agent/features/traefik/findings/server-findings.ts'
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
-import { emptyRouteFindings, serverSources } from '../../../../agent/features/traefik/server-findings.ts'
 import { maintenanceCheck, SET_ASIDE } from '../../../../discovery/health/maintenance.ts'
 import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
 import { SnapshotMap } from '../../../../runtime/snapshot-map.ts'

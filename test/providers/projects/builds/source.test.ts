@@ -5,7 +5,7 @@ import { baseImagesOf } from '../../../../providers/projects/builds/base-images.
 import { archiveOf, buildFilesOf, sourceHashOf } from '../../../../providers/projects/builds/context.ts'
 import { type BuildDefinition, definitionsOf } from '../../../../providers/projects/builds/definitions.ts'
 import { programText } from '../../../../providers/projects/builds/program.ts'
-import { collect } from '../../../../providers/projects/spec/collect.ts'
+import { collect } from '../../../../providers/projects/spec/collecting/collect.ts'
 import { type Files, write } from '../spec/sources.ts'
 
 async function read(t: Test, web: string, files: Files = {}) {

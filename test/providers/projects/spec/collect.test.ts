@@ -5,7 +5,7 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, symlinkSync, truncateSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { type CollectOptions, collect } from '../../../../providers/projects/spec/collect.ts'
+import { type CollectOptions, collect } from '../../../../providers/projects/spec/collecting/collect.ts'
 import { safety } from '../../../safety.ts'
 import { type Files, read, web, write } from './sources.ts'
 

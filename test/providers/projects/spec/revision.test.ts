@@ -2,7 +2,7 @@ import t from 'tap'
 import { lintProject } from '../../../../providers/compose/lint.ts'
 import { loadProject } from '../../../../providers/compose/project.ts'
 import { analyse } from '../../../../providers/projects/spec/analyse.ts'
-import { collect } from '../../../../providers/projects/spec/collect.ts'
+import { collect } from '../../../../providers/projects/spec/collecting/collect.ts'
 import { safety } from '../../../safety.ts'
 import { bundleOf, diskOf, read, type Tree, web, write } from './sources.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { explainText } from '../../../../agent/features/traefik/explain-text.ts'
+import { explainText } from '../../../../agent/features/traefik/cli/explain-text.ts'
 import { type RenderOptions, renderTraefik } from '../../../../providers/traefik/document/render.ts'
 import { RETRIES } from '../../../../providers/traefik/document/retries.ts'
 import { explainService } from '../../../../providers/traefik/explain.ts'

@@ -5,8 +5,14 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { BackupStatusAnswer, BackupTaskStatus } from '../../api/backups/answers.ts'
 import { call } from '../calls.ts'
-import { COUNTING_MS } from '../progress.ts'
-import { absenceOf, EXIT_CODES, PATIENCE, type ProjectWatchOptions, type WatchTimeouts } from '../watch.ts'
+import { COUNTING_MS } from '../watching/progress.ts'
+import {
+  absenceOf,
+  EXIT_CODES,
+  PATIENCE,
+  type ProjectWatchOptions,
+  type WatchTimeouts,
+} from '../watching/watch.ts'
 import type { BackupSubject } from './subject.ts'
 import { taskName } from './words.ts'
 

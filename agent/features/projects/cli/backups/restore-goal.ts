@@ -1,5 +1,5 @@
 import type { ProjectDetail } from '../../api/answers.ts'
-import { goalAfter, type WatchGoal } from '../goals.ts'
+import { goalAfter, type WatchGoal } from '../watching/goals.ts'
 
 /** The end of a restore, in all groups of a split project. */
 export function restoreGoal(first: ProjectDetail): WatchGoal {

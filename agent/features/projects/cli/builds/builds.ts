@@ -7,7 +7,7 @@ import { localPlatforms } from '../../../../../providers/projects/builds/local-d
 import { isUnbuilt } from '../../../../../providers/projects/builds/pins.ts'
 import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
 import { parseName } from '../../../../../providers/projects/images/names.ts'
-import { refusal } from '../../../../../providers/projects/spec/disk.ts'
+import { refusal } from '../../../../../providers/projects/spec/collecting/disk.ts'
 import type { BuildResult, ImageBuild } from '../../../../../providers/projects/version.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'

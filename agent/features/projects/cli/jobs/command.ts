@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { about } from '../about.ts'
-import { DETACH_OPTION, JSON_OPTION } from '../deploy-command.ts'
+import { DETACH_OPTION, JSON_OPTION } from '../deploy/deploy-command.ts'
 import type { JobsOptions } from './jobs.ts'
 
 /** `constellation projects jobs`. */

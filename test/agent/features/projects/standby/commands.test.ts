@@ -1,6 +1,6 @@
 import t from 'tap'
-import { endLines } from '../../../../../agent/features/projects/cli/ending.ts'
 import { pastMoment } from '../../../../../agent/features/projects/cli/moment.ts'
+import { endLines } from '../../../../../agent/features/projects/cli/watching/ending.ts'
 import { clientOf } from '../../../security/access/fixtures.ts'
 import { requestOf, WITH_DB } from '../api/server.ts'
 import { rolling, shop } from '../cli/scripted.ts'

@@ -1,0 +1,34 @@
+import { fieldsOf } from '../../../../../runtime/json.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { DeployAnswer, DeployPlan, DeployRequest } from '../../api/deploy/answers.ts'
+import { planLines } from './plan.ts'
+
+const ATTEMPTS_MAX = 10
+
+/**
+ * Has the agent carry out a plan, and returns the plan that was carried out. A new project goes to the hosts with the least load, which
+ * the deploy of any other project can change. So its plan is made and shown again, unless that takes over other data or containers, or
+ * somebody else has deployed the same project.
+ * @throws CliError
+ */
+export async function confirmPlan(
+  first: DeployPlan,
+  put: (fields: Pick<DeployRequest, 'dryRun' | 'confirmation'>) => Promise<DeployAnswer>,
+  tell: (lines: readonly string[]) => void,
+): Promise<DeployAnswer> {
+  let plan = first
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const { project } = await put(plan.confirmation ? { confirmation: plan.confirmation } : {})
+      return { plan, project }
+    } catch (error) {
+      const isOutdated = error instanceof CliError && fieldsOf(error.cause).code === 'PRJ_PLAN_CHANGED'
+      if (!isOutdated || first.from !== null || attempt === ATTEMPTS_MAX) throw error
+      plan = (await put({ dryRun: true })).plan
+      const isAlike =
+        plan.from === null && plan.version === first.version && plan.adopts.join() === first.adopts.join()
+      if (!isAlike || plan.confirmation === null) throw error
+      tell(['The cluster has changed meanwhile, so this is the new plan:', ...planLines(plan), ''])
+    }
+  }
+}

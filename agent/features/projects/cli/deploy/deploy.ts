@@ -1,0 +1,216 @@
+import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
+import type { HostSelector, Placement } from '../../../../../providers/projects/project.ts'
+import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
+import { collect } from '../../../../../providers/projects/spec/collecting/collect.ts'
+import { OWN_DISK } from '../../../../../providers/projects/spec/collecting/disk.ts'
+import { offered, withoutUser } from '../../../../../providers/projects/spec/environment.ts'
+import { abridged } from '../../../../../runtime/text.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { connectPrivately } from '../../../../cli/private-line.ts'
+import { section } from '../../../../cli/table.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import type {
+  DeployAnswer,
+  DeployPlan,
+  DeployRequest,
+  ProjectFollowRequest,
+} from '../../api/deploy/answers.ts'
+import { type StrategyOptions, strategyOf } from '../../canary/options.ts'
+import type { ImageBuildOptions } from '../builds/builds.ts'
+import { call, pathOf } from '../calls.ts'
+import { askToUnpublish, checkDomains, type DomainOptions } from '../domains/options.ts'
+import { groupIn } from '../groups.ts'
+import type { ByService } from '../values.ts'
+import { goalAfter, type WatchGoal } from '../watching/goals.ts'
+import { thenStandby } from '../watching/standby-goal.ts'
+import { type ProjectWatchOptions, watchChange } from '../watching/watch.ts'
+import { confirmPlan } from './confirm-plan.ts'
+import { planLines, refusalLines, refusedText } from './plan.ts'
+
+export interface DeployOptions
+  extends ImageBuildOptions,
+    DomainOptions,
+    StrategyOptions,
+    ProjectWatchOptions {
+  /** The name of a source. */
+  readonly from?: string
+  readonly file?: readonly string[]
+  readonly profile?: readonly string[]
+  readonly build?: boolean
+  readonly name?: string
+  readonly on?: ByService<HostSelector>
+  readonly copies?: ByService<Placement['copies']>
+  readonly ungroup?: boolean
+  readonly cpu?: number
+  readonly once?: boolean
+  readonly failback?: boolean
+  readonly standby?: boolean
+  readonly standbyOn?: ByService<string>
+  readonly standbyInclude?: string[]
+  readonly takeover?: 'auto' | 'manual'
+  readonly autoUpdate?: string | false
+  /** Milliseconds. */
+  readonly healthyWithin?: number
+}
+
+/** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
+export async function runDeploy(io: CliIo, path: string, options: DeployOptions): Promise<void> {
+  checkDomains(options)
+  const api = await connectPrivately(options, io, 'the files and logins of a project')
+  const { name, notes, request: whole } = await requestOf(io, api, path, options)
+  const { from, file = [] } = options
+  let request = from === undefined ? whole : following(whole, { source: from, path, files: [...file] })
+  const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
+  const put = (json: DeployRequest | ProjectFollowRequest) =>
+    call<DeployAnswer>(api, url, { method: 'PUT', json })
+  let answered = (await put({ ...request, dryRun: true })).plan
+  if (await askToUnpublish(io, answered, options)) {
+    request = { ...request, domains: { ...request.domains, unpublish: true } }
+    answered = (await put({ ...request, dryRun: true })).plan
+  }
+  const plan = { ...answered, notes: [...answered.notes, ...notes] }
+  const isLast = options.dryRun === true || plan.refusals.length > 0
+  if (options.json === true && isLast) io.writeJson({ plan, project: null })
+  if (plan.refusals.length > 0) {
+    io.note(refusalLines(plan.refusals))
+    throw new CliError('CLI_FAILED', refusedText(plan))
+  }
+  const tell = (lines: readonly string[]): void => (options.json === true ? undefined : io.print(lines))
+  tell([...planLines(plan), ...sentAlong(whole, from !== undefined), ''])
+  if (isLast)
+    return tell([
+      plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
+    ])
+  const { project, plan: confirmed } = await confirmPlan(
+    answered,
+    (fields) => put({ ...request, ...fields }),
+    tell,
+  )
+  if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
+  if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
+  const goal = goalOf(confirmed, project, (request.standby ?? options.standbyOn) !== undefined)
+  await watchChange(io, api, project, goal, options, {
+    plan: { ...confirmed, notes: [...confirmed.notes, ...notes] },
+  })
+}
+
+async function requestOf(
+  io: CliIo,
+  api: ApiClient,
+  path: string,
+  options: DeployOptions,
+): Promise<{ readonly name: string; readonly notes: DeployPlan['notes']; readonly request: DeployRequest }> {
+  const { env } = io
+  const variables = api.isOverSsh ? withoutUser(env) : env
+  const { from } = options
+  const disk =
+    from === undefined ? OWN_DISK : await (await import('./from-source.ts')).openSource(io, api, from)
+  const { name, folder, bundle, filledFolders, notes } = await collect(path, {
+    disk,
+    // A COMPOSE_FILE of this shell does not mean files of a source.
+    env:
+      from === undefined
+        ? variables
+        : { ...offered(variables), COMPOSE_PROJECT_NAME: env.COMPOSE_PROJECT_NAME },
+    files: options.file,
+    profiles: options.profile,
+    name: options.name,
+  })
+  const { shape, buildable } = await analyse(bundle, name)
+  const services = wishesOf(options)
+  const names = shape.services.map((each) => each.name)
+  const unknown = Object.keys(services ?? {}).find((each) => !names.includes(each))
+  // Files without services are refused in the plan, with the reason.
+  if (unknown !== undefined && names.length > 0) {
+    const meta = options.on?.has(unknown) ? `. For a pair of node.meta, write --on meta.${unknown}=VALUE` : ''
+    throw new CliError(
+      'CLI_USAGE',
+      `there is no service "${unknown}" to place; the files have ${abridged(names, 10)}${meta}`,
+    )
+  }
+  const { logins, warnings } = await loginsFor(
+    shape.services.map(({ image }) => image).filter((image) => buildable.get(image)?.isNamed !== false),
+    env,
+  )
+  io.note(warnings.map((warning) => `warning: ${warning}`))
+  const { on, copies, cpu, once: isOnce, failback: failsBack } = options
+  const { standby: isWanted, standbyOn, takeover, standbyInclude: includes } = options
+  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
+  const domains = given({ add: options.domain, remove: options.removeDomain, unpublish: options.unpublish })
+  const request: DeployRequest = {
+    bundle: { ...bundle, logins },
+    // The agent would look for data in a folder of that name on its own host.
+    ...(!api.isOverSsh && process.platform === 'linux' && { folder }),
+    filledFolders: [...filledFolders],
+    placement: given({ on: on?.get(''), copies: copies?.get(''), cpu, isOnce, failsBack }),
+    strategy: strategyOf(options),
+    // An older agent refuses a request with these fields.
+    ...(Object.keys(standby).length > 0 && { standby }),
+    ...(Object.keys(domains).length > 0 && { domains }),
+    ...given({
+      services,
+      ungroup: options.ungroup,
+      autoUpdate: options.autoUpdate,
+      healthyWithinMs: options.healthyWithin,
+    }),
+  }
+  if (options.build)
+    request.builds = await (await import('../builds/builds.ts')).buildImages(io, {
+      api,
+      name,
+      folder,
+      request,
+      options,
+    })
+  return {
+    name,
+    request,
+    notes: notes.map(({ where, message, remedy }) => ({ where, message: `${message}; ${remedy}` })),
+  }
+}
+
+/** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */
+function following(
+  { bundle: { variables, logins }, folder: _, filledFolders: __, ...options }: DeployRequest,
+  where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files'>,
+): ProjectFollowRequest {
+  return { ...where, variables, logins: [...logins], ...options }
+}
+
+function wishesOf({ on, copies, standbyOn }: DeployOptions): DeployRequest['services'] {
+  const services = [on, copies, standbyOn].flatMap((each) => [...(each?.keys() ?? [])]).filter(Boolean)
+  if (services.length === 0) return undefined
+  return Object.fromEntries(
+    services.map((name) => [
+      name,
+      given({ on: on?.get(name), copies: copies?.get(name), standby: standbyOn?.get(name) }),
+    ]),
+  )
+}
+
+/** Also waits for each standby that the deploy has asked for or given up. */
+function goalOf(plan: DeployPlan, project: ProjectDetail, isStandbyNamed: boolean): WatchGoal {
+  let goal = goalAfter(project)
+  for (const { name, survival } of plan.groups ?? [{ ...plan, name: plan.project }]) {
+    const group = groupIn(project, name)
+    if (group && survival && (survival.isChanged || (isStandbyNamed && group.standby)))
+      goal = thenStandby(goal, group, survival.takeover !== 'none')
+  }
+  return goal
+}
+
+/** What comes from outside the files is easily missed, and `sudo` hides most of it. Only the names are shown. */
+function sentAlong({ bundle: { variables, logins } }: DeployRequest, isKept: boolean): readonly string[] {
+  const names = Object.keys(variables).filter((name) => name !== 'PWD')
+  return section(isKept ? 'Keeps' : 'Sends', [
+    ...(names.length === 0 ? [] : [`${names.join(', ')} from your environment`]),
+    ...(logins.length === 0 ? [] : [`your login for ${logins.map(({ registry }) => registry).join(', ')}`]),
+  ])
+}
+
+/** The fields that are not undefined. */
+function given<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
+}

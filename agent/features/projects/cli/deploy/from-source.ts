@@ -1,0 +1,40 @@
+import type { ProjectDisk } from '../../../../../providers/projects/spec/collecting/disk.ts'
+import { revisionDisk } from '../../../../../providers/projects/spec/collecting/revision-disk.ts'
+import { SOURCE_NAME, short } from '../../../../../providers/sources/source.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { AgentLink } from '../../../sources/sync/agent-link.ts'
+
+/** How long the agent may take to get the current revision. */
+const COPY_MS = 120_000
+
+/**
+ * The current revision of a source, read through the agent. The command needs it only to learn the name of the project, and which
+ * variables and logins to send.
+ * @throws CliError
+ */
+export async function openSource(io: CliIo, api: ApiClient, source: string): Promise<ProjectDisk> {
+  const unknown = `there is no source ${JSON.stringify(source)}; \`constellation files\` lists them, and \`constellation files add\` makes one`
+  if (!SOURCE_NAME.test(source)) throw new CliError('CLI_USAGE', unknown)
+  const link = new AgentLink(api, source)
+  const { signal } = new AbortController()
+  const deadline = performance.now() + COPY_MS
+  let state = await link.state({ consistent: true }, signal)
+  for (let isFirst = true; state.revision === null || state.revision.id !== state.wanted; isFirst = false) {
+    const { exists, wanted, error, tag } = state
+    if (!exists) throw new CliError('CLI_FAILED', unknown)
+    const waitMs = Math.min(30_000, deadline - performance.now())
+    const lacking = wanted === null ? 'has no files yet' : `is not at ${short(wanted)} on this host yet`
+    if (error !== null || waitMs <= 0)
+      throw new CliError('CLI_BUSY', `the source "${source}" ${lacking}${error === null ? '' : `: ${error}`}`)
+    if (isFirst) io.note(`The source "${source}" ${lacking}; waiting.`)
+    state = await link.state({ tag, waitMs }, signal)
+  }
+  return revisionDisk(source, await link.manifest(state.revision.id, null, signal), async ({ hash }) => {
+    const chunks: Uint8Array[] = []
+    for await (const { content } of link.read([hash], signal))
+      for await (const chunk of content) chunks.push(chunk)
+    return Buffer.concat(chunks)
+  })
+}

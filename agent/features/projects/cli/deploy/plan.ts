@@ -1,0 +1,112 @@
+import type { Strategy } from '../../../../../providers/projects/project.ts'
+import { dataName } from '../../../../../providers/projects/version.ts'
+import { formatGoDuration } from '../../../../../runtime/duration.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import { section } from '../../../../cli/table.ts'
+import type { DeployPlan, Refusal } from '../../api/deploy/answers.ts'
+import { placementText, shortDigests } from '../words.ts'
+
+type GroupPlan = NonNullable<DeployPlan['groups']>[number]
+
+/** What a deploy is going to do, for people. */
+export function planLines(plan: DeployPlan): readonly string[] {
+  const { project, from, version } = plan
+  const change = from === null || from === version ? '' : `, in the place of ${from}`
+  const where = plan.hosts.length === 0 ? [] : [`${plan.hosts.join(', ')} (${placementText(plan.placement)})`]
+  return [
+    ...section('Project', [`${project}, version ${version}${change}`]),
+    ...(plan.groups ? section('Groups', plan.groups.flatMap(groupRows)) : section('Hosts', where)),
+    ...section(
+      'Domains',
+      (plan.domains ?? []).map(({ url, service, port }) => [url, `leads to ${service}:${port}`]),
+    ),
+    ...section('Update', strategyText(plan.strategy)),
+    ...section(
+      'Services',
+      plan.services.map(({ name, text, downMs }) => [
+        name,
+        downMs === null ? text : `${text}; last time it was down for ${lasting(downMs)}`,
+      ]),
+    ),
+    ...section('Health', healthText(plan)),
+    ...section(
+      'Images',
+      plan.images.map(({ name, text }) => [shortDigests(name), shortDigests(text)]),
+    ),
+    ...section(
+      'Data',
+      plan.data.map(({ key, text }) => [dataName(key), text]),
+    ),
+    ...section(
+      'Survives',
+      ofEachGroup(plan, ({ survival }) => survival?.lines ?? []),
+    ),
+    ...section(
+      'Backup',
+      ofEachGroup(plan, ({ backup }) => (backup === undefined ? [] : [backup])),
+    ),
+    ...section('Updates', plan.autoUpdate ? [`newer images are rolled out at ${plan.autoUpdate}`] : []),
+    ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
+    ...section(
+      'Sources',
+      (plan.sources ?? []).map(({ name, use, text }) => [
+        name,
+        use === 'follows' ? `is followed, from ${text}` : text,
+      ]),
+    ),
+    ...section('Adopts', plan.adopts.length === 0 ? [] : [`what it has on ${plan.adopts.join(', ')}`]),
+    ...section('Notes', plan.notes.map(placed)),
+  ]
+}
+
+/** Each refusal with its remedy below it. */
+export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
+  return refusals.flatMap((refusal) => [placed(refusal), ...(refusal.remedy ? [`  ${refusal.remedy}`] : [])])
+}
+
+/** The last line after refusals. */
+export function refusedText({ project, refusals }: Pick<DeployPlan, 'project' | 'refusals'>): string {
+  return `"${project}" is refused for ${refusals.length === 1 ? 'this reason' : 'these reasons'}; nothing has changed`
+}
+
+function groupRows(group: GroupPlan): readonly string[][] {
+  return rowsOf(group, [
+    `${group.hosts.join(', ') || 'no host yet'} (${placementText(group.placement)})`,
+    ...group.reasons,
+  ])
+}
+
+function ofEachGroup(
+  plan: DeployPlan,
+  linesOf: (part: GroupPlan | DeployPlan) => readonly string[],
+): readonly (string | string[])[] {
+  return plan.groups?.flatMap((group) => rowsOf(group, linesOf(group))) ?? linesOf(plan)
+}
+
+function rowsOf({ services }: GroupPlan, lines: readonly string[]): readonly string[][] {
+  return lines.map((line, index) => [index === 0 ? services.join(', ') : '', line])
+}
+
+function placed({ where, message }: Pick<Refusal, 'where' | 'message'>): string {
+  return where ? `${where}: ${message}` : message
+}
+
+function healthText({ healthyWithinMs, services }: DeployPlan): readonly string[] {
+  if (healthyWithinMs === undefined || services.every(({ action }) => action === 'unchanged')) return []
+  return [
+    `a new container has ${formatGoDuration(healthyWithinMs)} to get healthy (--healthy-within), or the deploy is rolled back`,
+  ]
+}
+
+function strategyText(strategy: Strategy): readonly string[] {
+  if (strategy.kind === 'canary' && strategy.steps)
+    return [
+      `${[strategy.percent, ...strategy.steps.later].join('%, then ')}% of the requests go to the new version, for at least ${formatGoDuration(strategy.steps.stepMs)} a step`,
+      'it is rolled back if its 5xx or its latency are clearly worse, and otherwise promoted',
+    ]
+  if (strategy.kind === 'canary')
+    return [`${strategy.percent}% of the requests go to the new version, until you promote it`]
+  return strategy.kind === 'keep-old'
+    ? ['all requests switch at once; the old version runs on until you promote']
+    : []
+}

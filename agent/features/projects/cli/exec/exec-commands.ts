@@ -1,0 +1,72 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Command } from 'commander'
+import { nonEmpty, repeated } from '../../../../cli/argument-values.ts'
+import { typedWords } from '../../../../cli/command-tree.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { about } from '../about.ts'
+import type { ExecOptions } from './exec.ts'
+import type { RestartOptions } from './restart.ts'
+
+const STREAMS =
+  'It gets your input, and a terminal if input and output are one. The exit code is that of the command, and never 0 if the connection breaks.'
+
+/** `constellation projects exec`. */
+export function execCommand(io: CliIo): Command {
+  const command = about(
+    'exec',
+    `Run a command in the container of a service, on whichever host that is. ${STREAMS}`,
+    'shop db -- psql -U shop',
+    'shop db -- pg_dump -U shop > shop.sql',
+    'shop web --node n2 -u root -- sh',
+  )
+  return withProcess(io, 'exec', command)
+}
+
+/** `constellation projects run`. */
+export function runCommand(io: CliIo): Command {
+  const command = about(
+    'run',
+    `Run a command in a one-off container with the data, networks and secrets of a service. The service need not run. The container gets no requests, and is removed afterwards. ${STREAMS}`,
+    'shop web -- ./manage.py createsuperuser',
+    'shop db --entrypoint sh',
+  ).option('--entrypoint <program>', 'in place of that of the service; "" for none')
+  return withProcess(io, 'run', command)
+}
+
+/** `constellation projects restart`. */
+export function restartCommand(io: CliIo): Command {
+  return about(
+    'restart',
+    'Restart the containers, one copy after the other. Each copy must be healthy before the next has its turn. It also starts a container that was stopped through Docker. Exit code 1 if a copy does not get healthy, and 75 if its host is busy or down.',
+    'shop',
+    'shop web --node n2',
+  )
+    .argument('[name]', 'only this service of the Compose file', nonEmpty)
+    .option('--node <node>', 'only the copy on this host', nonEmpty)
+    .action(async (name: string, service: string | undefined, options: RestartOptions) =>
+      (await import('./restart.ts')).runRestart(io, name, service, options),
+    )
+}
+
+function withProcess(io: CliIo, verb: 'exec' | 'run', parser: Command): Command {
+  const words = verb === 'exec' ? '<command...>' : '[command...]'
+  return parser
+    .usage(`[options] <project> <name> -- ${words}`)
+    .showHelpAfterError('The command and its own options go after --. Input and a terminal need no -it.')
+    .argument('<name>', 'a service of the Compose file', nonEmpty)
+    .argument(
+      words,
+      `the program and its arguments${verb === 'run' ? ' (default: those of the service)' : ''}`,
+    )
+    .option('--node <node>', 'the copy on this host (default: a healthy one, here if possible)', nonEmpty)
+    .option('-u, --user <user>', 'run as this USER[:GROUP]', nonEmpty)
+    .option('-w, --workdir <path>', 'run in this folder of the container', nonEmpty)
+    .option('-e, --env <variable>', 'set NAME=VALUE, or pass on your own NAME; repeatable', repeated)
+    .option('-T, --no-tty', 'give the command no terminal')
+    .action(async (project: string, service: string, command: string[], options: ExecOptions) => {
+      // In `exec shop db mysql -u shop` the option would silently become ours.
+      if (command.length > 0 && !isDeepStrictEqual(typedWords(parser).slice(-command.length), command))
+        parser.error('error: put -- between the options of constellation and the command')
+      await (await import('./exec.ts')).runProcess(io, { verb, project, service, command }, options)
+    })
+}

@@ -1,0 +1,141 @@
+import { constants } from 'node:os'
+import { PassThrough, type Readable, type Writable } from 'node:stream'
+import { messageOf } from '../../../../../runtime/errors.ts'
+import { abortable } from '../../../../../runtime/wait.ts'
+import { readAll } from '../../../../cli/api-client.ts'
+import type { ClientOptions } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { connectPrivately } from '../../../../cli/private-line.ts'
+import { ENDING_SIGNALS, onSignals } from '../../../../process/signals.ts'
+import {
+  FRAME_BYTES_MAX,
+  fieldsIn,
+  framesOf,
+  KINDS,
+  SILENT_MS_MAX,
+  send,
+  sendBytes,
+} from '../../exec/frames.ts'
+import { unlessSilent } from '../../logs/lines.ts'
+import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from '../calls.ts'
+import { terminalOf } from './terminal.ts'
+
+export interface ExecOptions extends ClientOptions {
+  readonly tty: boolean
+  readonly node?: string
+  readonly user?: string
+  readonly workdir?: string
+  readonly env?: readonly string[]
+  readonly entrypoint?: string
+}
+
+interface Target {
+  readonly verb: 'exec' | 'run'
+  readonly project: string
+  readonly service: string
+  readonly command: readonly string[]
+}
+
+/** `projects exec` and `projects run`. */
+export async function runProcess(
+  io: CliIo,
+  { verb, project, service, command }: Target,
+  options: ExecOptions,
+): Promise<void> {
+  const { node, user, workdir, entrypoint } = options
+  const env = options.env?.map((each) => variableOf(each, io))
+  const api = await connectPrivately(options, io, 'commands and their data')
+  const terminal = options.tty ? terminalOf(io) : null
+  const outgoing = new PassThrough()
+  void send(outgoing, KINDS.request, {
+    service,
+    command,
+    node,
+    user,
+    workdir,
+    entrypoint,
+    env,
+    terminal: terminal?.size(),
+  })
+  const ending = new AbortController()
+  const { signal } = ending
+  const release = onSignals(ENDING_SIGNALS, (name) => ending.abort(name))
+  try {
+    const request = {
+      method: 'POST',
+      body: { chunks: outgoing },
+      timeoutMs: CHANGE_TIMEOUT_MS,
+      signal,
+    } as const
+    const { status, body } = await api.stream(pathOf(project, verb), request)
+    if (status !== 200) throw hostRefusalOf(api, { status, body: await readAll(body, FRAME_BYTES_MAX) })
+    body.socket.setNoDelay()
+    terminal?.take((size) => void send(outgoing, KINDS.resize, size))
+    sendInput(io.stdin, outgoing).catch((error) =>
+      ending.abort(new CliError('CLI_FAILED', `cannot read the input: ${messageOf(error)}`)),
+    )
+    io.exitCode = await abortable(receive(io, body, ending), signal)
+  } catch (error) {
+    if (typeof signal.reason !== 'string') throw error
+    io.exitCode = 128 + constants.signals[signal.reason as NodeJS.Signals]
+  } finally {
+    terminal?.restore()
+    release()
+    ending.abort()
+    outgoing.destroy()
+    io.stdin.destroy()
+  }
+  if (verb === 'exec' && ENDING_SIGNALS.includes(signal.reason))
+    io.note('warning: the command may still run in its container, because Docker cannot signal it')
+}
+
+/** Takes the value of a bare name from the environment, which keeps a secret out of the list of processes. */
+function variableOf(given: string, { env }: CliIo): string {
+  if (given.indexOf('=') > 0) return given
+  if (env[given] !== undefined) return `${given}=${env[given]}`
+  throw new CliError(
+    'CLI_USAGE',
+    '--env takes NAME=VALUE, or the name of a variable that is set; sudo passes one on only with --preserve-env=NAME',
+  )
+}
+
+async function sendInput(input: AsyncIterable<Buffer>, to: Writable): Promise<void> {
+  for await (const chunk of input) await sendBytes(to, chunk)
+  await send(to, KINDS.end)
+}
+
+/** Writes the output of the command, and answers its exit code. @throws CliError unless all of it has arrived */
+async function receive(io: CliIo, body: Readable, ending: AbortController): Promise<number> {
+  const unwritten = (error: NodeJS.ErrnoException): void =>
+    ending.abort(
+      error.code === 'EPIPE'
+        ? 'SIGPIPE'
+        : new CliError('CLI_FAILED', `cannot write the output: ${error.message}`),
+    )
+  let node: unknown
+  let firstOutput: string | undefined
+  try {
+    for await (const frame of framesOf(unlessSilent(body, 2 * SILENT_MS_MAX))) {
+      if (frame.kind === KINDS.data) firstOutput ??= frame.body.toString('utf8', 0, 1024)
+      if (frame.kind === KINDS.data) await io.pass('stdout', frame.body).catch(unwritten)
+      else if (frame.kind === KINDS.stderr) await io.pass('stderr', frame.body).catch(unwritten)
+      else if (frame.kind === KINDS.accepted) node = fieldsIn(frame).node
+      else if (frame.kind === KINDS.error)
+        throw new CliError('CLI_FAILED', `${node}: ${fieldsIn(frame).message}`)
+      else if (frame.kind === KINDS.result) {
+        const exitCode = Number(fieldsIn(frame).exitCode ?? 1)
+        // Docker writes why a command cannot start to its standard output, where `> dump.sql` would hide it.
+        if (exitCode !== 0 && !io.isTerminal && firstOutput?.startsWith('OCI runtime exec failed'))
+          io.note(firstOutput.trim())
+        return exitCode
+      }
+    }
+  } catch (error) {
+    if (error instanceof CliError) throw error
+  }
+  throw new CliError(
+    'CLI_FAILED',
+    'the output broke off, and the outcome is unknown: the agent has stopped, the connection broke, or the token has ended',
+  )
+}

@@ -1,0 +1,58 @@
+import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import type { ProjectDetail, RecordDetail } from '../../api/answers.ts'
+import type { RestartAnswer } from '../../exec/requests.ts'
+import { call, hostRefusalOf, pathOf } from '../calls.ts'
+
+export interface RestartOptions extends ClientOptions {
+  readonly node?: string
+}
+
+/** The host keeps the time limits of the project, and the agent notices a host that falls silent. */
+const RESTART_MS_MAX = 6 * 3_600_000
+
+/** `projects restart`. */
+export async function runRestart(
+  io: CliIo,
+  name: string,
+  service: string | undefined,
+  options: RestartOptions,
+): Promise<void> {
+  const api = await connect(options, io)
+  const project = await call<ProjectDetail>(api, pathOf(name))
+  const groups = project.groups?.filter(
+    ({ services }) => service === undefined || services.some((each) => each.name === service),
+  )
+  const copies = (groups ?? [{ ...project, label: name }])
+    .flatMap((group) =>
+      inTurn(group).map((node) => ({ record: group.summary.name, label: group.label, node })),
+    )
+    .filter(({ node }) => node === (options.node ?? node))
+  // If there is no such copy, the agent says why.
+  const turns = copies.length === 0 ? [{ record: name, label: name, node: options.node }] : copies
+  for (const [turn, { record, label, node }] of turns.entries()) {
+    if (node !== undefined) io.print(`Restarting ${service ?? label} on ${node}`)
+    const response = await api.send(pathOf(record, 'restart'), {
+      method: 'POST',
+      json: { service, node },
+      timeoutMs: RESTART_MS_MAX,
+    })
+    if (response.status !== 200) {
+      const rest = copies
+        .slice(turn + 1)
+        .map((each) => (groups ? `${each.label} on ${each.node}` : each.node))
+      if (rest.length > 0) io.note(`Not restarted: ${rest.join(', ')}. --node restarts a single copy.`)
+      throw hostRefusalOf(api, response)
+    }
+    io.print(`  healthy again: ${(api.parse(response.body) as RestartAnswer).services.join(', ')}`)
+  }
+}
+
+/** Sick copies come first, so that a healthy one serves meanwhile. Hosts that are down come last, so that they hold up no other. */
+function inTurn({ copies }: RecordDetail): string[] {
+  const rank = (state: string): number => ['ready', 'unreachable'].indexOf(state)
+  return copies
+    .filter(({ version }) => version !== null)
+    .sort((a, b) => rank(a.state) - rank(b.state))
+    .map(({ node }) => node)
+}

@@ -1,0 +1,60 @@
+import { type Command, Option } from 'commander'
+import { nonEmpty } from '../../../../cli/argument-values.ts'
+import { type ClientOptions, clientCommand, newCommand } from '../../../../cli/client-command.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../deploy/deploy-command.ts'
+import type { SetOptions } from './secrets.ts'
+
+const secrets = () => import('./secrets.ts')
+
+/** `constellation secrets`: values that the containers of projects get as files. */
+export function secretsCommand(io: CliIo): Command {
+  const list = clientCommand('list', 'List the secrets, their ages, and the projects that use each.', [
+    'constellation secrets list',
+  ])
+    .option(...JSON_OPTION)
+    .action(async (options: ClientOptions) => (await secrets()).runList(io, options))
+  const remove = clientCommand('remove', 'Remove a secret that no project uses.', [
+    'sudo constellation secrets remove db_password',
+  ])
+    .argument('<secret>', 'its name', nonEmpty)
+    .action(async (name: string, options: ClientOptions) => (await secrets()).runRemove(io, name, options))
+  return newCommand(
+    'secrets',
+    'Keep passwords and keys for projects. A Compose file names one as an external secret, and its containers read it below /run/secrets. No command prints a stored value; `constellation template` can write one into a file.',
+    ['sudo constellation secrets set db_password', 'constellation secrets list'],
+  )
+    .addCommand(list, { isDefault: true })
+    .addCommand(setCommand(io))
+    .addCommand(remove)
+}
+
+function setCommand(io: CliIo): Command {
+  return (
+    clientCommand(
+      'set',
+      `Store a secret, and update the projects that use it. The value comes from --file or standard input, byte for byte, or from a prompt. ${EXIT_CODES}`,
+      [
+        'sudo constellation secrets set db_password',
+        'sudo constellation secrets set db_password --generate',
+        'sudo constellation secrets set signing_key --file key.pem',
+        'printf %s "$PASSWORD" | sudo constellation secrets set db_password',
+      ],
+    )
+      .summary('Store a secret, and update the projects that use it.')
+      .argument('<secret>', 'its name')
+      .option('--file <file>', 'file with the value', nonEmpty)
+      .addOption(
+        new Option('--generate', 'store a random password, unless the secret exists').conflicts('file'),
+      )
+      .option('--show', 'with --generate: print the password if it is new')
+      .option(...DETACH_OPTION)
+      .option(...JSON_OPTION)
+      // The refusal of commander would repeat a value that was given as an argument.
+      .allowUnknownOption()
+      .allowExcessArguments()
+      .action(async (_name: string, options: SetOptions, { args }: Command) =>
+        (await secrets()).runSet(io, args, options),
+      )
+  )
+}

@@ -1,0 +1,136 @@
+import { randomBytes } from 'node:crypto'
+import { lasting, listed } from '../../../../../runtime/words.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { connectPrivately } from '../../../../cli/private-line.ts'
+import { cell, localTime, renderTable } from '../../../../cli/table.ts'
+import { untilSignal } from '../../../../process/signals.ts'
+import type { ProjectDetail, SecretAnswer, SecretList } from '../../api/answers.ts'
+import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf, SECRETS_PATH } from '../calls.ts'
+import { show } from '../show.ts'
+import type { WatchResult } from '../watching/ending.ts'
+import { secretGoal } from '../watching/goals.ts'
+import { type ProjectWatchOptions, watchAndTell } from '../watching/watch.ts'
+import { readSecretValue } from './secret-value.ts'
+
+export interface SetOptions extends ProjectWatchOptions {
+  readonly file?: string
+  readonly generate?: boolean
+  readonly show?: boolean
+}
+
+const HEADERS = { 'content-type': 'application/octet-stream' }
+const GENERATED_BYTES = 16
+const LOCKED =
+  'locked: no cluster key of this node opens the value. Install the old key with `constellation keyring install`, or set the secret again.'
+
+/** `secrets list`. */
+export function runList(io: CliIo, options: ClientOptions): Promise<void> {
+  return show(io, options, SECRETS_PATH, ({ secrets }: SecretList) => [
+    ...renderTable(
+      ['NAME', 'SET', 'BY', 'USED BY', 'AGE'],
+      secrets.map(({ name, at, by, usedBy, sources, backups = [], isLocked }) => [
+        name,
+        isLocked ? `${localTime(at)}, locked` : localTime(at),
+        by,
+        cell(
+          [
+            ...usedBy,
+            ...sources.map((source) => `files/${source}`),
+            ...backups.map((policy) => `backup/${policy}`),
+          ].join(','),
+        ),
+        lasting(Math.max(0, Date.now() - Date.parse(at))),
+      ]),
+      'no secrets',
+    ),
+    ...(secrets.some(({ isLocked }) => isLocked) ? ['', LOCKED] : []),
+  ])
+}
+
+/** `secrets remove`. */
+export async function runRemove(io: CliIo, name: string, options: ClientOptions): Promise<void> {
+  await call(await connect(options, io), `${SECRETS_PATH}/${encodeURIComponent(name)}`, { method: 'DELETE' })
+  io.print(`Removed the secret ${name}.`)
+}
+
+/** `secrets set`. @param words its arguments and unknown options, of which any may be a value by mistake */
+export async function runSet(io: CliIo, words: readonly string[], options: SetOptions): Promise<void> {
+  const [name = ''] = words
+  if (words.length > 1 || !/^\w[\w.-]*$/.test(name)) {
+    throw new CliError(
+      'CLI_USAGE',
+      'give only a name of letters, digits, _, - and . and the options of --help. The value is no argument, because all users of a host can read those: type it, pipe it in, or name --file',
+    )
+  }
+  if (options.show === true && options.generate !== true)
+    throw new CliError('CLI_USAGE', '--show needs --generate; no command prints a stored value')
+  const api = await connectPrivately(options, io, 'secrets')
+  // This also finds a missing agent or right before anything is typed.
+  const { secrets } = await call<SecretList>(api, `${SECRETS_PATH}?name=${name}`)
+  if (options.generate === true) {
+    if (secrets.some((each) => each.name === name && each.isLocked))
+      io.note(`warning: the secret is ${LOCKED}`)
+    return generate(io, api, name, options)
+  }
+  const body = await readSecretValue(io, name, options.file)
+  const users = await projectsOf(api, secrets.find((each) => each.name === name)?.usedBy ?? [])
+  const answer = await call<SecretAnswer>(api, `${SECRETS_PATH}/${name}`, {
+    method: 'PUT',
+    body,
+    headers: HEADERS,
+  })
+  const { isChanged, rolls } = answer
+  const updates = rolls.length === 0 ? '' : ` It updates ${listed(rolls)}.`
+  if (options.json !== true)
+    io.print(
+      `${isChanged ? `Stored the secret ${name}` : `The secret ${name} has this value already`}.${updates}`,
+    )
+  const projects: WatchResult[] = []
+  await untilSignal(async ({ signal }) => {
+    for (const project of options.detach === true
+      ? []
+      : users.filter(({ summary }) => rolls.includes(summary.name))) {
+      if (rolls.length > 1 && options.json !== true) io.print(['', `${project.summary.name}:`])
+      const goal = secretGoal(project.history.at(-1)?.number ?? 0)
+      projects.push(await watchAndTell(io, api, project, goal, options, signal))
+      if (signal.aborted) break
+    }
+  })
+  if (options.json === true) io.writeJson({ ...answer, projects })
+}
+
+/** The command makes the password itself, so that no answer of the API holds a value. */
+async function generate(io: CliIo, api: ApiClient, name: string, options: SetOptions): Promise<void> {
+  const value = randomBytes(GENERATED_BYTES).toString('hex')
+  const response = await api.send(`${SECRETS_PATH}/${name}`, {
+    method: 'POST',
+    body: Buffer.from(value),
+    headers: HEADERS,
+    timeoutMs: CHANGE_TIMEOUT_MS,
+  })
+  if (response.status === 405)
+    throw new CliError(
+      'CLI_FAILED',
+      `the agent at ${api.address} is too old for --generate; upgrade and restart it`,
+    )
+  if (response.status !== 200) throw refusalOf(api, response, 'secrets list')
+  const answer = api.parse(response.body) as SecretAnswer
+  const isShown = options.show === true && answer.isChanged
+  const outcome = answer.isChanged
+    ? `Generated the secret ${name}.`
+    : `The secret ${name} exists already, and keeps its value.`
+  if (options.json === true) io.writeJson({ ...answer, projects: [], ...(isShown && { value }) })
+  else if (options.show !== true) io.print(outcome)
+  else {
+    io.note(`${outcome} A password is shown only once, when it is generated.`)
+    if (isShown) io.print(value)
+  }
+}
+
+/** As they are before the secret changes, so that the versions which follow can be told from older ones. */
+function projectsOf(api: ApiClient, names: readonly string[]): Promise<readonly ProjectDetail[]> {
+  return Array.fromAsync(names, (name) => call<ProjectDetail>(api, pathOf(name)))
+}

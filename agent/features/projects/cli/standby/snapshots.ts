@@ -1,0 +1,135 @@
+import { posix } from 'node:path'
+import { type DataSnapshot, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { localTime, renderTable } from '../../../../cli/table.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import type { DataSnapshotList } from '../../api/standby-answers.ts'
+import { call, pathOf } from '../calls.ts'
+import { type AskingOptions, runChange, warnAndConfirm } from '../changes.ts'
+import { resolveGroup } from '../groups.ts'
+import { show } from '../show.ts'
+import { SNAPSHOT_KINDS } from '../words.ts'
+
+export interface DataSnapshotsOptions extends ClientOptions {
+  readonly delete?: string
+}
+
+/** `projects snapshots`. */
+export async function runSnapshots(io: CliIo, address: string, options: DataSnapshotsOptions): Promise<void> {
+  const name = await resolveGroup(io, options, address, 'with-standby')
+  const { delete: id } = options
+  if (id === undefined) return show(io, options, pathOf(name, 'snapshots'), listLines)
+  // The id becomes part of a URL, where ".." would address the project itself.
+  if (snapshotsIn([id]).length === 0)
+    throw new CliError(
+      'CLI_USAGE',
+      `${JSON.stringify(id)} is not the id of a snapshot; \`constellation projects snapshots ${name}\` lists them`,
+    )
+  const rest = await call<DataSnapshotList>(await connect(options, io), pathOf(name, `snapshots/${id}`), {
+    method: 'DELETE',
+  })
+  if (options.json === true) io.writeJson(rest)
+  else
+    io.print([
+      `Deleted ${id}.`,
+      ...rest.silent.map((node) => `${node} did not answer, and may still have it.`),
+    ])
+}
+
+/** `projects restore`, for a snapshot. */
+export async function restoreSnapshot(
+  io: CliIo,
+  name: string,
+  options: AskingOptions,
+  { atMs, snapshot: id }: { readonly atMs: number | undefined; readonly snapshot: string | undefined },
+): Promise<void> {
+  if (atMs === undefined && id === undefined)
+    throw new CliError(
+      'CLI_USAGE',
+      `"${name}" has no backup target, so choose a snapshot with --at TIME or --snapshot ID; \`constellation projects snapshots ${name}\` lists them`,
+    )
+  const [{ summary }, snapshot] = await preview(io, name, 'restore', options, { atMs, snapshot: id })
+  const isOfOtherVersion =
+    snapshot.kind === 'deploy'
+      ? snapshot.version <= (summary.version ?? 0)
+      : snapshot.version !== summary.version
+  await warnAndConfirm(io, name, options, [
+    ...lossLines(name, snapshot),
+    ...(isOfOtherVersion
+      ? [
+          `Version ${summary.version} will run on data of another version; \`rollback --with-data\` sets both back.`,
+        ]
+      : []),
+  ])
+  await runChange(io, name, 'restore', options, { snapshot: snapshot.name })
+}
+
+/** `projects rollback --with-data`. */
+export async function runDataRollback(
+  io: CliIo,
+  name: string,
+  to: number | undefined,
+  options: AskingOptions,
+): Promise<void> {
+  const request = { withData: true, ...(to !== undefined && { to }) }
+  // The data need not be in the main group. If several groups have some, the agent refuses.
+  const { groups } = await call<ProjectDetail>(await connect(options, io), pathOf(name))
+  const record = groups?.find(({ standby }) => standby)?.summary.name ?? name
+  const [{ summary, rollout, history }, snapshot] = await preview(io, record, 'rollback', options, request)
+  const version =
+    rollout === null
+      ? `${name} keeps version ${summary.version}`
+      : `Version ${rollout.to} will be a ${history.at(-1)?.cause}`
+  await warnAndConfirm(io, name, options, [
+    `${version}, with the data from before version ${snapshot.version} started.`,
+    ...lossLines(name, snapshot),
+  ])
+  await runChange(io, record, 'rollback', options, { ...request, snapshot: snapshot.name })
+}
+
+/** Asks the agent which snapshot a request would restore. */
+async function preview(
+  io: CliIo,
+  name: string,
+  verb: string,
+  options: ClientOptions,
+  request: object,
+): Promise<readonly [ProjectDetail, DataSnapshot]> {
+  const json = { ...request, dryRun: true }
+  const project = await call<ProjectDetail>(await connect(options, io), pathOf(name, verb), {
+    method: 'POST',
+    json,
+  })
+  const [snapshot] = snapshotsIn([project.move?.snapshot ?? ''])
+  if (snapshot === undefined) throw new CliError('CLI_FAILED', 'the agent has named no snapshot')
+  return [project, snapshot]
+}
+
+function lossLines(project: string, { name, atMs }: DataSnapshot): readonly string[] {
+  const when = `${localTime(new Date(atMs).toISOString())}, ${lasting(Math.max(0, Date.now() - atMs))} ago`
+  return [
+    `The data of ${project} go back to ${when} (snapshot ${name}).`,
+    'The project stops briefly, and loses all later writes. The present data are kept as one more snapshot.',
+  ]
+}
+
+function listLines({ snapshots, silent }: DataSnapshotList): readonly string[] {
+  const folders = new Map(
+    snapshots.flatMap(({ places }) => places.map(({ node, path }) => [node, posix.dirname(path)])),
+  )
+  const rows = snapshots.map(({ id, at, kind, version, places }) => [
+    localTime(at),
+    SNAPSHOT_KINDS[kind],
+    String(version),
+    places.map(({ node }) => node).join(','),
+    id,
+  ])
+  return [
+    ...renderTable(['TIME', 'KIND', 'VERSION', 'HOSTS', 'ID'], rows, 'no snapshots'),
+    ...folders.entries().map(([node, folder]) => `On ${node} you can read the files in ${folder}/ID.`),
+    ...silent.map((node) => `${node} did not answer, so its snapshots are not listed.`),
+  ]
+}

@@ -1,0 +1,38 @@
+import type { Command } from 'commander'
+import { nonEmpty } from '../../../../cli/argument-values.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { about, changing, forGroup, YES_OPTION } from '../about.ts'
+import type { AskingOptions } from '../changes.ts'
+import { JSON_OPTION } from '../deploy/deploy-command.ts'
+import type { DataSnapshotsOptions } from './snapshots.ts'
+
+export function takeoverCommand(io: CliIo): Command {
+  return forGroup(
+    changing(
+      'takeover',
+      'Start a project on its standby after its host has died. Writes since the last copy are missing there. While both hosts are up, use `move`, which loses nothing.',
+      'gitea',
+      'shop/db',
+    ),
+  )
+    .option(...YES_OPTION)
+    .action(async (name: string, options: AskingOptions) =>
+      (await import('./takeover.ts')).runTakeover(io, name, options),
+    )
+}
+
+export function snapshotsCommand(io: CliIo): Command {
+  return forGroup(
+    about(
+      'snapshots',
+      'List the snapshots of the data of a project with a standby.',
+      'gitea',
+      'gitea --delete 1-20260131T120000000Z-v3-unsent',
+    ),
+  )
+    .option('--delete <id>', 'delete this snapshot for good', nonEmpty)
+    .option(...JSON_OPTION)
+    .action(async (name: string, options: DataSnapshotsOptions) =>
+      (await import('./snapshots.ts')).runSnapshots(io, name, options),
+    )
+}

@@ -1,0 +1,82 @@
+import { isFailureText } from '../../../../../providers/projects/wording.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import type { LogLine } from '../../logs/lines.ts'
+import { readLogs } from '../logs.ts'
+import { plainText } from '../words.ts'
+import type { ChangeVerdict } from './goals.ts'
+
+/** The end of watching. */
+export interface WatchResult extends Pick<ChangeVerdict, 'result' | 'text'> {
+  /** Null once it is removed. */
+  readonly project: ProjectDetail | null
+  /** What the container that failed has written last. */
+  readonly lastLines: readonly LogLine[]
+}
+
+const LAST_LINES = 10
+const LAST_LINES_MS = 8_000
+
+/** How a change has ended, for people. @param first the project when the change began */
+export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: number): readonly string[] {
+  const { result, text, project, lastLines } = watched
+  const { name } = first.summary
+  const urls =
+    (first.rollout ?? first.move?.backup) && project?.summary.wanted === 'running' ? project.urls : []
+  if (result === 'done') return [`Done${tookMs < 1000 ? '' : ` in ${lasting(tookMs)}`}: ${text}`, ...urls]
+  if (result === 'open') return [`Not done: ${text}`]
+  if (result === 'waiting')
+    return [
+      `Waiting: ${text}`,
+      `  constellation projects promote ${name}`,
+      `  constellation projects rollback ${name}`,
+      ...urls,
+    ]
+  return [
+    ...lastLines.slice(0, 1).map(({ service, node }) => `The last lines of "${service}" on ${node}:`),
+    ...lastLines.map((line) => `  ${plainText(line.text)}`),
+    isFailureText(text) ? text.replace('v', 'V') : `Failed: ${text}`,
+    ...dataAdvice(first, project),
+  ]
+}
+
+/** The automatic rollback leaves the data as the failed version has changed them. */
+function dataAdvice(
+  { rollout, move, standby }: ProjectDetail,
+  last: ProjectDetail | null,
+): readonly string[] {
+  if (rollout?.from == null || move !== null || !standby?.epoch || last?.summary.version !== rollout.from)
+    return []
+  return [
+    `If version ${rollout.to} has changed the data, as a migration does, restore them with:`,
+    `  constellation projects rollback ${last.summary.name} --with-data`,
+  ]
+}
+
+/** The last lines of the service that a verdict blames, from one container: on the host that it names, if that has any. */
+export async function lastLinesOf(
+  api: ApiClient,
+  name: string,
+  { suspect, text }: ChangeVerdict,
+  signal: AbortSignal,
+): Promise<readonly LogLine[]> {
+  if (suspect === undefined) return []
+  const lines: LogLine[] = []
+  const ended = AbortSignal.any([signal, AbortSignal.timeout(LAST_LINES_MS)])
+  try {
+    for await (const item of readLogs(
+      api,
+      name,
+      { version: String(suspect), tail: '1000', masked: true },
+      ended,
+    ))
+      if ('text' in item) lines.push(item)
+  } catch {
+    // The verdict stands without them.
+  }
+  const words = new Set(text.split(/[\s"':;,()]+/))
+  const named = lines.filter(({ service }) => words.has(service))
+  const last = named.findLast(({ node }) => words.has(node)) ?? named.at(-1)
+  return lines.filter(({ container }) => container === last?.container).slice(-LAST_LINES)
+}

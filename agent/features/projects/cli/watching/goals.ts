@@ -1,0 +1,173 @@
+import { isDeepStrictEqual } from 'node:util'
+import { isSecretCause } from '../../../../../providers/projects/wording.ts'
+import type { ProjectDetail, RecordDetail } from '../../api/answers.ts'
+
+/** How a change has ended for the one who watches it. */
+export interface ChangeVerdict {
+  /** `waiting`: for `promote`, as was asked. `open`: the cluster goes on, and may need long. */
+  readonly result: 'done' | 'waiting' | 'failed' | 'open'
+  /** One line for people. */
+  readonly text: string
+  /** The version whose last lines may say why it failed. */
+  readonly suspect?: number
+  /** It counts only if it lasts: the scheduler may be about to act, or a host about to return. */
+  readonly isDoubtful?: true
+}
+
+/** Judges the project, which is null once it is removed. Answers null while the change is under way. */
+export type WatchGoal = (project: ProjectDetail | null) => ChangeVerdict | null
+
+const REMOVED: ChangeVerdict = { result: 'failed', text: 'somebody has removed the project' }
+
+/** The goal of the command that the agent has answered with this project. */
+export function goalAfter(project: ProjectDetail): WatchGoal {
+  const { rollout, move, summary } = project
+  if (summary.wanted.startsWith('removed')) return removal(summary.name)
+  if (rollout?.step === 'rolling-back') return versionGoal(rollout.to, 'given-up')
+  if (rollout !== null) return thenPlaced(versionGoal(rollout.to, 'done'))
+  return move !== null ? moveGoal(move.id) : settled(project)
+}
+
+/** The end of the rollout to a version. @param wanted `given-up` for a rollback of it */
+export function versionGoal(version: number, wanted: 'done' | 'given-up'): WatchGoal {
+  return (project) => {
+    if (project === null || project.summary.wanted.startsWith('removed')) return REMOVED
+    const { rollout, outcomes, history, summary } = project
+    if (rollout?.to === version) {
+      // All its hosts are away, which may be for long.
+      if (summary.state === 'down') return { result: 'open', text: summary.text, isDoubtful: true }
+      if (rollout.canary) return rollout.canary.isStalled ? { result: 'open', text: summary.text } : null
+      return rollout.step === 'waiting' ? { result: 'waiting', text: summary.text } : null
+    }
+    if (isGoingBack(project, version)) return null
+    const outcome = outcomes.findLast(({ of }) => of === version)
+    if (outcome !== undefined) {
+      const isDone = wanted === 'done' ? outcome.result === 'done' : outcome.result !== 'done'
+      const suspect = !isDone && outcome.result === 'failed' ? { suspect: version } : {}
+      return { result: isDone ? 'done' : 'failed', text: outcome.text, ...suspect }
+    }
+    if (summary.version === version) return { result: 'done', text: `${summary.name} has version ${version}` }
+    const newer = history.findLast(({ number }) => number > version)
+    return newer
+      ? { result: 'failed', text: `version ${newer.number} has replaced version ${version}` }
+      : null
+  }
+}
+
+/** A rollout is complete without the hosts that are away, and before the copies that only the new version may have. */
+function thenPlaced(goal: WatchGoal): WatchGoal {
+  return (project) => {
+    const verdict = goal(project)
+    if (project === null || verdict?.result !== 'done') return verdict
+    // What a later command has begun is none of this one's business.
+    const isOvertaken =
+      project.rollout !== null || project.move !== null || project.summary.wanted !== 'running'
+    if (isOvertaken || isAtRest(project)) return verdict
+    const hindered = hindrance(project)
+    return hindered && { ...hindered, text: `${verdict.text}; ${hindered.text}` }
+  }
+}
+
+/** The version that follows `newest` when a secret has changed, and its rollout. */
+export function secretGoal(newest: number): WatchGoal {
+  return (project) => {
+    if (project === null) return REMOVED
+    const { history, rollout, summary } = project
+    const next = history.find(({ number, cause }) => number > newest && isSecretCause(cause))
+    if (next !== undefined) return versionGoal(next.number, 'done')(project)
+    if (rollout?.step === 'waiting')
+      return {
+        result: 'open',
+        text: `${summary.name} gets the value after ${rollout.canary ? 'its canary' : '`projects promote` or `projects rollback`'}`,
+      }
+    if (summary.wanted !== 'running')
+      return { result: 'open', text: `${summary.name} gets the value when it starts` }
+    // A deploy that came between has taken the new value with it.
+    const other = history.findLast(({ number }) => number > newest)
+    if (other !== undefined) return versionGoal(other.number, 'done')(project)
+    if (rollout !== null || project.move !== null) return null
+    return { result: 'open', text: `${summary.name} has no new version yet`, isDoubtful: true }
+  }
+}
+
+/** The end of a move. */
+export function moveGoal(id: string): WatchGoal {
+  return (project) => {
+    if (project === null) return REMOVED
+    const outcome = project.outcomes.findLast(({ of }) => of === id)
+    if (project.move?.id === id || isGoingBack(project, id) || outcome === undefined) return null
+    return { result: outcome.result === 'done' ? 'done' : 'failed', text: outcome.text }
+  }
+}
+
+/** The outcome of a change whose start has failed is complete only when the project is back at what ran before. */
+function isGoingBack(project: ProjectDetail, of: number | string): boolean {
+  return (project.groups ?? [project]).some(({ move }) => move?.undoes === of)
+}
+
+function removal(name: string): WatchGoal {
+  return (project) => {
+    if (project === null) return { result: 'done', text: `${name} is removed` }
+    if (project.summary.wanted.startsWith('removed')) return hindrance(project)
+    return { result: 'failed', text: `somebody has deployed ${name} again` }
+  }
+}
+
+/** The copies that are wanted run, and no other. */
+function settled({ summary: asked }: ProjectDetail): WatchGoal {
+  return (project) => {
+    if (project === null) return REMOVED
+    const { summary } = project
+    const text = `${summary.name} is ${summary.state}: ${summary.text}`
+    if (summary.wanted !== asked.wanted || !isDeepStrictEqual(summary.placement, asked.placement))
+      return { result: 'failed', text: `somebody has changed it meanwhile; ${text}` }
+    return isAtRest(project) || summary.state === 'stopped' ? { result: 'done', text } : hindrance(project)
+  }
+}
+
+/** An agent of 0.2.0 does not say whether the copies are placed. */
+function isAtRest(project: RecordDetail & Pick<ProjectDetail, 'groups'>): boolean {
+  const { summary, copies, groups, isPlaced = true } = project
+  if (groups)
+    return (
+      summary.state === 'running' &&
+      groups.every((each) => each.summary.wanted !== 'running' || isAtRest(each))
+    )
+  const isLeft = copies.some(({ role, state }) => role === 'leaving' && state !== 'unreachable')
+  return (
+    summary.state === 'running' && isPlaced && !isLeft && summary.hosts.length <= summary.placement.copies.max
+  )
+}
+
+/** Null while hosts work on it. */
+function hindrance({
+  summary,
+  copies,
+  rollout,
+  move,
+  isPlaced,
+  groups,
+}: ProjectDetail): ChangeVerdict | null {
+  const own = copies.filter(({ role }) => role !== 'spare')
+  const troubled = own.find(({ state }) => state === 'failed' || state === 'no-data' || state === 'sick')
+  if (troubled !== undefined) {
+    const { node, text, state, version } = troubled
+    const suspect = version === null || state === 'no-data' ? {} : { suspect: version }
+    // A group may be sick only because another one has just restarted.
+    const doubt = groups && state === 'sick' && ({ isDoubtful: true } as const)
+    return { result: 'failed', text: `${node}: ${text}`, ...suspect, ...doubt }
+  }
+  if (
+    move !== null ||
+    groups?.some((each) => each.move !== null) ||
+    (rollout !== null && rollout.step !== 'waiting') ||
+    own.some(({ state }) => state === 'working')
+  )
+    return null
+  const elsewhere = summary.state === 'running' && isPlaced === false ? ', but not where it was asked to' : ''
+  return {
+    result: 'open',
+    text: `${summary.name} is ${summary.state}${elsewhere}: ${summary.text}`,
+    isDoubtful: true,
+  }
+}

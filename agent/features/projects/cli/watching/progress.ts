@@ -1,0 +1,120 @@
+import { POOL_MOVES } from '../../../../../providers/projects/operation.ts'
+import { sized } from '../../../../../runtime/words.ts'
+import type { ProjectDetail, RecordDetail } from '../../api/answers.ts'
+import { shortDigests } from '../words.ts'
+
+/** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
+export const COUNTING_MS = 5_000
+/** Each host passes through these at every step, so they are news only when they last. */
+const PASSING = new Set(['has not answered yet', 'preparing', 'runs nothing', 'waits for its turn'])
+const PASSING_MS = 10_000
+
+/** Turns the states of a project into lines about what has changed. */
+export class ProgressPrinter {
+  /** The last line, by node and group; that of the step is under ''. */
+  readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
+  /** Since when each node has been passing. */
+  readonly #passingSinceMs = new Map<string, number>()
+  #width = 0
+
+  /** What is at rest in `first` is no news. */
+  constructor(first: ProjectDetail) {
+    for (const { node, group = '', state, text } of first.copies)
+      if (state === 'ready') this.#told.set(`${node} ${group}`, { text, atMs: Number.NEGATIVE_INFINITY })
+  }
+
+  news(project: ProjectDetail, nowMs: number): readonly string[] {
+    const groups = project.groups ?? [{ ...project, label: '' }]
+    const step = groups.map(stepText).find(Boolean) ?? ''
+    const labelWidth = Math.max(...groups.map(({ label }) => label.length))
+    this.#width = Math.max(this.#width, ...project.copies.map(({ node }) => node.length))
+    return [
+      ...(this.#isNews('', step, nowMs) ? [step] : []),
+      ...groups.flatMap((group) =>
+        hostTexts(group)
+          .filter(({ node, text }) => this.#isNews(`${node} ${group.label}`, text, nowMs))
+          .map(
+            ({ node, text }) =>
+              `  ${node.padEnd(this.#width)}  ${group.label.padEnd(labelWidth && labelWidth + 2)}${shortDigests(text)}`,
+          ),
+      ),
+    ]
+  }
+
+  #isNews(about: string, text: string, nowMs: number): boolean {
+    const last = this.#told.get(about)
+    if (!PASSING.has(text)) this.#passingSinceMs.delete(about)
+    else if (nowMs - this.#passingSinceMs.getOrInsert(about, nowMs) < PASSING_MS) return false
+    if (text === '' || text === last?.text) return false
+    const isCounting = last !== undefined && text.replace(/[\d.]+/g, '') === last.text.replace(/[\d.]+/g, '')
+    if (isCounting && about !== '' && nowMs - last.atMs < COUNTING_MS) return false
+    this.#told.set(about, { text, atMs: nowMs })
+    return true
+  }
+}
+
+function hostTexts({ copies, move, standby }: RecordDetail): readonly Record<'node' | 'text', string>[] {
+  const isPlainMove = (move?.kind ?? move?.backup) === undefined
+  const isCopying = move?.step === 'copying' || (move?.step === 'preparing' && move.text !== '')
+  const hosts = copies
+    .filter(({ role, state }) => role !== 'spare' || state === 'failed')
+    .map(({ node, text }) => ({ node, text }))
+    .filter(({ node }) => !isCopying || node !== move.to)
+    // What the old copies lack is the reason for a restore, and no news about it.
+    .filter(() => move?.backup === undefined || move.step !== 'preparing')
+  if (isCopying && (move.text || isPlainMove))
+    hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
+  if (
+    move === null &&
+    standby?.state === 'filling' &&
+    standby.node &&
+    standby.receivedBytes &&
+    standby.receivedBytes >= 2 ** 20
+  )
+    hosts.push({ node: standby.node, text: `has received ${sized(standby.receivedBytes)}` })
+  return hosts
+}
+
+function stepText({ rollout, move, standby }: RecordDetail): string {
+  if (move !== null) {
+    if (move.undoes !== undefined && move.step !== 'starting')
+      return `The start has failed; going back to what ran before on ${move.to}`
+    const steps = {
+      preparing: `Preparing ${move.kind ? `${POOL_MOVES[move.kind].name} on ` : ''}${move.to}`,
+      stopping: `Stopping on ${move.from}`,
+      copying: copyingText(move),
+      starting: `Starting on ${move.to}`,
+    }
+    const ofBackup = {
+      preparing: `Fetching the backup ${move.backup} on ${move.to}`,
+      copying: `Switching to the restored data on ${move.to}`,
+    }
+    return { ...steps, ...(move.backup && ofBackup) }[move.step]
+  }
+  if (rollout === null) return standby?.state === 'filling' ? `Standby: ${standby.text}` : ''
+  const { from, to, step, reason } = rollout
+  const steps = {
+    preparing: `Preparing version ${to}`,
+    updating: from === null ? `Starting version ${to}` : `Updating to version ${to}`,
+    waiting: rollout.canary ? `Version ${to} ${rollout.canary.text}` : '',
+    'rolling-back': `${from === null ? `Taking back version ${to}` : `Going back to version ${from}`}${reason ? `: ${reason}` : ''}`,
+  }
+  return steps[step]
+}
+
+function copyingText({ kind, from, to }: NonNullable<ProjectDetail['move']>): string {
+  if (kind === undefined) return `Copying the data from ${from} to ${to}`
+  switch (kind) {
+    case 'adoption':
+      return `Copying the data into the pool on ${to}`
+    case 'release':
+      return `Copying the data out of the pool on ${to}`
+    case 'switchover':
+      return `Sending the last writes from ${from} to ${to}`
+    case 'takeover':
+    case 'forced-takeover':
+      return `Taking over with the copy on ${to}`
+    case 'restore':
+      return `Restoring the snapshot on ${to}`
+  }
+}

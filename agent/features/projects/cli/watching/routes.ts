@@ -1,0 +1,67 @@
+import { pause } from '../../../../../runtime/wait.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { ProjectDetail, RouteAnswers } from '../../api/answers.ts'
+import { pathOf } from '../calls.ts'
+import type { ChangeVerdict } from './goals.ts'
+
+/** How often and how long a route that fails is tried, in milliseconds. */
+export interface RouteTimeouts {
+  readonly pollMs: number
+  readonly routesMs: number
+}
+
+/**
+ * Holds the verdict `done` against what visitors get. Healthy containers do not prove that: a proxy among them may have lost its
+ * backend, or a label may name the wrong port.
+ */
+export async function withRoutesTried(
+  api: ApiClient,
+  verdict: ChangeVerdict,
+  project: ProjectDetail | null,
+  tell: (lines: readonly string[]) => void,
+  signal: AbortSignal,
+  { pollMs, routesMs }: RouteTimeouts,
+): Promise<ChangeVerdict> {
+  if (verdict.result !== 'done' || project?.summary.wanted !== 'running' || project.urls.length === 0)
+    return verdict
+  const { name } = project.summary
+  const deadlineMs = performance.now() + routesMs
+  for (let told = ''; !signal.aborted; await pause(4 * pollMs, signal)) {
+    const routes = await routesOf(api, name, signal)
+    const failing = routes?.find(({ fault }) => fault !== null)
+    if (routes !== null && failing === undefined) return verdict
+    const text = failing
+      ? `${failing.url} ${failing.fault} through the Traefik of ${failing.node}`
+      : 'the agent does not say whether its routes answer'
+    if (performance.now() >= deadlineMs) {
+      if (failing === undefined) return { result: 'open', text: `${verdict.text}, but ${text}` }
+      const back =
+        project.history.length > 1 ? `, and \`constellation projects rollback ${name}\` goes back` : ''
+      return {
+        result: 'failed',
+        text: `${verdict.text}, but ${text}; \`constellation projects logs ${name}\` may say why${back}`,
+      }
+    }
+    if (text !== told && !signal.aborted) tell([`${text}; trying again`])
+    told = text
+  }
+  return { result: 'open', text: `${verdict.text}, but the watching has stopped before its routes answered` }
+}
+
+/** Null if the agent cannot tell now. */
+async function routesOf(
+  api: ApiClient,
+  name: string,
+  signal: AbortSignal,
+): Promise<RouteAnswers['routes'] | null> {
+  try {
+    const response = await api.send(pathOf(name, 'routes'), { signal })
+    // An agent of 0.2.0 does not have this route.
+    if (response.status >= 400 && response.status < 500) return []
+    return response.status === 200 ? (api.parse(response.body) as RouteAnswers).routes : null
+  } catch (error) {
+    if (error instanceof CliError || signal.aborted) return null
+    throw error
+  }
+}

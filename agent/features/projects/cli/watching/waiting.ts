@@ -1,0 +1,73 @@
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import { readLogs } from '../logs.ts'
+import { plainText } from '../words.ts'
+
+const PAST_LINES = 10
+/** Of one service on one host. More would push the progress off the screen. */
+const LINES_MAX = 60
+/** An agent serves only so many logs at once. */
+const STREAMS_MAX = 4
+
+/** While hosts wait for new containers to get healthy, it shows what those print, and how to go back at once. */
+export class WaitingLogs {
+  readonly #api: ApiClient
+  readonly #tell: (lines: readonly string[]) => void
+  /** By host and service. */
+  readonly #streams = new Map<string, AbortController>()
+  #hasToldTheWayBack = false
+
+  constructor(api: ApiClient, tell: (lines: readonly string[]) => void) {
+    this.#api = api
+    this.#tell = tell
+  }
+
+  /** Begins and ends the logs as the project says. Null ends all. */
+  follow(project: ProjectDetail | null): void {
+    const { name = '' } = project?.summary ?? {}
+    const rollout = project?.rollout?.step === 'updating' ? project.rollout : null
+    const copies = rollout === null ? [] : (project?.copies ?? [])
+    const waits = new Map<string, Record<'node' | 'service', string>>(
+      copies.flatMap(({ node, awaited = [] }) =>
+        awaited.map((service) => [`${node} ${service}`, { node, service }] as const),
+      ),
+    )
+    for (const [key, stream] of this.#streams) {
+      if (waits.has(key)) continue
+      stream.abort()
+      this.#streams.delete(key)
+    }
+    if (rollout === null || waits.size === 0) return
+    if (!this.#hasToldTheWayBack) {
+      const way = rollout.from === null ? 'To give up' : `To go back to version ${rollout.from}`
+      this.#tell([`${way} at once, run: constellation projects rollback ${name}`])
+      this.#hasToldTheWayBack = true
+    }
+    for (const [key, wait] of waits) {
+      if (this.#streams.has(key) || this.#streams.size >= STREAMS_MAX) continue
+      const stream = new AbortController()
+      this.#streams.set(key, stream)
+      // The watching goes on without the log, as for a caller who may not read logs.
+      this.#show(name, { ...wait, version: String(rollout.to) }, stream.signal).catch(() => {})
+    }
+  }
+
+  async #show(
+    name: string,
+    of: Record<'node' | 'service' | 'version', string>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const query = { ...of, tail: String(PAST_LINES), follow: true, masked: true }
+    const margin = `  ${of.node}  ${of.service} |`
+    let count = 0
+    for await (const item of readLogs(this.#api, name, query, signal)) {
+      if (signal.aborted) return
+      if (!('text' in item)) continue
+      if (++count > LINES_MAX)
+        return this.#tell([
+          `${margin} … the rest: constellation projects logs ${name} ${of.service} --follow`,
+        ])
+      this.#tell([`${margin} ${plainText(item.text)}`])
+    }
+  }
+}

@@ -1,0 +1,171 @@
+import { pause } from '../../../../../runtime/wait.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import type { ClientOptions } from '../../../../cli/client-command.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { untilSignal } from '../../../../process/signals.ts'
+import type { ProjectDetail, ProjectList } from '../../api/answers.ts'
+import { call, PROJECTS_PATH, pathOf, refusalOf } from '../calls.ts'
+import { endLines, lastLinesOf, type WatchResult } from './ending.ts'
+import type { ChangeVerdict, WatchGoal } from './goals.ts'
+import { ProgressPrinter } from './progress.ts'
+import { withRoutesTried } from './routes.ts'
+import { WaitingLogs } from './waiting.ts'
+
+export interface ProjectWatchOptions extends ClientOptions {
+  readonly detach?: boolean
+}
+
+/** In milliseconds. */
+export interface WatchTimeouts {
+  readonly pollMs: number
+  /** How long the agent may be away, or without a leader. */
+  readonly awayMs: number
+  /** How long a doubtful verdict must last. The lease of the scheduler passes on in less. */
+  readonly doubtMs: number
+  /** How long a route may fail once its containers are healthy. */
+  readonly routesMs: number
+}
+
+const FIRST_POLL_MS = 50
+
+export const PATIENCE: WatchTimeouts = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000, routesMs: 30_000 }
+export const EXIT_CODES: Readonly<Record<ChangeVerdict['result'], number>> = {
+  done: 0,
+  waiting: 0,
+  failed: 1,
+  open: 75,
+}
+
+/**
+ * Watches one change unless `--detach`, prints how it has ended, and sets the exit code.
+ * @param more fields for `--json`
+ */
+export async function watchChange(
+  io: CliIo,
+  api: ApiClient,
+  project: ProjectDetail,
+  goal: WatchGoal,
+  options: ProjectWatchOptions,
+  more: object = {},
+): Promise<void> {
+  if (options.detach === true) {
+    if (options.json === true) io.writeJson({ ...more, project })
+    else io.print(`The cluster goes on by itself; ${howFar(project)}.`)
+    return
+  }
+  await untilSignal(async ({ signal }) => {
+    const watched = await watchAndTell(io, api, project, goal, options, signal)
+    if (options.json === true) io.writeJson({ ...more, ...watched })
+  })
+}
+
+/** As `watch`, and prints the end for people. A failure in `io.exitCode` stays. */
+export async function watchAndTell(
+  io: CliIo,
+  api: ApiClient,
+  project: ProjectDetail,
+  goal: WatchGoal,
+  options: ClientOptions,
+  signal: AbortSignal,
+): Promise<WatchResult> {
+  const beganMs = performance.now()
+  const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
+  const watched = await watch(api, project, goal, tell, signal)
+  const exitCode = EXIT_CODES[watched.result]
+  if (io.exitCode !== 1) io.exitCode = exitCode || io.exitCode
+  const lines = endLines(watched, project, performance.now() - beganMs)
+  if (exitCode === 0) tell(lines)
+  else io.note(lines)
+  return watched
+}
+
+/**
+ * Asks the agent until the goal has a verdict, and tells what changes. It sits out a restart of the agent and an election. When
+ * the signal aborts, the verdict is `open`.
+ * @throws CliError `CLI_DENIED` if the caller may no longer ask
+ */
+export async function watch(
+  api: ApiClient,
+  first: ProjectDetail,
+  goal: WatchGoal,
+  tell: (lines: readonly string[]) => void,
+  signal: AbortSignal,
+  patience: WatchTimeouts = PATIENCE,
+): Promise<WatchResult> {
+  const logs = new WaitingLogs(api, tell)
+  using _ = { [Symbol.dispose]: () => logs.follow(null) }
+  const { pollMs, awayMs, doubtMs } = patience
+  const { name } = first.summary
+  const progress = new ProgressPrinter(first)
+  let project: ProjectDetail | null = first
+  let answer: ProjectDetail | null | string = first
+  const beganMs = performance.now()
+  let heardMs = beganMs
+  let undecidedMs = heardMs
+  let absence = ''
+  const open = (why: string): WatchResult => ({
+    result: 'open',
+    text: `${why}; ${howFar(first)}`,
+    project,
+    lastLines: [],
+  })
+  while (!signal.aborted) {
+    const nowMs = performance.now()
+    if (typeof answer === 'string') {
+      if (nowMs - heardMs > awayMs) return open(`${answer} for ${lasting(awayMs)}`)
+      if (answer !== absence) tell([`${answer}; still watching`])
+      absence = answer
+      undecidedMs = nowMs
+    } else {
+      project = answer
+      heardMs = nowMs
+      absence = ''
+      if (project !== null) tell(progress.news(project, nowMs))
+      logs.follow(project)
+      const verdict = goal(project)
+      if (verdict === null) undecidedMs = nowMs
+      else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= doubtMs) {
+        const { result, text } = await withRoutesTried(api, verdict, project, tell, signal, patience)
+        return { result, text, project, lastLines: await lastLinesOf(api, name, verdict, signal) }
+      }
+    }
+    // Most changes end within seconds, and then each pause counts.
+    await pause(Math.min(pollMs, FIRST_POLL_MS + (nowMs - beganMs) / 200), signal)
+    answer = await look(api, name, signal)
+  }
+  return open('only the watching has stopped, and the cluster goes on')
+}
+
+function howFar({ summary }: ProjectDetail): string {
+  return `\`constellation projects ${summary.name}\` shows how far it is`
+}
+
+/** The project; null if it is removed; or why the agent cannot tell. One that has just started may show any old state. */
+async function look(
+  api: ApiClient,
+  name: string,
+  signal: AbortSignal,
+): Promise<ProjectDetail | null | string> {
+  const noLeader = 'the agent has no leader'
+  try {
+    const response = await api.send(pathOf(name), { signal })
+    if (response.status === 404) {
+      const { mayBeStale, projects } = await call<ProjectList>(api, PROJECTS_PATH, { signal })
+      return mayBeStale || projects.some((each) => each.name === name) ? noLeader : null
+    }
+    if (response.status !== 200) throw refusalOf(api, response)
+    const project = api.parse(response.body) as ProjectDetail
+    return project.mayBeStale ? noLeader : project
+  } catch (error) {
+    return absenceOf(error)
+  }
+}
+
+/** Says why a poll has failed, if the next one may succeed. @throws the error otherwise */
+export function absenceOf(error: unknown): string {
+  if (!(error instanceof CliError)) throw error
+  if (error.code !== 'CLI_DENIED') return 'the agent does not answer'
+  throw new CliError('CLI_DENIED', `the cluster goes on, but watching has ended: ${error.message}`)
+}

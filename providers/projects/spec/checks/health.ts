@@ -1,0 +1,58 @@
+import { formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
+import type { Tree } from '../../../compose/tree.ts'
+import { durationText, fieldOf, itemsOf, scalarText } from '../../../compose/values.ts'
+import { DEFAULT_CHECK, type FirstCheck, healthLimitMs } from '../../health-limit.ts'
+import type { LoadedProject } from '../load.ts'
+import type { Remark } from '../remark.ts'
+
+/** The times of the `healthcheck` of a service, in milliseconds. */
+export interface CheckTimes extends FirstCheck {
+  readonly service: string
+  readonly where: string
+  readonly startPeriodMs: number
+}
+
+/** The times of all health checks that the files define. Only the hosts see those of images. */
+export function checkTimesOf({ services }: LoadedProject): readonly CheckTimes[] {
+  return [...services.values()].flatMap(({ name, tree }) => {
+    const check = fieldOf(tree, 'healthcheck')
+    const [first] = itemsOf(fieldOf(check, 'test'))
+    if (
+      check === undefined ||
+      scalarText(fieldOf(check, 'disable')) === 'true' ||
+      scalarText(first) === 'NONE'
+    )
+      return []
+    return {
+      service: name,
+      where: check.where,
+      intervalMs: msOf(fieldOf(check, 'interval')) || DEFAULT_CHECK.intervalMs,
+      timeoutMs: msOf(fieldOf(check, 'timeout')) || DEFAULT_CHECK.timeoutMs,
+      startPeriodMs: msOf(fieldOf(check, 'start_period')),
+    }
+  })
+}
+
+/** Notes for the plan about the checks that do not fit the time limit of a deploy. */
+export function notesOnChecks(checks: readonly CheckTimes[], healthyWithinMs: number): readonly Remark[] {
+  return checks.flatMap((check) => {
+    const { service, where, intervalMs, startPeriodMs } = check
+    const limitMs = healthLimitMs(healthyWithinMs, check)
+    if (startPeriodMs > limitMs) {
+      const message = `"${service}" has a start_period of ${formatGoDuration(startPeriodMs)}, but only ${formatGoDuration(limitMs)} to get healthy`
+      return { where, message, remedy: 'if it needs longer, raise --healthy-within' }
+    }
+    if (limitMs === healthyWithinMs) return []
+    const message = `Docker may first check "${service}" after its interval of ${formatGoDuration(intervalMs)}, so it gets ${formatGoDuration(limitMs)} in place of --healthy-within, and no requests until that check`
+    return { where, message, remedy: 'a shorter interval makes deploys faster' }
+  })
+}
+
+/** 0 if there is no duration. A wrong one has a refusal of its own. */
+function msOf(tree: Tree | undefined): number {
+  try {
+    return parseGoDuration(durationText(tree))
+  } catch {
+    return 0
+  }
+}

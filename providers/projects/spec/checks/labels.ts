@@ -1,0 +1,70 @@
+import { lintProject } from '../../../compose/lint.ts'
+import type { Tree } from '../../../compose/tree.ts'
+import { entriesOf } from '../../../compose/values.ts'
+import type { TargetRules } from '../../../traefik/targets/allowed.ts'
+import type { LoadedProject, LoadedService } from '../load.ts'
+import type { Remarks } from '../remark.ts'
+
+/** Refuses labels that would not work. A container with a wrong route gets healthy all the same, so nothing would roll it back. */
+export function checkLabels(
+  { project, services }: LoadedProject,
+  remarks: Remarks,
+  targets?: TargetRules,
+): void {
+  for (const service of services.values()) checkOwn(service, remarks)
+  const networks = [...project.networks.values()].map(({ name }) => name)
+  // This host allows and reaches everything, so its errors are those of every host.
+  const { findings } = lintProject(
+    { ...project, services: new Map([...services].map(([name, service]) => [name, withPort(service)])) },
+    {
+      node: 'host',
+      address: '192.0.2.1',
+      exposeByDefault: false,
+      routableNetworks: new Set([...networks, `${project.name}_default`]),
+      tunnels: true,
+      mayRestart: true,
+      mayRunOnce: true,
+      traefik: { entryPoints: [], ...(targets && { targets }) },
+    },
+  )
+  for (const { severity, where, service: name, message } of findings) {
+    const service = services.get(name)
+    if (severity !== 'error' || service === undefined || where === service.where) continue
+    const labels = [...entriesOf(service.tree, 'labels')].filter(([label]) =>
+      /^\s*(traefik|constellation)\./i.test(label),
+    )
+    if (!labels.some(([, tree]) => tree.where === where)) continue
+    // Values of variables, and lines of a label_file, may be secret.
+    const mayQuote =
+      !service.tree.entries.has('label_file') && labels.every(([, tree]) => !('written' in tree))
+    if (mayQuote) remarks.refuse(where, message, '')
+    else remarks.refuse(where, `a label of "${name}" is wrong`, '"constellation compose lint" says why')
+  }
+}
+
+/** Its image may expose a port, and routes without one are not looked at further. */
+function withPort({ tree, ports, exposed, where }: LoadedService): LoadedService['tree'] {
+  if (ports.length + exposed.length > 0) return tree
+  const expose: Tree = { kind: 'list', where, items: [{ kind: 'scalar', where, value: 80 }] }
+  return { ...tree, entries: new Map(tree.entries).set('expose', expose) }
+}
+
+function checkOwn({ labels, swarmLabels }: LoadedService, remarks: Remarks): void {
+  for (const [label, { where, value }] of labels) {
+    if (label.toLowerCase() === 'constellation.run-once' && !/^(false|no|off|0)$/i.test(value))
+      remarks.refuse(
+        where,
+        `${label} is for containers that you start yourself`,
+        'remove it, and deploy with --once',
+      )
+    if (/^(constellation\.project|com\.docker\.compose)(\.|$)/i.test(label))
+      remarks.refuse(where, `the label "${label}" is set for you`, 'remove it')
+  }
+  const [, lost] = [...swarmLabels].find(([label]) => /^(traefik|constellation)\./i.test(label)) ?? []
+  if (lost !== undefined)
+    remarks.refuse(
+      lost.where,
+      'no container gets deploy.labels, so these would route nothing',
+      'move them to "labels:"',
+    )
+}

@@ -1,0 +1,167 @@
+import { basename, dirname } from 'node:path'
+import { relative, resolve } from '../../../../runtime/slash-path.ts'
+import { ComposeError } from '../../../compose/errors.ts'
+import { isOwnLink } from '../../../restic/name-changes.ts'
+import { type BundleFiles, excessOf, SHIP_LESS } from '../bounds.ts'
+import { type Environment, offered } from '../environment.ts'
+import { load, remarkOf } from '../load.ts'
+import { inFolders, isOutside } from '../mounts.ts'
+import { printable, type Remark, Remarks } from '../remark.ts'
+import { type SecretOrigins, secretsOf } from '../secrets.ts'
+import { dataFolders, isRelative, type Volume, volumesOf } from '../volumes.ts'
+import { discover } from './discover.ts'
+import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
+import { FileGatherer, holdsFiles } from './gathering.ts'
+
+/** What the caller says besides the path. */
+export interface CollectOptions {
+  readonly env: Environment
+  /** Compose files, as with `-f`. */
+  readonly files?: readonly string[] | undefined
+  /** In place of `COMPOSE_PROFILES`. */
+  readonly profiles?: readonly string[] | undefined
+  /** In place of the name that Compose would give the project. */
+  readonly name?: string | undefined
+  /** In place of the caller's machine. */
+  readonly disk?: ProjectDisk
+}
+
+/** A folder for data that has files on the caller's machine. They are not shipped, so the remark is a refusal unless a host has them. */
+export interface FilledFolder extends Remark {
+  /** Of its data item. */
+  readonly key: string
+  /** Absolute, on the caller's machine. */
+  readonly path: string
+}
+
+/** A project as it lies on the caller's machine. */
+export interface Collected {
+  readonly name: string
+  /** Absolute: that of the first Compose file. */
+  readonly folder: string
+  readonly bundle: BundleFiles
+  readonly filledFolders: readonly FilledFolder[]
+  /** For the plan: what only the caller's machine can tell. */
+  readonly notes: readonly Remark[]
+}
+
+const STAY_INSIDE = 'put the file into the source, and name it by a relative path'
+
+/**
+ * Makes the bundle of a folder or a Compose file. What is missing or cannot be honoured is left to `analyse`, which names it all at once.
+ * @throws ProjectError `PRJ_REFUSED` for files that cannot be read, parsed or shipped
+ */
+export async function collect(path: string, options: CollectOptions): Promise<Collected> {
+  try {
+    return await gather(path, options)
+  } catch (error) {
+    if (!(error instanceof ComposeError)) throw error
+    const { where, message, remedy } = remarkOf(error)
+    throw refusal(where, message, remedy)
+  }
+}
+
+async function gather(path: string, options: CollectOptions): Promise<Collected> {
+  const { disk = OWN_DISK } = options
+  const found = await discover(disk, path, options.files ?? [], options.env)
+  if (found.env.COMPOSE_ENV_FILES)
+    throw refusal(
+      '',
+      'COMPOSE_ENV_FILES is set, and projects take their variables from .env',
+      'put them there, and unset it',
+    )
+  const folder = dirname(found.files[0] ?? '')
+  const files = found.files.map((file) => relative(folder, file))
+  const gathering = new FileGatherer(disk, folder)
+  const env: Environment = {
+    ...offered(found.env),
+    ...(options.profiles?.length && { COMPOSE_PROFILES: options.profiles.join(',') }),
+  }
+  const told = options.name ?? found.env.COMPOSE_PROJECT_NAME
+  const loaded = await load(
+    files,
+    (file, where) => gathering.text(file, where),
+    { ...env, COMPOSE_PROJECT_NAME: told },
+    { folderName: basename(folder) },
+  ).catch((error: unknown) => {
+    if (error instanceof ComposeError) requireInside(gathering, remarkOf(error).where)
+    throw error
+  })
+  // The agent says what is wrong with them.
+  const unheard = new Remarks()
+  const volumes = volumesOf(loaded, unheard)
+  const folders = dataFolders(volumes, (file) => gathering.isFile(file))
+  const data = folders.map(({ source }) => source)
+  for (const { source, where } of volumes.filter(isRelative))
+    if (inFolders(source, data) === null) await gathering.ship(source, where, data)
+  const granted = secretsOf(loaded, unheard).files
+  for (const { path: file, name } of granted) await gathering.ship(file, name.where, data)
+  requireInside(gathering, files[0] ?? '')
+  const bundle = {
+    composeFiles: files.map((file) => gathering.inBundle(file)),
+    files: gathering.files,
+    variables: Object.fromEntries(
+      [...loaded.project.asked]
+        .sort()
+        .flatMap((name) => (typeof env[name] === 'string' ? [[name, env[name]]] : [])),
+    ),
+  }
+  const excess = excessOf(bundle)
+  if (excess !== null) throw refusal('', excess, SHIP_LESS)
+  const filledFolders = folders
+    .filter(({ source }) => !isOutside(source))
+    .flatMap((each) => filled(disk, each, folder) ?? [])
+  return {
+    name: options.name ?? loaded.project.name,
+    folder,
+    bundle,
+    filledFolders,
+    notes: notesOnModes(gathering, granted),
+  }
+}
+
+/** ssh, PostgreSQL and MongoDB refuse a key that others can read. There is one note for each line that ships such files. */
+function notesOnModes(gathering: FileGatherer, granted: SecretOrigins['files']): readonly Remark[] {
+  const remarks = new Remarks()
+  for (const [where, [first, ...more]] of Map.groupBy(gathering.private, (file) => file.where)) {
+    const uses = granted.filter(({ name }) => name.where === where)
+    if (first === undefined || (uses.length > 0 && uses.every(({ hasOwner }) => hasOwner))) continue
+    const others = more.some(({ path }) => path !== first.path) ? ', as can others beside it' : ''
+    remarks.note(
+      where,
+      `"${first.path}" has mode ${first.mode.toString(8)} here, but can be read by every user in its container${others}`,
+      'for a private key, list it under the "secrets:" of the service with "mode: 0600" and the "uid" that reads it',
+    )
+  }
+  return remarks.notes
+}
+
+/** @param where is blamed if no line is known */
+function requireInside({ leftAt }: FileGatherer, where: string): void {
+  if (leftAt !== null) throw refusal(leftAt || where, 'it names a file outside the source', STAY_INSIDE)
+}
+
+function filled(
+  disk: ProjectDisk,
+  { source, where, shown, isReadOnly }: Volume,
+  folder: string,
+): FilledFolder | null {
+  const path = resolve(folder, source)
+  if (isOwnLink(disk.linkTarget(path) ?? '')) return null
+  const isFilled = holdsFiles(disk, path)
+  // A link says that the data belong somewhere else, such as on a larger disk.
+  if (!isFilled && disk.linkTarget(path) === null) return null
+  const ship = isReadOnly ? 'move the writable folders out of it' : 'add :ro'
+  const first =
+    source === '.' ? 'use a named volume or a folder below this one' : `to ship the files, ${ship}`
+  const keep = 'write its absolute path, and name the host that has it with --on'
+  return {
+    key: `folder:${source}`,
+    path,
+    where: printable(where),
+    message: printable(
+      `${shown} ${isFilled ? 'has files' : 'is a link'} here, but is data, which would begin empty on a host`,
+    ),
+    remedy: isFilled ? `${first}; to keep them as data, ${keep}` : keep,
+  }
+}

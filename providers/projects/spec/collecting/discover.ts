@@ -1,0 +1,82 @@
+import { basename, delimiter, dirname } from 'node:path'
+import { join, relative, resolve } from '../../../../runtime/slash-path.ts'
+import { readEnvFile } from '../../../compose/dotenv.ts'
+import type { Environment } from '../environment.ts'
+import { type ProjectDisk, refusal } from './disk.ts'
+import { FileGatherer } from './gathering.ts'
+
+/** In the order in which Compose prefers them. */
+export const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
+export const OVERRIDES = [
+  'compose.override.yml',
+  'compose.override.yaml',
+  'docker-compose.override.yml',
+  'docker-compose.override.yaml',
+]
+
+/** The Compose files of a project. */
+export interface Discovered {
+  /** Absolute; at least one. */
+  readonly files: readonly string[]
+  /** The caller's, over the `.env` that chose the files if that does not lie beside them. */
+  readonly env: Environment
+}
+
+/**
+ * Finds the files that `docker compose` would use in a folder, but does not look above it.
+ * @param path a folder, or a Compose file
+ * @param given as with `-f`: in that folder, else from the current one
+ * @throws ProjectError, ComposeError
+ */
+export async function discover(
+  disk: ProjectDisk,
+  path: string,
+  given: readonly string[],
+  env: Environment,
+): Promise<Discovered> {
+  const isFile = (file: string): boolean => disk.stat(file, '')?.kind === 'file'
+  const existing = (files: readonly string[]): readonly string[] => {
+    const missing = files.find((file) => !isFile(file))
+    if (missing !== undefined) throw refusal('', `there is no Compose file "${missing}"`, 'correct the path')
+    return files
+  }
+  const cwd = disk.top ?? '.'
+  const start = resolve(cwd, path)
+  const found = disk.stat(start, '')
+  if (found === null)
+    throw refusal('', `there is no "${path}"`, 'name the folder of a project, or its Compose file')
+  const folder = found.kind === 'folder' ? start : dirname(start)
+  const named = given.map((file) =>
+    isFile(resolve(folder, file)) ? resolve(folder, file) : resolve(cwd, file),
+  )
+  if (found.kind !== 'folder') named.unshift(start)
+  if (named.length > 0) return { files: existing(named), env }
+  const text = await new FileGatherer(disk, folder).text('.env')
+  const dotEnv = readEnvFile('.env', text ?? '', (name) => env[name])
+  const all = { ...Object.fromEntries([...dotEnv.values].map(([name, { value }]) => [name, value])), ...env }
+  if (all.COMPOSE_FILE) {
+    const files = existing(
+      all.COMPOSE_FILE.split(all.COMPOSE_PATH_SEPARATOR || (disk.top === null ? delimiter : ':')).map(
+        (file) => resolve(folder, file),
+      ),
+    )
+    return { files, env: dirname(files[0] ?? '') === folder ? env : all }
+  }
+  const [main, override] = [NAMES, OVERRIDES].map((names) =>
+    names.map((name) => join(folder, name)).find(isFile),
+  )
+  if (main === undefined)
+    throw refusal(
+      '',
+      `${placeText(disk, folder)} has no compose.yaml and no docker-compose.yml`,
+      'name the folder of a project, or its Compose file',
+    )
+  return { files: override === undefined ? [main] : [main, override], env }
+}
+
+/** The paths of a source begin with its name, and are none that a user has typed. */
+function placeText({ top }: ProjectDisk, folder: string): string {
+  if (!top) return `"${folder}"`
+  const source = `the source "${basename(top)}"`
+  return folder === top ? source : `"${relative(top, folder)}" in ${source}`
+}

@@ -1,0 +1,186 @@
+import { isAbsolute, posix } from 'node:path'
+import { decodeText, EncodingError } from '../../../../runtime/encoding.ts'
+import { join, relative, resolve } from '../../../../runtime/slash-path.ts'
+import { compareText } from '../../../../runtime/text.ts'
+import { ProjectError } from '../../errors.ts'
+import type { ProjectFile } from '../../version.ts'
+import { BOUNDS, isPlainPath, kib, SHIP_LESS } from '../bounds.ts'
+import { isOutside, pathBelow } from '../mounts.ts'
+import { type DiskEntry, type ProjectDisk, refusal } from './disk.ts'
+
+/** Stands in a folder without files, since a bundle has only files. */
+const KEEP = '.keep'
+const PLACEHOLDERS = new Set([KEEP, '.gitkeep', '.gitignore', '.DS_Store'])
+const EMPTY_FOLDERS_MAX = 100
+
+/** Gathers files of a disk, and stops as soon as they are too many. Paths are relative to the folder of the project. */
+export class FileGatherer {
+  /** The line, or "", that first named a path outside the top of the disk. Such a path counts as missing. */
+  leftAt: string | null = null
+  /** The shipped files that not everybody may read here, with their modes and the lines that name them. */
+  readonly private: { readonly path: string; readonly mode: number; readonly where: string }[] = []
+  readonly #disk: ProjectDisk
+  readonly #folder: string
+  /** By absolute path. */
+  readonly #files = new Map<string, { readonly bytes: Buffer; readonly isExecutable: boolean }>()
+  #bytes = 0
+  /** How many folders above the project's the paths lead. */
+  #height = 0
+
+  /** @param folder absolute */
+  constructor(disk: ProjectDisk, folder: string) {
+    this.#disk = disk
+    this.#folder = folder
+  }
+
+  /** Takes a file that Compose reads, as UTF-8, and answers its text; null if there is none. @throws ProjectError */
+  async text(path: string, where = ''): Promise<string | null> {
+    if (this.#leaves(path, where) || isAbsolute(path)) return null
+    const file = this.#reach(path)
+    const found = this.#disk.stat(file, '')
+    // A folder .env is an environment of Python, which Compose passes over too.
+    if (found === null || found.kind === 'folder') return null
+    try {
+      const saved = decodeText(await this.#take(file, found, ''))
+      // Compose would read an env file whose lines end with CR as one line.
+      const text = saved.includes('\n') ? saved : saved.replaceAll('\r', '\n')
+      this.#files.set(file, { bytes: Buffer.from(text), isExecutable: false })
+      return text
+    } catch (error) {
+      throw error instanceof EncodingError ? refusal(path, error.message, '') : error
+    }
+  }
+
+  /**
+   * Takes a file, or a folder with all in it; nothing if there is none, or the path is absolute.
+   * @param where the line that names it
+   * @param data the folders whose content stays here
+   * @throws ProjectError
+   */
+  async ship(path: string, where: string, data: readonly string[]): Promise<void> {
+    if (this.#leaves(path, where) || isAbsolute(path)) return
+    const disk = this.#disk
+    const top = this.#reach(path)
+    const left = new Set(data.map((each) => resolve(this.#folder, each)))
+    const walk = async (file: string, found: DiskEntry, above: readonly string[]): Promise<void> => {
+      const { mode = 0o644 } = found
+      if (found.kind === 'file' && (mode & 0o004) === 0)
+        this.private.push({ path: relative(this.#folder, file), mode, where })
+      if (found.kind !== 'folder') return void (await this.#take(file, found, where))
+      const real = disk.real(file)
+      if (above.includes(real)) throw refusal(where, `the link "${file}" leads in a circle`, 'remove it')
+      let isEmpty = true
+      for (const { name } of left.has(file) ? [] : disk.entries(file, where)) {
+        if (name === '.git') continue
+        const inner = join(file, name)
+        const [next, target] = [disk.stat(inner, where), disk.linkTarget(inner)]
+        // A container would look for the target of any other link among its own files, so ours must not be shipped in its place.
+        const staysIn = (): boolean => pathBelow(disk.real(top), disk.real(inner)) !== null
+        if (target !== null && (next === null || isAbsolute(target) || !staysIn())) {
+          const remedy = 'put a copy in its place, or bind its target as a volume of its own'
+          throw refusal(where, `the link "${inner}" leads to nothing within the shipped folder`, remedy)
+        }
+        if (next === null) throw refusal(where, `the name of "${inner}" cannot be read`, 'rename it')
+        await walk(inner, next, [...above, real])
+        isEmpty = false
+      }
+      if (isEmpty) this.#add(join(file, KEEP), Buffer.alloc(0), false, where)
+    }
+    const found = disk.stat(top, where)
+    if (found !== null) await walk(top, found, [])
+  }
+
+  /** Whether a path is a regular file, or a link to one. What is hidden from the caller is none. */
+  isFile(path: string): boolean {
+    try {
+      return this.#disk.stat(resolve(this.#folder, path), '')?.kind === 'file'
+    } catch {
+      return false
+    }
+  }
+
+  /** The path of a file in the bundle. Ask after the last one is taken. */
+  inBundle(path: string): string {
+    return relative(resolve(this.#folder, '../'.repeat(this.#height)), resolve(this.#folder, path))
+  }
+
+  /** All that was taken, sorted. */
+  get files(): readonly ProjectFile[] {
+    return [...this.#files]
+      .map(([file, { bytes, isExecutable }]) => ({
+        path: this.inBundle(file),
+        base64: bytes.toString('base64'),
+        ...(isExecutable && { isExecutable }),
+      }))
+      .sort((a, b) => compareText(a.path, b.path))
+  }
+
+  /** A path that climbs out and in again counts too: the Compose of a host would follow it out of the bundle. */
+  #leaves(path: string, where: string): boolean {
+    const { top } = this.#disk
+    if (top === null || !(isAbsolute(path) || isOutside(join(relative(top, this.#folder), path))))
+      return false
+    this.leftAt ??= where
+    return true
+  }
+
+  #reach(path: string): string {
+    this.#height = Math.max(
+      this.#height,
+      posix
+        .normalize(path)
+        .split('/')
+        .filter((name) => name === '..').length,
+    )
+    return resolve(this.#folder, path)
+  }
+
+  async #take(file: string, found: DiskEntry, where: string): Promise<Buffer> {
+    const known = this.#files.get(file)
+    if (known !== undefined) return known.bytes
+    if (found.kind !== 'file')
+      throw refusal(where, `"${file}" is no regular file`, 'bind it by an absolute path, or remove it')
+    if (this.#bytes + found.bytes > BOUNDS.bytes)
+      throw refusal(
+        where,
+        `with "${file}" the project has more than ${kib(BOUNDS.bytes)} of files`,
+        SHIP_LESS,
+      )
+    // Compose files are read at the same time, so the room is taken before the wait.
+    this.#bytes += found.bytes
+    const bytes = await this.#disk.read(file, where).finally(() => {
+      this.#bytes -= found.bytes
+    })
+    // Windows has no mode that marks a program, so there a script is known by its first line.
+    const isScript = process.platform === 'win32' && bytes.toString('latin1', 0, 2) === '#!'
+    this.#add(file, bytes, found.isExecutable || isScript, where)
+    return bytes
+  }
+
+  #add(file: string, bytes: Buffer, isExecutable: boolean, where: string): void {
+    if (!isPlainPath(file.replace(/^\/+/, '')))
+      throw refusal(where, `the name of "${file}" is too long, or has control characters`, 'rename it')
+    this.#files.set(file, { bytes, isExecutable })
+    this.#bytes += bytes.length
+    if (this.#files.size > BOUNDS.files)
+      throw refusal(where, `the project has more than ${BOUNDS.files} files`, SHIP_LESS)
+  }
+}
+
+/** Whether a folder holds anything but empty folders and their placeholders. One that the caller cannot read is taken to. */
+export function holdsFiles(disk: ProjectDisk, folder: string): boolean {
+  const folders = [folder]
+  try {
+    if (disk.stat(folder, '') === null) return false
+    for (const each of folders) {
+      for (const { name, isFolder } of disk.entries(each, '')) {
+        if (!isFolder && !PLACEHOLDERS.has(name)) return true
+        if (isFolder && folders.push(join(each, name)) > EMPTY_FOLDERS_MAX) return true
+      }
+    }
+    return false
+  } catch (error) {
+    if (error instanceof ProjectError) return true
+    throw error
+  }
+}

@@ -1,0 +1,78 @@
+import type { FileEntry, SourceEntry } from '../../../sources/entry.ts'
+import { byPath, type Manifest } from '../../../sources/manifest.ts'
+import { pathBelow } from '../mounts.ts'
+import { type ProjectDisk, refusal } from './disk.ts'
+
+/** As many as Linux follows. */
+const LINKS_MAX = 40
+
+/**
+ * A revision of a source as a disk with the one folder `/NAME`. It looks paths up in the manifest, so no path and no link can
+ * lead to a file of this host, and only the files that are asked for are read.
+ */
+export function revisionDisk(
+  name: string,
+  manifest: Manifest,
+  read: (file: FileEntry) => Promise<Buffer>,
+): ProjectDisk {
+  const top = `/${name}`
+  const all = manifest.pages.flatMap(({ entries }) => entries)
+  /** The index of the first entry that does not come before a path. */
+  const from = (path: string): number => {
+    let [low, high] = [0, all.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (byPath(all[middle] as SourceEntry, { path }) < 0) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+  const at = (path: string): SourceEntry | null => {
+    const entry = all[from(path)]
+    if (entry?.path === path) return entry
+    return path === '' || entry?.path.startsWith(`${path}/`) ? { kind: 'folder', path } : null
+  }
+  const find = (file: string, where: string, followsLast = true): SourceEntry | null => {
+    const ahead = pathBelow(top, file)?.split('/').reverse()
+    if (ahead === undefined) return null
+    const behind: string[] = []
+    let links = 0
+    for (let next = ahead.pop(); next !== undefined; next = ahead.pop()) {
+      if (next === '..' && behind.pop() === undefined) return null
+      if (/^\.{0,2}$/.test(next)) continue
+      const entry = at([...behind, next].join('/'))
+      if (entry === null) return null
+      if (entry.kind !== 'link' || (ahead.length === 0 && !followsLast)) behind.push(next)
+      else if (++links > LINKS_MAX) throw refusal(where, `the link "${file}" leads in a circle`, 'remove it')
+      else ahead.push(...entry.target.split('/').reverse())
+    }
+    return at(behind.join('/'))
+  }
+  return {
+    top,
+    stat(file, where) {
+      const entry = find(file, where)
+      return entry && (entry.kind === 'file' ? entry : { kind: 'folder', bytes: 0, isExecutable: false })
+    },
+    *entries(folder, where) {
+      const path = find(folder, where)?.path
+      if (path === undefined) return
+      const prefix = path === '' ? '' : `${path}/`
+      for (let entry = all[from(prefix)]; entry?.path.startsWith(prefix); ) {
+        const [first = '', ...below] = entry.path.slice(prefix.length).split('/')
+        yield { name: first, isFolder: below.length > 0 || entry.kind === 'folder' }
+        entry = all[from(`${prefix + first}\x01`)]
+      }
+    },
+    linkTarget(file) {
+      const entry = find(file, '', false)
+      return entry?.kind === 'link' ? entry.target : null
+    },
+    real: (file) => [top, find(file, '')?.path].filter(Boolean).join('/'),
+    async read(file, where) {
+      const entry = find(file, where)
+      if (entry?.kind !== 'file') throw refusal(where, `"${file}" is no regular file`, '')
+      return read(entry)
+    },
+  }
+}
