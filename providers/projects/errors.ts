@@ -10,3 +10,11 @@ type ProjectErrorCode = 'PRJ_REFUSED' | 'PRJ_NOT_FOUND' | 'PRJ_BUSY' | 'PRJ_NO_D
 export class ProjectError extends CodedError<ProjectErrorCode> {
   override readonly name = 'ProjectError'
 }
+
+/**
+ * The host must wait for something, and tries again. This does not count as a failure of the version. The message appears in the
+ * report.
+ */
+export class NotYet extends Error {
+  override readonly name = 'NotYet'
+}

@@ -29,25 +29,58 @@
  * - `backup-restore` replaces the data and the version with those of a backup, in a pool or outside one.
  * - `home-restore` undoes a `backup-restore` outside a pool, by putting the replaced data back.
  */
-export type OperationKind =
-  | 'move'
-  | 'conversion'
-  | 'switchover'
-  | 'takeover'
-  | 'snapshot-restore'
-  | 'backup-restore'
-  | 'home-restore'
+export type OperationKind = 'move' | 'backup-restore' | 'home-restore' | PoolOperationKind
 
-/** The values of `Move.kind`, which are stored and must not change. Each has its kind of operation, and its name for users. */
+/** The kinds of operation that exist only for a project with a standby. */
+export type PoolOperationKind = (typeof POOL_MOVES)[PoolMoveKind]['operation']
+
+interface PoolMove {
+  readonly operation: string
+  /** What messages call the operation. */
+  readonly name: string
+  /** Returns what the command line prints during the step `copying`. */
+  readonly copyingText: (hosts: { readonly from: string; readonly to: string }) => string
+  /** The operation may go back to an earlier snapshot, so the hosts prune none while it prepares. */
+  readonly needsHistory: boolean
+}
+
+const TAKEOVER = {
+  operation: 'takeover',
+  name: 'the takeover',
+  copyingText: ({ to }) => `Taking over with the copy on ${to}`,
+  needsHistory: false,
+} as const satisfies PoolMove
+
+/** The operations on a pool, by the value of `Move.kind`. Those values are stored, and must not change. */
 export const POOL_MOVES = {
-  adoption: { operation: 'conversion', name: 'the conversion to --standby' },
-  release: { operation: 'conversion', name: 'the conversion to --no-standby' },
-  switchover: { operation: 'switchover', name: 'the switchover' },
-  takeover: { operation: 'takeover', name: 'the takeover' },
+  adoption: {
+    operation: 'conversion',
+    name: 'the conversion to --standby',
+    copyingText: ({ to }) => `Copying the data into the pool on ${to}`,
+    needsHistory: false,
+  },
+  release: {
+    operation: 'conversion',
+    name: 'the conversion to --no-standby',
+    copyingText: ({ to }) => `Copying the data out of the pool on ${to}`,
+    needsHistory: false,
+  },
+  switchover: {
+    operation: 'switchover',
+    name: 'the switchover',
+    copyingText: ({ from, to }) => `Sending the last writes from ${from} to ${to}`,
+    needsHistory: false,
+  },
+  takeover: TAKEOVER,
   // A user has asked for this takeover, so the standby's copy may have any age.
-  'forced-takeover': { operation: 'takeover', name: 'the takeover' },
-  restore: { operation: 'snapshot-restore', name: 'the restore' },
-} as const satisfies Record<string, { operation: OperationKind; name: string }>
+  'forced-takeover': TAKEOVER,
+  restore: {
+    operation: 'snapshot-restore',
+    name: 'the restore',
+    copyingText: ({ to }) => `Restoring the snapshot on ${to}`,
+    needsHistory: true,
+  },
+} as const satisfies Record<string, PoolMove>
 
 export type PoolMoveKind = keyof typeof POOL_MOVES
 

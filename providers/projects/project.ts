@@ -10,10 +10,10 @@
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
  * - An operation (`operation.ts`) gives a project another host or other data: a move, a conversion, a switchover, a takeover or a restore.
- * - A split project (`groups/split.ts`) has a record for each group of its services.
- * - A scheduled job (`jobs/history.ts`) is a service that runs at given times, on one of the copies.
- * - Backups (`backups/policy.ts`) keep the data and the version outside the cluster.
- * - A release (`release/release.ts`) hands a project back to plain Compose.
+ * - A split project (`model/split.ts`) has a record for each group of its services.
+ * - A scheduled job (`model/job-history.ts`) is a service that runs at given times, on one of the copies.
+ * - Backups (`model/backup-policy.ts`) keep the data and the version outside the cluster.
+ * - A release (`model/release.ts`) hands a project back to plain Compose.
  * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
  *
  * Invariants
@@ -36,7 +36,7 @@
  * When a node dies during a rollout
  * - The Raft leader: nothing commits until a new leader is elected. The scheduler is a separate role; it pauses and then continues.
  * - The scheduler's node: another node takes its lease, and continues from `Project.rollout` and the reports. Only timers and load
- *   measurements are lost. `schedule/scheduler.ts` explains the takeover, and why the old scheduler cannot write.
+ *   measurements are lost. `scheduler.ts` explains the takeover, and why the old scheduler cannot write.
  * - In both cases the hosts finish their assignments, keep their containers running and retry their reports, but no further host
  *   begins to update. Only a guarded copy stops, if its host cannot renew its lease for 8 s (`providers/guard/timing.ts`).
  * - A host with a copy, even the host that is updating: the rollout waits while the host is `away`, and continues without it once
@@ -52,12 +52,12 @@
  * - `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
  */
 
-import type { TargetAccess } from './backups/policy.ts'
-import type { StoredBackup } from './backups/tags.ts'
+import type { AutoUpdate } from './model/auto-update.ts'
+import type { TargetAccess } from './model/backup-policy.ts'
+import type { StoredBackup } from './model/backup-tags.ts'
+import type { Release } from './model/release.ts'
 import type { PoolMoveKind } from './operation.ts'
-import type { Release } from './release/release.ts'
 import type { Standby } from './standby.ts'
-import type { AutoUpdate } from './updates/auto-update.ts'
 import type { Version } from './version.ts'
 
 /** The hosts that may run a project. */

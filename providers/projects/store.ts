@@ -7,18 +7,18 @@ import { RecordMap } from '../../consensus/records/record-map.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { onFirstUse } from '../../runtime/on-first-use.ts'
 import type { JobState } from '../schedules/job.ts'
-import { type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
-import { dataOfGroup, isSplit } from './groups/records.ts'
-import type { GroupData } from './groups/split.ts'
-import type { JobHistory } from './jobs/history.ts'
+import type { TagCheck } from './model/auto-update.ts'
+import { type BackupPolicy, POLICY_EXAMPLE } from './model/backup-policy.ts'
+import { dataOfGroup, isSplit } from './model/groups.ts'
+import type { JobHistory } from './model/job-history.ts'
+import type { GroupData } from './model/split.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
 import type { PoolReport } from './standby.ts'
-import type { TagCheck } from './updates/auto-update.ts'
 import type { Bundle, CallerEnvironment } from './version.ts'
 
-const boundsModule = onFirstUse<typeof import('./spec/bounds.ts')>(import.meta, './spec/bounds.ts')
+const packingModule = onFirstUse<typeof import('./model/packing.ts')>(import.meta, './model/packing.ts')
 
 /** What is known about a secret of the cluster, besides its value. */
 export interface SecretRecord {
@@ -228,7 +228,7 @@ export class ProjectStore {
   storingBundle(id: string, bundle: Bundle): KvOperation {
     return this.#with.secrets.storing(SEALED.bundle + id, {
       label: id,
-      text: boundsModule().packed(bundle).toString('base64'),
+      text: packingModule().packed(bundle).toString('base64'),
     })
   }
 

@@ -1,6 +1,6 @@
 import type { CronTimes } from '../schedules/cron.ts'
-import type { Routing } from './domains/routing.ts'
-import type { SplitShape } from './groups/split.ts'
+import type { Routing } from './model/routing.ts'
+import type { SplitShape } from './model/split.ts'
 
 /** A file of a project. */
 export interface ProjectFile {

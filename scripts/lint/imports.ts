@@ -1,6 +1,7 @@
 /**
  * The rules about imports that Biome cannot check: no cycles, no static import of the etcd backend, and no imports from a higher layer of
- * `agent/`. Biome's rules neither see `import()` in a type, which is how `onFirstUse` names a module, nor can they allow only types.
+ * `agent/` or a higher floor of `providers/projects/`.
+ * Biome's rules neither see `import()` in a type, which is how `onFirstUse` names a module, nor can they allow only types.
  */
 import { dirname, join } from 'node:path'
 
@@ -8,6 +9,17 @@ import { dirname, join } from 'node:path'
 const AGENT_LAYERS: readonly string[] = [
   ...['commit.ts', 'version.ts', 'process', 'config', 'security', 'telemetry', 'cluster', 'findings', 'http'],
   ...['service-files', 'ui', 'contract', 'wiring', 'cli', 'features'],
+]
+const PROJECTS = 'providers/projects/'
+/** The parts of `providers/projects/` from the ground up. The parts of one floor do not import each other. */
+export const PROJECT_FLOORS: readonly (readonly string[])[] = [
+  ['model'],
+  ['spec'],
+  ['data'],
+  ['images', 'schedule'],
+  ['domains', 'groups', 'runner'],
+  ['backups', 'figures'],
+  ['admission', 'builds', 'canary', 'files', 'forecast', 'jobs', 'updates', 'scheduler.ts'],
 ]
 const ETCD_BACKEND = 'consensus/etcd/'
 const STATIC_IMPORT = /^(?:import|export) (?<type>type )?(?:[\w\s{},*]+ from )?'(?<path>\.[^']+)'/gm
@@ -23,7 +35,12 @@ type ImportGraph = ReadonlyMap<string, readonly Import[]>
 /** Returns one line for each import that breaks a rule. `sources` has the text of each file by its path from the repository's root. */
 export function importProblems(sources: ReadonlyMap<string, string>): readonly string[] {
   const graph = new Map(sources.entries().map(([file, text]) => [file, importsOf(file, text)]))
-  return [...cyclesIn(graph), ...upwardImportsIn(graph), ...staticEtcdImportsIn(graph)]
+  return [
+    ...cyclesIn(graph),
+    ...upwardImportsIn(graph),
+    ...upstairsImportsIn(graph),
+    ...staticEtcdImportsIn(graph),
+  ]
 }
 
 function importsOf(file: string, text: string): readonly Import[] {
@@ -56,6 +73,22 @@ function* upwardImportsIn(graph: ImportGraph): Iterable<string> {
     for (const { target, isType } of imports)
       if (!isType && target.startsWith('agent/') && layerOf(target) > layerOf(file))
         yield `${file} imports a value from the higher layer ${target}: move the code down, or pass it in`
+  }
+}
+
+function* upstairsImportsIn(graph: ImportGraph): Iterable<string> {
+  const partOf = (file: string): string =>
+    /^(\w+(?=\/)|scheduler\.ts)/.exec(file.slice(PROJECTS.length))?.[0] ?? 'model'
+  const floorOf = (file: string): number => PROJECT_FLOORS.findIndex((parts) => parts.includes(partOf(file)))
+  for (const [file, imports] of graph) {
+    if (!file.startsWith(PROJECTS)) continue
+    if (floorOf(file) === -1) {
+      yield `${file} is on no floor: add its folder to PROJECT_FLOORS in scripts/lint/imports.ts`
+      continue
+    }
+    for (const { target } of imports)
+      if (target.startsWith(PROJECTS) && partOf(target) !== partOf(file) && floorOf(target) >= floorOf(file))
+        yield `${file} imports ${target}, which is not on a lower floor: move the code down, or pass it in`
   }
 }
 

@@ -1,6 +1,6 @@
 /* The projects whose record a snapshot must not replace, because only the present record says where their data are. */
 
-import { projectOf } from '../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../providers/projects/project.ts'
 import { isRemoved, isVerification } from '../../../providers/projects/record.ts'
 

@@ -1,6 +1,6 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
-import { type BackupPolicy, POLICY_EXAMPLE } from '../../../providers/projects/backups/policy.ts'
+import { type BackupPolicy, POLICY_EXAMPLE } from '../../../providers/projects/model/backup-policy.ts'
 import { sealedPasswordsOf } from '../../../providers/projects/store.ts'
 import { counted } from '../../../runtime/words.ts'
 import { BACKUP_POLICIES_PREFIX } from '../../security/secrets/names.ts'

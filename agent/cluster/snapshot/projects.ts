@@ -1,6 +1,6 @@
 import { type KeyRecord, keyToText } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
-import { projectOf } from '../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../providers/projects/project.ts'
 import { isRemoved, isVerification, liveVersions, sourcesOf } from '../../../providers/projects/record.ts'
 import { abortOperation } from '../../../providers/projects/schedule/operations/advance.ts'

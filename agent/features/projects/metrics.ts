@@ -1,7 +1,7 @@
 import type { ClusterNetworks } from '../../../providers/networks/networks.ts'
-import { backupJobOf } from '../../../providers/projects/backups/policy.ts'
 import type { BackupTask } from '../../../providers/projects/backups/tasks.ts'
 import type { PoolStatus } from '../../../providers/projects/data/standby/status.ts'
+import { backupJobOf } from '../../../providers/projects/model/backup-policy.ts'
 import type { ChangeOutcome } from '../../../providers/projects/project.ts'
 import { isVerification } from '../../../providers/projects/record.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'

@@ -4,9 +4,9 @@ import { refusalIn } from '../../docker/engine/refusals.ts'
 import { ProjectError } from '../errors.ts'
 import type { EngineImages } from '../images/engine-images.ts'
 import type { LocalImage } from '../images/local-image.ts'
-import { parseName, repositoryOf } from '../images/names.ts'
 import { reasonOf } from '../images/registry-answer.ts'
 import type { WantedImage } from '../images/tags.ts'
+import { parseName, repositoryOf } from '../model/image-names.ts'
 import type { RegistryLogin } from '../version.ts'
 
 /** An image as the admission command is told about it. */

@@ -13,12 +13,12 @@ import {
   taskStateOf,
 } from '../../schedules/job.ts'
 import { failureOf } from '../../schedules/job-runner.ts'
+import { backupsIn, type StoredBackup } from '../model/backup-tags.ts'
 import { type Cluster, isLost, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { backupIdIn, withAddress } from '../wording.ts'
 import { repositoryAccessOf } from './access.ts'
 import type { BackupHost } from './backup-host.ts'
-import { backupsIn, type StoredBackup } from './tags.ts'
 import { type BackupTask, upHostsOf } from './tasks.ts'
 
 /** It has the key of the backup task that it is about. */

@@ -1,7 +1,7 @@
 import { ResticError } from '../../restic/errors.ts'
 import { NEW_JOB, withResults } from '../../schedules/job.ts'
+import { backupJobOf } from '../model/backup-policy.ts'
 import type { BackupHost } from './backup-host.ts'
-import { backupJobOf } from './policy.ts'
 
 /**
  * Counts damage that a reader has met as a failed verification of that target, which is repeated like any other. Does nothing for other

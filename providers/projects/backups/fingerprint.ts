@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
+import type { DatabaseDump } from '../model/backup-policy.ts'
 import type { Version } from '../version.ts'
 import type { BackupItem } from './manifest.ts'
-import type { DatabaseDump } from './policy.ts'
 
 const DATABASE_IMAGE =
   /postgres|postgis|pgvect|timescale|mysql|mariadb|percona|mongo|redis|valkey|couchdb|clickhouse|influxdb|cassandra|elasticsearch|opensearch|mssql|etcd/i

@@ -1,13 +1,13 @@
 /* What the backup of one group needs to know about the others. */
 
 import { signOf } from '../../restic/patterns.ts'
-import { projectOf } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
+import type { BackupPolicy } from '../model/backup-policy.ts'
+import { projectOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { liveVersions, versionOf } from '../record.ts'
 import { refused } from '../schedule/placement-change.ts'
 import type { SavedGroup, SavedSplit } from './manifest.ts'
-import type { BackupPolicy } from './policy.ts'
 import { localKeysOf } from './selection.ts'
 import { savedGroupsOf, savedVersionOf } from './tasks.ts'
 

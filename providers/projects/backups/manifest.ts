@@ -14,11 +14,11 @@ import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
 import type { Repository, RepositoryAccess, Restic, SnapshotChoice } from '../../restic/repository.ts'
 import { ProjectError } from '../errors.ts'
+import type { BackupPolicy, DatabaseDump } from '../model/backup-policy.ts'
 import type { Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { Standby } from '../standby.ts'
 import type { Bundle, Version } from '../version.ts'
-import type { BackupPolicy, DatabaseDump } from './policy.ts'
 
 /** A local data item of the version. */
 export interface BackupItem {

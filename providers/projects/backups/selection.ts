@@ -3,16 +3,16 @@
 import { posix } from 'node:path'
 import { expressionOf, isLeftOut, literal } from '../../restic/patterns.ts'
 import { serviceOf } from '../data/changes.ts'
-import { splitKey } from '../data/places.ts'
 import { pathInPool } from '../data/standby/layout.ts'
+import type { BackupPolicy, DatabaseDump, ServerFiles } from '../model/backup-policy.ts'
+import { splitKey } from '../model/data-keys.ts'
 import type { Home } from '../project.ts'
+import { serverScriptsOf } from '../runner/dumps/recipes.ts'
 import { refused } from '../schedule/placement-change.ts'
 import { pathBelow, tidy } from '../spec/mounts.ts'
 import type { ProjectShape } from '../version.ts'
-import { serverScriptsOf } from './dumps/recipes.ts'
 import { type Exclusion, exclusionOf } from './exclusions.ts'
 import { type BackupItem, outermost } from './manifest.ts'
-import type { BackupPolicy, DatabaseDump, ServerFiles } from './policy.ts'
 
 export interface BackupSelection {
   readonly items: readonly Omit<BackupItem, 'isFile'>[]

@@ -1,20 +1,20 @@
 import { parseTarget } from '../../restic/target.ts'
 import { type JobState, type JobTask, taskStateOf } from '../../schedules/job.ts'
-import { groupsOf } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
-import { isPooled } from '../pooled.ts'
-import type { Project } from '../project.ts'
-import { copiesOf, isRemoved } from '../record.ts'
-import { type Cluster, currentReport, nodeOf, statusOf } from '../schedule/cluster.ts'
-import { whyDown } from '../schedule/eligibility.ts'
-import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
 import {
   type BackupMethod,
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
   type TargetAccess,
-} from './policy.ts'
+} from '../model/backup-policy.ts'
+import { groupsOf } from '../model/groups.ts'
+import { isPooled } from '../pooled.ts'
+import type { Project } from '../project.ts'
+import { copiesOf, isRemoved } from '../record.ts'
+import { type Cluster, currentReport, nodeOf, statusOf } from '../schedule/cluster.ts'
+import { whyDown } from '../schedule/eligibility.ts'
+import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
 
 export interface BackupTask extends JobTask {
   readonly kind: 'backup' | 'verify'

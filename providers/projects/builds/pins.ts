@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { abridged, byKey } from '../../../runtime/text.ts'
 import type { ImageChoice } from '../images/choice.ts'
-import { type ImageName, ourTag } from '../images/names.ts'
+import { type ImageName, ourTag } from '../model/image-names.ts'
 import type { Node } from '../schedule/cluster.ts'
 import type { ImageBuild, PinnedImage } from '../version.ts'
 import type { BuildWish } from './wish.ts'

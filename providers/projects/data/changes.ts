@@ -1,8 +1,9 @@
+import { itemText, splitKey } from '../model/data-keys.ts'
 import type { Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem, ProjectShape, Version } from '../version.ts'
 import { type DataHistory, type DataOrigin, firstKeyOf, historyOf, namesOf, originsOf } from './origins.ts'
-import { type DataLocations, nestedPlace, splitKey } from './places.ts'
+import { type DataLocations, nestedPlace } from './places.ts'
 
 /** Something that the plan of a deploy says. */
 export interface DataRemark {
@@ -140,14 +141,6 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
 export function refusalOfRollback(project: Project, { shape }: Version): DataRemark | null {
   const before = project.versions.find(({ number }) => number === project.current)
   return (before && dataChanges(before.shape, shape, historyOf(project)).refusals[0]) ?? null
-}
-
-/** Such as `the volume "db"`. */
-export function itemText(key: string): string {
-  const { kind, rest } = splitKey(key)
-  if (kind !== 'anonymous') return `the ${kind} ${JSON.stringify(rest)}`
-  const { kind: service, rest: target } = splitKey(rest)
-  return `the volume of "${service}" at ${JSON.stringify(target)}`
 }
 
 function keepText(key: string): string {

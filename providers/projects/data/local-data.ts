@@ -2,10 +2,10 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { modeOf } from '../mode.ts'
+import { splitKey } from '../model/data-keys.ts'
 import { hasPools, isPooled } from '../pooled.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import { versionOf } from '../record.ts'
-import type { Borrowing, RunnerData, WriterReplacement } from '../runner/collaborators.ts'
 import type { Bundle, DataItem, FileOwner, Version } from '../version.ts'
 import { noteReplacedPools } from './account/notes.ts'
 import { dataChanges } from './changes.ts'
@@ -22,17 +22,10 @@ import { clearForEmptyStart, nameForNewItem } from './names/empty-start.ts'
 import { FolderLinks, poolFoldersOf } from './names/folder-links.ts'
 import { requireNoNestedLinks } from './nested-links.ts'
 import { historyOf } from './origins.ts'
-import {
-  type DataLocations,
-  holds,
-  nestedPlace,
-  shortHash,
-  splitKey,
-  usualPlace,
-  volumeLabels,
-} from './places.ts'
+import { type DataLocations, holds, nestedPlace, shortHash, usualPlace, volumeLabels } from './places.ts'
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
+import type { Borrowing, RunnerData, WriterReplacement } from './runner-data.ts'
 import { homeOf, settle } from './settle.ts'
 import type { CarriedItem } from './standby/carrying.ts'
 import { requireLentData } from './standby/lending.ts'
@@ -151,7 +144,7 @@ export class LocalData implements RunnerData {
     // Once the record is gone, nothing would delete these pools, and a later deploy would go on with their stale data.
     if (hasPools(project)) await this.#standbys().dropRetired(project, signal)
     if (release?.node !== this.#host.node || version === undefined) return
-    const { handOver } = await import('../release/hand-over.ts')
+    const { handOver } = await import('./release/hand-over.ts')
     await handOver(this.#host, { ...project, release }, { version, bundle: bundleOf(version) }, signal)
   }
 

@@ -4,11 +4,12 @@
  */
 
 import { posix } from 'node:path'
+import { splitKey } from '../model/data-keys.ts'
 import type { Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { ProjectShape } from '../version.ts'
 import type { DataHost } from './data-host.ts'
-import { type DataLocations, placeText, splitKey } from './places.ts'
+import { type DataLocations, placeText } from './places.ts'
 import { noData } from './presence.ts'
 import type { EntryAt } from './storage.ts'
 

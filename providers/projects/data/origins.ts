@@ -3,9 +3,10 @@
  * cannot disagree. As in Compose, a named volume is identified by its name in the engine, and not by its key in the file.
  */
 
+import { splitKey } from '../model/data-keys.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { DataItem } from '../version.ts'
-import { type DataLocations, holds, splitKey } from './places.ts'
+import { type DataLocations, holds } from './places.ts'
 
 /** What a project has had up to the version that runs. */
 export interface DataHistory {

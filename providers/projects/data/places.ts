@@ -3,25 +3,13 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
+import { splitKey } from '../model/data-keys.ts'
 import type { DataPlace, Project } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem } from '../version.ts'
 
 /** By the key of the data item. */
 export type DataLocations = Readonly<Record<string, DataPlace>>
-
-/** The parts of the key of a data item. */
-export function splitKey(key: string): { readonly kind: string; readonly rest: string } {
-  const colon = key.indexOf(':')
-  return { kind: key.slice(0, colon), rest: key.slice(colon + 1) }
-}
-
-/** Tells whether two keys name the same data, or one names a folder within the other. */
-export function areOverlapping(a: string, b: string): boolean {
-  const isWithin = (inner: string, outer: string): boolean =>
-    inner.startsWith(outer) && (inner[outer.length] === '/' || outer.endsWith('/'))
-  return a === b || isWithin(a, b) || isWithin(b, a)
-}
 
 /**
  * Where an item lies unless something else is known. Without a `suffix` a named volume is the one that plain Compose would use.

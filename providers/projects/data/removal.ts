@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { ownLinkTo } from '../../restic/name-changes.ts'
+import { splitKey } from '../model/data-keys.ts'
 import type { DataPlace, Project } from '../project.ts'
 import { type AccountPlace, accountPlaceText, placeId } from './account/account.ts'
 import { inventoryOf } from './account/inventory.ts'
@@ -9,7 +10,7 @@ import { newestVersionAt, type ProjectMarks, placesOfMark } from './marks.ts'
 import { unblock } from './names/arrival.ts'
 import { forgetPool } from './names/hiding.ts'
 import { helperOf } from './names/renaming.ts'
-import { holds, splitKey } from './places.ts'
+import { holds } from './places.ts'
 import { deletePlace } from './settle.ts'
 
 /** Tells whether the user has agreed to the deletion of a place. Without a list, all that is the project's own may go. */

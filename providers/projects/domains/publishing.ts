@@ -1,7 +1,7 @@
 import { isLoopback } from '../../../discovery/host-port.ts'
 import type { ComposePort } from '../../compose/ports.ts'
+import { type DomainRoute, portText, type ServicePort } from '../model/routing.ts'
 import type { LoadedService } from '../spec/load.ts'
-import { type DomainRoute, portText, type ServicePort } from './routing.ts'
 
 /** An entry of `ports`, with the service that has it. */
 export interface Binding extends ComposePort, ServicePort {}

@@ -1,4 +1,5 @@
 import { abridged } from '../../../runtime/text.ts'
+import { type DomainRoute, portText } from '../model/routing.ts'
 import type { LoadedService } from '../spec/load.ts'
 import type { Remark } from '../spec/remark.ts'
 import {
@@ -8,10 +9,9 @@ import {
   mayBeProtected,
   reliesOnMainPort,
   routesHost,
-} from './own-labels.ts'
+} from '../spec/routes/own-labels.ts'
+import { webPorts } from '../spec/routes/web-ports.ts'
 import { networkOwnerOf } from './publishing.ts'
-import { type DomainRoute, portText } from './routing.ts'
-import { webPorts } from './web-ports.ts'
 import type { DomainWish } from './wish.ts'
 
 const LISTED_MAX = 12

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { holds } from '../data/places.ts'
-import { projectOf } from '../groups/records.ts'
+import { projectOf } from '../model/groups.ts'
 import { isPooled } from '../pooled.ts'
 import type { DataPlace, Project } from '../project.ts'
 import { isRemoved } from '../record.ts'

@@ -1,5 +1,5 @@
-import { addressOf } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
+import { addressOf } from '../model/groups.ts'
 import { dataHolderOf } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { copiesOf } from '../record.ts'

@@ -1,6 +1,6 @@
 import type { Steps } from '../../../runtime/steps.ts'
-import { projectOf } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
+import { projectOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, liveVersions } from '../record.ts'
 import { candidates } from '../schedule/eligibility.ts'

@@ -1,6 +1,6 @@
 import type { Steps } from '../../../runtime/steps.ts'
 import { reconcileGroups } from '../groups/reconcile.ts'
-import { groupsOf } from '../groups/records.ts'
+import { groupsOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import { type Cluster, type Node, serves, statusOf } from '../schedule/cluster.ts'

@@ -7,7 +7,7 @@
  */
 
 import type { Steps } from '../../../runtime/steps.ts'
-import { projectOf } from '../groups/records.ts'
+import { projectOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { isRemoved, isVerification } from '../record.ts'
 import type { Cluster } from '../schedule/cluster.ts'

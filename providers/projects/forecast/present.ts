@@ -1,4 +1,4 @@
-import { byProject } from '../groups/records.ts'
+import { byProject } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import type { ForecastFacts } from './outage.ts'

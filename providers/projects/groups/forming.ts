@@ -1,12 +1,13 @@
 import { byName } from '../../../runtime/text.ts'
 import { listed } from '../../../runtime/words.ts'
 import { serviceOf } from '../data/changes.ts'
-import { areOverlapping, shortHash } from '../data/places.ts'
+import { shortHash } from '../data/places.ts'
+import { areOverlapping } from '../model/data-keys.ts'
+import type { GroupData, GroupShape } from '../model/split.ts'
 import { PROJECT_NAME } from '../project.ts'
 import { refused } from '../schedule/placement-change.ts'
 import type { ServiceTie } from '../spec/relations.ts'
 import type { ProjectShape } from '../version.ts'
-import type { GroupData, GroupShape } from './split.ts'
 
 /** All that decides how a project is divided. */
 export interface GroupingFacts {

@@ -3,6 +3,7 @@
  * step together, so all groups stop before any switches, and one transaction gives all their data and their version.
  */
 
+import { isRestoredTogether } from '../model/groups.ts'
 import type { Move, Project } from '../project.ts'
 import { versionOf } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
@@ -11,7 +12,6 @@ import { removed } from '../schedule/commands.ts'
 import { abortOperation, advanceOperation } from '../schedule/operations/advance.ts'
 import { whoDoesNotStop } from '../schedule/operations/steps.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
-import { isRestoredTogether } from './records.ts'
 import type { ViewOfGroup } from './rollout.ts'
 
 /** Takes a restore one step further in all groups. Returns `groups` itself if there is nothing to do. */

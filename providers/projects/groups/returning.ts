@@ -1,5 +1,6 @@
 /* Groups that were restored together share one version, so they go back together if the start of one of them fails. */
 
+import { labelOf } from '../model/groups.ts'
 import type { Move, Project } from '../project.ts'
 import { without } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
@@ -7,14 +8,9 @@ import { advanceOperation } from '../schedule/operations/advance.ts'
 import { whyNoReturn, withReturn } from '../schedule/operations/returning.ts'
 import type { Operation } from '../schedule/operations/rules.ts'
 import { whyStartFails } from '../schedule/operations/starting.ts'
-import { awaitsReturn, endMove } from '../schedule/way-back.ts'
-import { labelOf } from './records.ts'
+import { isOnProbation, isReturning } from '../schedule/operations/together.ts'
+import { endMove } from '../schedule/way-back.ts'
 import type { ViewOfGroup } from './rollout.ts'
-
-/** Tells whether the groups of a project take the present step of this record's move together. */
-export function isMovedTogether(record: Project): boolean {
-  return isOnProbation(record) || isReturning(record)
-}
 
 /** Takes the step that `isMovedTogether` is about. Returns `groups` itself if there is nothing to do. */
 export function advanceReturnOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
@@ -25,15 +21,6 @@ export function advanceReturnOfGroups(groups: readonly Project[], viewOf: ViewOf
     const next = changed.get(each)
     return next ? assign(next, viewOf(each)) : each
   })
-}
-
-/** A group that has started keeps its move until all have, because it may still have to go back. */
-function isOnProbation({ move }: Project): boolean {
-  return move?.step === 'starting' && move.before !== undefined && move.backup?.together !== undefined
-}
-
-function isReturning(record: Project): boolean {
-  return awaitsReturn(record) && record.move?.undoes?.together !== undefined
 }
 
 function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Project, Project> {

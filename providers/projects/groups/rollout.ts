@@ -1,12 +1,12 @@
 import { modeOf } from '../mode.ts'
+import { isStoppingToRegroup } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, versionOf } from '../record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
+import { upstreamOf } from '../schedule/dependencies.ts'
+import { whyMayRunTwice } from '../schedule/regrouping.ts'
 import { abortRollout, advanceRollout, isOverdue } from '../schedule/rollout.ts'
 import { GIVEN_UP } from '../wording.ts'
-import { upstreamOf } from './dependencies.ts'
-import { isStoppingToRegroup } from './records.ts'
-import { whyMayRunTwice } from './regrouping.ts'
 
 /** Returns the scheduler's view for a record, with that record's timers. */
 export type ViewOfGroup = (record: Project) => SchedulerView

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
-import { splitKey } from '../data/places.ts'
+import { splitKey } from '../model/data-keys.ts'
+import { groupWith } from '../model/groups.ts'
+import type { GroupShape, SplitShape } from '../model/split.ts'
 import type { ServiceRelations } from '../spec/relations.ts'
 import type { DataItem, ProjectShape, Version } from '../version.ts'
-import { groupWith } from './records.ts'
-import type { GroupShape, SplitShape } from './split.ts'
 
 /** Describes a split project for the versions of all its groups. */
 export function splitShapeOf(

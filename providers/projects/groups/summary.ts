@@ -1,9 +1,9 @@
+import { byProject, labelOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import type { Cluster } from '../schedule/cluster.ts'
+import { upstreamOf } from '../schedule/dependencies.ts'
 import { type ProjectStatus, summaryOf } from '../schedule/summary.ts'
-import { upstreamOf } from './dependencies.ts'
-import { byProject, labelOf } from './records.ts'
 
 /** A project has the first of these states that one of its groups has. */
 const STATES: readonly ProjectStatus['state'][] = [

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../runtime/json.ts'
+import { splitOf } from '../model/groups.ts'
 import type { Placement, Project } from '../project.ts'
 import { liveVersions, without } from '../record.ts'
 import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
@@ -7,7 +8,6 @@ import type { StandbyWish } from '../schedule/standby/wish.ts'
 import type { ServiceWish, ServiceWishes } from '../spec/wishes.ts'
 import type { ProjectShape } from '../version.ts'
 import type { FormedGroup } from './forming.ts'
-import { splitOf } from './records.ts'
 
 /** The flags of a deploy that say where a project or one of its groups runs. */
 export interface GroupFlags {

@@ -4,9 +4,9 @@ import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import { entriesOf, type TarEntry } from '../data/tar.ts'
+import { OURS, parseName } from '../model/image-names.ts'
 import type { EngineImages } from './engine-images.ts'
 import { type LocalImage, textsOf } from './local-image.ts'
-import { OURS, parseName } from './names.ts'
 
 /*
  * Sends an image without the lower layers that the receiver has. Engines name and compress the layers of their archives in different

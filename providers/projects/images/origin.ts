@@ -1,5 +1,5 @@
+import { repositoryOf } from '../model/image-names.ts'
 import type { ImageEvidence, ImageOnHost } from './choice.ts'
-import { repositoryOf } from './names.ts'
 import type { NamedImageOnHost } from './questions.ts'
 import type { RegistryAnswer } from './registry-answer.ts'
 

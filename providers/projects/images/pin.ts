@@ -2,9 +2,9 @@ import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
+import { builtTagsOf, ourTag, parseName, repositoryOf } from '../model/image-names.ts'
 import type { PinnedImage, RegistryLogin } from '../version.ts'
 import type { ImageChoice, ImageEvidence } from './choice.ts'
-import { builtTagsOf, ourTag, parseName, repositoryOf } from './names.ts'
 import type { ImageHost } from './questions.ts'
 
 const questionsModule = onFirstUse<typeof import('./questions.ts')>(import.meta, './questions.ts')

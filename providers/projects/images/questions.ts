@@ -1,11 +1,11 @@
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
+import { DIGEST, parseName, repositoryOf } from '../model/image-names.ts'
 import type { RegistryLogin } from '../version.ts'
 import type { ImageOnHost } from './choice.ts'
 import type { EngineImages } from './engine-images.ts'
 import { type LocalImage, textsOf } from './local-image.ts'
-import { DIGEST, parseName, repositoryOf } from './names.ts'
 import type { RegistryAnswer } from './registry-answer.ts'
 
 /** A host that runs projects. */

@@ -1,10 +1,10 @@
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { ProjectError } from '../errors.ts'
+import { builtTag, builtTagsOf, DIGEST, OURS, ourTag, parseName, repositoryOf } from '../model/image-names.ts'
 import type { Project } from '../project.ts'
 import type { PinnedImage } from '../version.ts'
 import type { EngineImages } from './engine-images.ts'
 import type { LocalImage } from './local-image.ts'
-import { builtTag, builtTagsOf, DIGEST, OURS, ourTag, parseName, repositoryOf } from './names.ts'
 
 /** An image that a version names. */
 export interface WantedImage {

@@ -5,9 +5,6 @@ import { Loop } from '../../../runtime/loop.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { pauseBy } from '../../../runtime/wait.ts'
 import { upHostsOf } from '../backups/tasks.ts'
-import type { Copy } from '../runner/copy.ts'
-import { type Cluster, isLost } from '../schedule/cluster.ts'
-import type { ProjectStore } from '../store.ts'
 import {
   type JobHistory,
   NO_HISTORY,
@@ -18,7 +15,10 @@ import {
   withMisses,
   withRun,
   withTimes,
-} from './history.ts'
+} from '../model/job-history.ts'
+import type { Copy } from '../runner/copy.ts'
+import { type Cluster, isLost } from '../schedule/cluster.ts'
+import type { ProjectStore } from '../store.ts'
 import { hostOfJob, type ProjectJob, pauseOf, scheduledJobsOf } from './jobs.ts'
 
 interface DispatcherCollaborators {
@@ -35,7 +35,7 @@ const LOOK_MS = 1_000
 const WRITE_MS = 3_000
 const TEXT_CHARS_MAX = 300
 
-/** Begins the runs that are due on this host, and records their ends and the missed times. `history.ts` describes the model. */
+/** Begins the runs that are due on this host, and records their ends and the missed times. `model/job-history.ts` describes the model. */
 export class JobDispatcher {
   readonly #node: string
   readonly #with: DispatcherCollaborators

@@ -3,9 +3,9 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
-import type { DatabaseDump, ServerFiles } from '../backups/policy.ts'
 import { ProjectError } from '../errors.ts'
-import type { RunEnd } from '../jobs/history.ts'
+import type { DatabaseDump, ServerFiles } from '../model/backup-policy.ts'
+import type { RunEnd } from '../model/job-history.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
@@ -233,7 +233,7 @@ export class Copy {
     write: (bytes: Buffer) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { saveDump } = await import('../backups/dumps/dump.ts')
+    const { saveDump } = await import('./dumps/dump.ts')
     await saveDump(this.#context, dump, write, signal)
   }
 
@@ -243,7 +243,7 @@ export class Copy {
     write: (bytes: Buffer) => Promise<void>,
     signal: AbortSignal,
   ): Promise<ServerFiles | undefined> {
-    const { saveServerFiles } = await import('../backups/dumps/dump.ts')
+    const { saveServerFiles } = await import('./dumps/dump.ts')
     return saveServerFiles(this.#context, dump, write, signal)
   }
 

@@ -1,13 +1,6 @@
 import { DockerError } from '../../docker/errors.ts'
 import { NetworkError } from '../../networks/errors.ts'
-
-/**
- * The host must wait for something, and tries again. This does not count as a failure of the version. The message appears in the
- * report.
- */
-export class NotYet extends Error {
-  override readonly name = 'NotYet'
-}
+import { NotYet } from '../errors.ts'
 
 /** Tells whether the step that threw this error may succeed later without a change to the project. */
 export function isTransient(error: unknown): boolean {

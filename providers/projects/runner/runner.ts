@@ -25,12 +25,12 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import type { ClusterNetworks } from '../../networks/networks.ts'
-import type { DumpLoad, DumpLoads } from '../backups/dumps/loads.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import type { Version } from '../version.ts'
 import type { ImageAdmission, RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
+import type { DumpLoad, DumpLoads } from './dumps/loads.ts'
 import { HostWatch } from './fitness/host-watch.ts'
 import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
@@ -193,7 +193,7 @@ export class Runner {
   }
 
   async #dumpLoads(): Promise<DumpLoads> {
-    const { DumpLoads } = await import('../backups/dumps/loads.ts')
+    const { DumpLoads } = await import('./dumps/loads.ts')
     this.#loads ??= new DumpLoads(this.#options.node, this.#options.roots, this.#with)
     return this.#loads
   }

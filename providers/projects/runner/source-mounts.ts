@@ -8,9 +8,9 @@ import { abortable } from '../../../runtime/wait.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Copies } from '../../sources/copies.ts'
 import { SOURCE_NAME, type TargetReport } from '../../sources/source.ts'
+import { NotYet } from '../errors.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { Mounts, MountWait } from './collaborators.ts'
-import { NotYet } from './errors.ts'
 import { MountedSource, type MountedSourceCollaborators } from './mounted-source.ts'
 
 export interface SourceMountsCollaborators extends MountedSourceCollaborators {

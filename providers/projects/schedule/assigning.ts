@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { isStoppingToRegroup } from '../groups/records.ts'
 import { modeOf } from '../mode.ts'
+import { isStoppingToRegroup } from '../model/groups.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
 import { canaryPercent, copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
 import { type Cluster, currentReport, hasDone } from './cluster.ts'

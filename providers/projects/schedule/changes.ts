@@ -1,4 +1,4 @@
-import { isSplit, labelOf } from '../groups/records.ts'
+import { isSplit, labelOf } from '../model/groups.ts'
 import { kindOfMove, POOL_MOVES } from '../operation.ts'
 import type { Project } from '../project.ts'
 import { canaryPercent, copiesOf, copiesWanted, versionOf } from '../record.ts'

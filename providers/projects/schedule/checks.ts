@@ -1,7 +1,6 @@
 import { ProjectError } from '../errors.ts'
-import { isSplit } from '../groups/records.ts'
-import { isExpendable } from '../groups/regrouping.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
+import { isSplit } from '../model/groups.ts'
 import { kindOfMove, POOL_MOVES } from '../operation.ts'
 import type { Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
@@ -10,6 +9,7 @@ import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { whyNoMemory } from './memory.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
+import { isExpendable } from './regrouping.ts'
 
 /* The preconditions that several commands share. */
 

@@ -1,6 +1,6 @@
 import { compareText } from '../../../runtime/text.ts'
 import { spreadOverZones } from '../../../runtime/zones.ts'
-import { projectOf } from '../groups/records.ts'
+import { projectOf } from '../model/groups.ts'
 import type { Assignment, HostSelector, Project } from '../project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'

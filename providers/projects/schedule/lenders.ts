@@ -1,8 +1,8 @@
 /* Refuses the changes after which another project would start without the data that it mounts of a pool. */
 
 import { awaitedItems, othersIn, sharedOn } from '../data/account/sharing.ts'
-import { areOverlapping } from '../data/places.ts'
-import { addressOf, projectOf } from '../groups/records.ts'
+import { areOverlapping } from '../model/data-keys.ts'
+import { addressOf, projectOf } from '../model/groups.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project, SharedItem } from '../project.ts'
 import type { ProjectShape } from '../version.ts'

@@ -1,9 +1,9 @@
 import { ProjectError } from '../errors.ts'
-import { addressOf, projectOf } from '../groups/records.ts'
+import { addressOf, projectOf } from '../model/groups.ts'
+import type { Release, ReleaseTarget } from '../model/release.ts'
 import { isPooled, withoutStandby, withStandby } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
-import type { Release, ReleaseTarget } from '../release/release.ts'
 import { assign, reissued } from './assigning.ts'
 import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
 import { type Cluster, statusOf, troubleOf } from './cluster.ts'
@@ -13,7 +13,7 @@ import { requireNoBorrower } from './lenders.ts'
 import { refused } from './placement-change.ts'
 import { withPoolMove } from './standby/switching.ts'
 
-/* The command release, and the scheduler's part in it. `../release/release.ts` describes the steps. */
+/* The command release, and the scheduler's part in it. `model/release.ts` describes the steps. */
 
 /**
  * Returns the host on which plain Compose can go on with a project.

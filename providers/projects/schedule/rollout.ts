@@ -1,4 +1,3 @@
-import { isExpendable } from '../groups/regrouping.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
@@ -16,6 +15,7 @@ import {
 } from './cluster.ts'
 import { homedAt, withHomes } from './homes.ts'
 import { freeTurns, parallelismOf } from './parallelism.ts'
+import { isExpendable } from './regrouping.ts'
 import { whyUnreadable } from './unreadable.ts'
 import { withDataReturning } from './way-back.ts'
 

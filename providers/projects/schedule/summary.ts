@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { addressOf } from '../groups/records.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
+import { addressOf } from '../model/groups.ts'
 import { kindOfMove, POOL_MOVES } from '../operation.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
 import { canaryPercent, copiesOf, copiesWanted, isRemoved, stepsOf } from '../record.ts'

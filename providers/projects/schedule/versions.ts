@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { groupsOf, nextVersionOf, projectOf } from '../groups/records.ts'
+import { groupsOf, nextVersionOf, projectOf } from '../model/groups.ts'
 import type { Project, Rollout, Strategy } from '../project.ts'
 import { versionOf, withVersion } from '../record.ts'
 import type { Version } from '../version.ts'

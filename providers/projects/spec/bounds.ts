@@ -1,9 +1,5 @@
-import { brotliCompressSync, constants } from 'node:zlib'
-import type { Bundle } from '../version.ts'
+import { type BundleFiles, packed } from '../model/packing.ts'
 import { isReserved } from './environment.ts'
-
-/** A bundle without what the registries want. */
-export type BundleFiles = Omit<Bundle, 'logins'>
 
 /** What one version may hold, which every node keeps in memory. `entries`: of `volumes` in all services, and as many of `ports`. */
 export const BOUNDS = {
@@ -20,11 +16,6 @@ export const SHIP_LESS = 'put large files into an image, or on the hosts and bin
 const PATH_BYTES_MAX = 1024
 const NAME_BYTES_MAX = 255
 const VARIABLES_MAX = 1000
-
-/** A bundle as it is stored, before it is sealed. */
-export function packed(bundle: BundleFiles): Buffer {
-  return brotliCompressSync(JSON.stringify(bundle), { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } })
-}
 
 /** Why a bundle is too large; null if it is not. */
 export function excessOf(bundle: BundleFiles): string | null {

@@ -1,5 +1,5 @@
 import { fieldOf } from '../../compose/values.ts'
-import { parseName } from '../images/names.ts'
+import { parseName } from '../model/image-names.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 
 /** The name of a service's image. One that is built and has no `image:` is named as by Compose. */

@@ -1,6 +1,7 @@
 import { posix } from 'node:path'
 import { scalarText } from '../../compose/values.ts'
-import { type BundleFiles, foldersAbove } from './bounds.ts'
+import type { BundleFiles } from '../model/packing.ts'
+import { foldersAbove } from './bounds.ts'
 import { remedyForMissing } from './load.ts'
 import { inFolders, isOutside, pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'

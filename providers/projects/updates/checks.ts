@@ -1,8 +1,8 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
-import { DOCKER_HUB, registryOf } from '../images/names.ts'
 import { isRateLimit, type RegistryAnswer } from '../images/registry-answer.ts'
+import type { TagCheck } from '../model/auto-update.ts'
+import { DOCKER_HUB, registryOf } from '../model/image-names.ts'
 import type { Project } from '../project.ts'
-import type { TagCheck } from './auto-update.ts'
 import { type WatchedImage, watchedImages, watchedProjects } from './images.ts'
 
 /** What a check has learnt. `platforms` is empty unless an engine has asked. */

@@ -1,6 +1,6 @@
 import { type HttpResponse, httpRequest, parseRetryAfter } from '../../../runtime/http-request.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
-import { DIGEST, type ImageName } from '../images/names.ts'
+import { DIGEST, type ImageName } from '../model/image-names.ts'
 import type { RegistryLogin } from '../version.ts'
 import type { TagAnswer } from './checks.ts'
 

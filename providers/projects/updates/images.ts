@@ -1,11 +1,11 @@
-import { byProject } from '../groups/records.ts'
-import { type ImageName, parseName, repositoryOf } from '../images/names.ts'
+import type { TagCheck } from '../model/auto-update.ts'
+import { byProject } from '../model/groups.ts'
+import { type ImageName, parseName, repositoryOf } from '../model/image-names.ts'
 import type { Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
 import { isolationOf } from '../spec/isolation.ts'
 import type { Version } from '../version.ts'
 import { isUntriedText } from '../wording.ts'
-import type { TagCheck } from './auto-update.ts'
 
 /** The records of one project, the main one first. */
 export type ProjectGroups = readonly [Project, ...Project[]]

@@ -46,7 +46,7 @@ const WORKERS = [
   'providers/projects/runner/exec/processes.ts',
   'providers/projects/runner/networks/networks.ts',
   'providers/projects/runner/update/update.ts',
-  'providers/projects/schedule/scheduler.ts',
+  'providers/projects/scheduler.ts',
   'providers/projects/spec/load.ts',
   'providers/public-dns/keeper/zone-keeper.ts',
   'providers/public-dns/rfc2136/writer.ts',

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs'
 import t, { type Test } from 'tap'
-import { dumpOf } from '../../../providers/projects/backups/dumps/recipes.ts'
+import { dumpOf } from '../../../providers/projects/runner/dumps/recipes.ts'
 import { until } from '../../until.ts'
 import { importImage, MYSQL_PATH, mountMysql, SERVERS } from '../backups/servers.ts'
 import { RealEngine } from '../docker/engine.ts'

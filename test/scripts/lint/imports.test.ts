@@ -32,6 +32,16 @@ t.test('a new folder of the agent needs a place among the layers', async (t) => 
   t.match(problemsOf({ 'agent/new/a.ts': '' }), [/is in no layer/])
 })
 
+t.test('a part of projects imports only from itself and from lower floors, also for types', async (t) => {
+  const problemsWith = (part: string) =>
+    [...valueImports(`../${part}/a.ts`), `import type { X } from '../${part}/a.ts'`].map(
+      (text) => problemsOf({ 'providers/projects/schedule/b.ts': text }).length,
+    )
+  for (const part of ['runner', 'images']) t.strictSame(new Set(problemsWith(part)), new Set([1]), part)
+  for (const part of ['model', 'schedule']) t.strictSame(new Set(problemsWith(part)), new Set([0]), part)
+  t.match(problemsOf({ 'providers/projects/new/a.ts': '' }), [/is on no floor/])
+})
+
 t.test('the backend for etcd is imported only on demand', async (t) => {
   t.match(problemsOf({ 'consensus/a.ts': "import { x } from './etcd/b.ts'" }), [/use import\(\)/])
   t.strictSame(problemsOf({ 'consensus/a.ts': "await import('./etcd/b.ts')" }), [])

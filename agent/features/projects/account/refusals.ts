@@ -2,9 +2,9 @@
 
 import { accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
 import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
-import { areOverlapping, splitKey } from '../../../../providers/projects/data/places.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import { operationOf } from '../../../../providers/projects/operation.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project, RestoredBackup } from '../../../../providers/projects/project.ts'

@@ -1,4 +1,4 @@
-import { itemText } from '../../../../providers/projects/data/changes.ts'
+import { itemText } from '../../../../providers/projects/model/data-keys.ts'
 import type { RecordDetail } from '../api/answers.ts'
 
 /** Warns that a recovery separates one data item from the other projects that mount it on a host. */

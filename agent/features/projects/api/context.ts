@@ -1,6 +1,6 @@
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
-import type { DomainRoute } from '../../../../providers/projects/domains/routing.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import type { DomainRoute } from '../../../../providers/projects/model/routing.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'

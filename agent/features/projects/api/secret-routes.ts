@@ -1,7 +1,7 @@
 import { randomUUID, timingSafeEqual } from 'node:crypto'
 import type { CallOptions } from '../../../../consensus/client.ts'
-import { CLUSTER_POLICY } from '../../../../providers/projects/backups/policy.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { CLUSTER_POLICY } from '../../../../providers/projects/model/backup-policy.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { liveVersions } from '../../../../providers/projects/record.ts'
 import { SEALED, type SecretRecord } from '../../../../providers/projects/store.ts'

@@ -1,9 +1,9 @@
+import { splitOf } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
 import {
   type DependencyFacts,
   unmetDependencies,
-} from '../../../../providers/projects/groups/dependencies.ts'
-import { splitOf } from '../../../../providers/projects/groups/records.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+} from '../../../../providers/projects/schedule/dependencies.ts'
 import type { GroupDetail, ServiceMap } from './answers.ts'
 
 /** Arranges the services of a split project as the terminal and the web UI draw them. @param facts has only its records */

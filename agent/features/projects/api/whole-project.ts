@@ -1,12 +1,12 @@
 import { routingOf } from '../../../../providers/projects/domains/claims.ts'
+import { presentGroups, summaryOfGroups } from '../../../../providers/projects/groups/summary.ts'
 import {
   byProject,
   groupsOf,
   isSplit,
   labelOf,
   projectOf,
-} from '../../../../providers/projects/groups/records.ts'
-import { presentGroups, summaryOfGroups } from '../../../../providers/projects/groups/summary.ts'
+} from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { compareText } from '../../../../runtime/text.ts'

@@ -1,7 +1,7 @@
-import { isInFuture, misdatedIn } from '../../../../providers/projects/backups/dates.ts'
 import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { isInFuture, misdatedIn } from '../../../../providers/projects/model/backup-dates.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { withAddress } from '../../../../providers/projects/wording.ts'
 import { abridged } from '../../../../runtime/text.ts'

@@ -1,11 +1,11 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
+import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import type {
   BackupMethod,
   BackupPolicy,
   DatabaseDump,
-} from '../../../../providers/projects/backups/policy.ts'
-import type { StoredBackup } from '../../../../providers/projects/backups/tags.ts'
-import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
+} from '../../../../providers/projects/model/backup-policy.ts'
+import type { StoredBackup } from '../../../../providers/projects/model/backup-tags.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Retention } from '../../../../providers/restic/snapshot.ts'
 import type { RestoreCall } from '../../../cluster/snapshot/backups.ts'

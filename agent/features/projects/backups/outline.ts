@@ -1,14 +1,14 @@
 /* What the backups of a policy will save and leave out, for the plan. */
 
-import { serverScriptsOf } from '../../../../providers/projects/backups/dumps/recipes.ts'
 import { requireExcludable } from '../../../../providers/projects/backups/exclusions.ts'
 import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
-import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/backups/policy.ts'
 import { selectionOf } from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/model/backup-policy.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { liveVersions, mountedBy } from '../../../../providers/projects/record.ts'
+import { serverScriptsOf } from '../../../../providers/projects/runner/dumps/recipes.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
 import { NEW_JOB } from '../../../../providers/schedules/job.ts'

@@ -2,16 +2,16 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import { presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
+import { withMounts } from '../../../../providers/projects/backups/selection.ts'
+import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
   type DatabaseDump,
   type TargetAccess,
-} from '../../../../providers/projects/backups/policy.ts'
-import { withMounts } from '../../../../providers/projects/backups/selection.ts'
-import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+} from '../../../../providers/projects/model/backup-policy.ts'
 import { dataHolderOf } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions, without } from '../../../../providers/projects/record.ts'

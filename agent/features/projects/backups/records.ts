@@ -1,7 +1,7 @@
 import { checkJobOf } from '../../../../providers/projects/backups/checks.ts'
-import { type BackupPolicy, backupJobOf } from '../../../../providers/projects/backups/policy.ts'
 import type { BackupRecords } from '../../../../providers/projects/backups/standing.ts'
 import { backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import { type BackupPolicy, backupJobOf } from '../../../../providers/projects/model/backup-policy.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { NEW_JOB } from '../../../../providers/schedules/job.ts'

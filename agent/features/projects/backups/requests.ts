@@ -1,12 +1,12 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
+import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
   backupJobOf,
   CLUSTER_POLICY,
-} from '../../../../providers/projects/backups/policy.ts'
-import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+} from '../../../../providers/projects/model/backup-policy.ts'
 import { type JobState, NEW_JOB, taskStateOf, withRequests } from '../../../../providers/schedules/job.ts'
 import { refresh } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'

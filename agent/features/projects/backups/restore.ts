@@ -4,21 +4,21 @@ import { poolBytesFor } from '../../../../providers/pools/pool.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
 import { withAllImages } from '../../../../providers/projects/backups/manifest.ts'
-import type { BackupPolicy } from '../../../../providers/projects/backups/policy.ts'
+import {
+  type RestoreCommand,
+  restoredFromBackup,
+} from '../../../../providers/projects/backups/restore/command.ts'
+import { restoredTogether } from '../../../../providers/projects/backups/restore/groups-command.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
-import { isSplit, projectOf } from '../../../../providers/projects/groups/records.ts'
-import { restoredTogether } from '../../../../providers/projects/groups/restore-command.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import type { BackupPolicy } from '../../../../providers/projects/model/backup-policy.ts'
+import { isSplit, projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/project.ts'
 import { without } from '../../../../providers/projects/record.ts'
 import { heldAt } from '../../../../providers/projects/schedule/following.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
-import {
-  type RestoreCommand,
-  restoredFromBackup,
-} from '../../../../providers/projects/schedule/restore-command.ts'
 import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
 import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'

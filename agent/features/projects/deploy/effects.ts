@@ -1,5 +1,5 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { itemText, serviceOf } from '../../../../providers/projects/data/changes.ts'
+import { serviceOf } from '../../../../providers/projects/data/changes.ts'
 import { canContinue } from '../../../../providers/projects/data/declared.ts'
 import {
   type DataOrigin,
@@ -7,14 +7,11 @@ import {
   historyOf,
   originsOf,
 } from '../../../../providers/projects/data/origins.ts'
-import {
-  areOverlapping,
-  type DataLocations,
-  nestedPlace,
-} from '../../../../providers/projects/data/places.ts'
-import { restartsWithOtherGroup } from '../../../../providers/projects/groups/records.ts'
+import { type DataLocations, nestedPlace } from '../../../../providers/projects/data/places.ts'
 import { scheduleText } from '../../../../providers/projects/jobs/schedule-text.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { areOverlapping, itemText } from '../../../../providers/projects/model/data-keys.ts'
+import { restartsWithOtherGroup } from '../../../../providers/projects/model/groups.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'

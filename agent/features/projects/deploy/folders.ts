@@ -2,7 +2,8 @@
 
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { holds, splitKey } from '../../../../providers/projects/data/places.ts'
+import { holds } from '../../../../providers/projects/data/places.ts'
+import { splitKey } from '../../../../providers/projects/model/data-keys.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { DeployPlan, DeployRequest } from '../api/deploy/answers.ts'
 

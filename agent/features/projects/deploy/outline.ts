@@ -1,9 +1,8 @@
 import { hash } from 'node:crypto'
 import { ComposeError } from '../../../../providers/compose/errors.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../../providers/compose/values.ts'
-import { routedFiles } from '../../../../providers/projects/domains/routed-files.ts'
-import type { Routing } from '../../../../providers/projects/domains/routing.ts'
-import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
+import type { BundleFiles } from '../../../../providers/projects/model/packing.ts'
+import type { Routing } from '../../../../providers/projects/model/routing.ts'
 import {
   type LoadedProject,
   type LoadedService,
@@ -12,6 +11,7 @@ import {
 } from '../../../../providers/projects/spec/load.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import { Remarks } from '../../../../providers/projects/spec/remark.ts'
+import { routedFiles } from '../../../../providers/projects/spec/routes/routed-files.ts'
 import { secretsOf } from '../../../../providers/projects/spec/secrets.ts'
 import { lenders } from '../../../../providers/projects/spec/shape.ts'
 import { Shipped } from '../../../../providers/projects/spec/shipped.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { Host } from '../../../contract/host.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { poolBytesFor } from '../../../../providers/pools/pool.ts'
-import { addressOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'

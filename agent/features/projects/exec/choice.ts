@@ -1,6 +1,6 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { addressOf, groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { addressOf, groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
 import type { ExecOrder } from './requests.ts'

@@ -7,7 +7,7 @@ import {
   type RowQuery,
 } from '../../../../providers/projects/figures/history.ts'
 import { STEP_MS, STEPS, stepAt } from '../../../../providers/projects/figures/series.ts'
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'

@@ -1,7 +1,7 @@
 import { MANAGED_CONTAINER } from '../../../../providers/docker/engine/traefik-container.ts'
 import type { FigureHistory } from '../../../../providers/projects/figures/history.ts'
 import { type ProjectRouter, RequestMeter } from '../../../../providers/projects/figures/requests.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import { readTraefikMetrics } from '../../../../providers/traefik/metrics.ts'
 import { messageOf } from '../../../../runtime/errors.ts'

@@ -14,7 +14,7 @@ import { measurePath } from '../../../../providers/projects/figures/disk-usage.t
 import { DiskWatch, type WatchedDisk } from '../../../../providers/projects/figures/disks.ts'
 import type { FigureHistory, Subject } from '../../../../providers/projects/figures/history.ts'
 import { engineFacts } from '../../../../providers/projects/figures/usage.ts'
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { DataPlace } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'

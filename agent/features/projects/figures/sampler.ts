@@ -9,7 +9,7 @@ import {
   SUBJECTS_MAX,
 } from '../../../../providers/projects/figures/history.ts'
 import { STEPS, stepAt } from '../../../../providers/projects/figures/series.ts'
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { coarseTimers } from '../../../../runtime/coarse-timers.ts'

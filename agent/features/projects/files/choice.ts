@@ -1,11 +1,11 @@
 /* Decides which backup or snapshot an order reads, and on which host. */
 
-import { misdatedIn } from '../../../../providers/projects/backups/dates.ts'
 import { standingOf } from '../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf, upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { FilesOrder } from '../../../../providers/projects/files/order.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import { misdatedIn } from '../../../../providers/projects/model/backup-dates.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'

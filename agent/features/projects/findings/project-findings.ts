@@ -1,4 +1,4 @@
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'

@@ -1,6 +1,6 @@
 import type { TakenNames } from '../../../../providers/projects/data/data-host.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { abridged } from '../../../../runtime/text.ts'

@@ -1,7 +1,7 @@
 import type { GroupForecast, Outcome } from '../../../../providers/projects/forecast/answers.ts'
 import { Forecaster } from '../../../../providers/projects/forecast/forecast.ts'
 import { ADD_VOTER } from '../../../../providers/projects/forecast/remedies.ts'
-import { addressOf } from '../../../../providers/projects/groups/records.ts'
+import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
 import type { Forecast } from '../../../contract/forecast.ts'

@@ -1,17 +1,17 @@
-import { projectOf } from '../../../../providers/projects/groups/records.ts'
-import {
-  type HistoryEntry,
-  isAhead,
-  isBad,
-  type JobHistory,
-  runningIn,
-} from '../../../../providers/projects/jobs/history.ts'
 import {
   hostOfJob,
   type ProjectJob,
   pauseOf,
   scheduledJobsOf,
 } from '../../../../providers/projects/jobs/jobs.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import {
+  type HistoryEntry,
+  isAhead,
+  isBad,
+  type JobHistory,
+  runningIn,
+} from '../../../../providers/projects/model/job-history.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { localTime } from '../../../../runtime/local-time.ts'
 import { counted, lasting } from '../../../../runtime/words.ts'

@@ -1,13 +1,13 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { hostOfJob, pauseOf, scheduledJobsOf } from '../../../../providers/projects/jobs/jobs.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import {
   type HistoryEntry,
   NO_HISTORY,
   newRunId,
   withTimes,
-} from '../../../../providers/projects/jobs/history.ts'
-import { hostOfJob, pauseOf, scheduledJobsOf } from '../../../../providers/projects/jobs/jobs.ts'
+} from '../../../../providers/projects/model/job-history.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { JobDetail, JobEntry } from '../api/jobs/answers.ts'
 

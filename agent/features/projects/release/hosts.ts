@@ -1,7 +1,7 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { groupsOf } from '../../../../providers/projects/groups/records.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
+import type { ReleaseInspection } from '../../../../providers/projects/model/release.ts'
 import { isRemoved, versionOf } from '../../../../providers/projects/record.ts'
-import type { ReleaseInspection } from '../../../../providers/projects/release/release.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -65,7 +65,7 @@ async function inspectHere(
   { name, given, cwd }: ReleaseQuestion,
   signal: AbortSignal,
 ): Promise<ReleaseInspection> {
-  const { inspectRelease } = await import('../../../../providers/projects/release/inspection.ts')
+  const { inspectRelease } = await import('../../../../providers/projects/data/release/inspection.ts')
   await store.refresh({ signal })
   const records = [...store.projects.values.values()]
   const [main, ...others] = groupsOf(name, records).filter((each) => !isRemoved(each))

@@ -1,7 +1,7 @@
+import type { Release, ReleaseInspection } from '../../../../providers/projects/model/release.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../../../../providers/projects/record.ts'
-import type { Release, ReleaseInspection } from '../../../../providers/projects/release/release.ts'
 import { byKey } from '../../../../runtime/text.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { ReleasePlan } from './answers.ts'

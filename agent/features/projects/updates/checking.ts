@@ -1,7 +1,7 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { DOCKER_HUB } from '../../../../providers/projects/images/names.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import { DOCKER_HUB } from '../../../../providers/projects/model/image-names.ts'
 import { copiesOf, versionOf } from '../../../../providers/projects/record.ts'
 import {
   checkAfter,

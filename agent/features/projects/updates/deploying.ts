@@ -1,4 +1,4 @@
-import { groupsOf, projectOf } from '../../../../providers/projects/groups/records.ts'
+import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf, without } from '../../../../providers/projects/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'

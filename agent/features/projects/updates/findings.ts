@@ -1,7 +1,7 @@
-import { addressOf } from '../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
+import type { TagCheck, UpdateAttempt } from '../../../../providers/projects/model/auto-update.ts'
+import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
-import type { TagCheck, UpdateAttempt } from '../../../../providers/projects/updates/auto-update.ts'
 import { NEVER_CHECKED } from '../../../../providers/projects/updates/checks.ts'
 import {
   needsBackup,

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { ourTag } from '../../../../providers/projects/images/names.ts'
+import type { UpdateAttempt } from '../../../../providers/projects/model/auto-update.ts'
+import { ourTag } from '../../../../providers/projects/model/image-names.ts'
 import type { Project, Rollout } from '../../../../providers/projects/project.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
-import type { UpdateAttempt } from '../../../../providers/projects/updates/auto-update.ts'
 import {
   runObstacle,
   stateOfGroups,

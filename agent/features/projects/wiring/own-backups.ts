@@ -9,19 +9,19 @@ import {
   checkTasksOf,
 } from '../../../../providers/projects/backups/checks.ts'
 import { manifestReader } from '../../../../providers/projects/backups/manifest.ts'
+import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
+import { restoreSteps } from '../../../../providers/projects/backups/restore/steps.ts'
+import { saveProject } from '../../../../providers/projects/backups/save/project-backup.ts'
+import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
+import type { HostRestores } from '../../../../providers/projects/data/data-host.ts'
+import { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
+import type { Images } from '../../../../providers/projects/images/images.ts'
 import {
   type BackupPolicy,
   backupJobOf,
   CLUSTER_POLICY,
-} from '../../../../providers/projects/backups/policy.ts'
-import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
-import { restoreSteps } from '../../../../providers/projects/backups/restore/steps.ts'
-import { saveProject } from '../../../../providers/projects/backups/save/project-backup.ts'
-import { backupsIn } from '../../../../providers/projects/backups/tags.ts'
-import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
-import type { HostRestores } from '../../../../providers/projects/data/data-host.ts'
-import { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
-import type { Images } from '../../../../providers/projects/runner/collaborators.ts'
+} from '../../../../providers/projects/model/backup-policy.ts'
+import { backupsIn } from '../../../../providers/projects/model/backup-tags.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { Follower } from '../../../../consensus/records/follower.ts'
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import type { DockerSource } from '../../../../providers/docker/source.ts'
+import type { Images } from '../../../../providers/projects/images/images.ts'
 import {
   LABELS,
   MEMORY_MIB,
@@ -10,7 +11,7 @@ import {
   type Project,
   RUNS_PROJECTS,
 } from '../../../../providers/projects/project.ts'
-import type { Images, LogKeeper } from '../../../../providers/projects/runner/collaborators.ts'
+import type { LogKeeper } from '../../../../providers/projects/runner/collaborators.ts'
 import type { Roots } from '../../../../providers/projects/runner/folders.ts'
 import { Subnets } from '../../../../providers/projects/runner/networks/subnets.ts'
 import {

@@ -9,9 +9,9 @@ import type { Host } from '../../../contract/host.ts'
 import { ClusterView } from './cluster-view.ts'
 import { CpuLoad, LOAD_EVERY_MS, offerCpu } from './cpu-load.ts'
 
-const schedulerModule = onFirstUse<typeof import('../../../../providers/projects/schedule/scheduler.ts')>(
+const schedulerModule = onFirstUse<typeof import('../../../../providers/projects/scheduler.ts')>(
   import.meta,
-  '../../../../providers/projects/schedule/scheduler.ts',
+  '../../../../providers/projects/scheduler.ts',
 )
 const switchingModule = onFirstUse<
   typeof import('../../../../providers/projects/schedule/standby/switching.ts')

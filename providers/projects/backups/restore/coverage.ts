@@ -1,7 +1,8 @@
 /* Pure functions that compare the items of a backup with the data that a project has now. */
 
 import { firstKeyOf, historyOf, originsOf } from '../../data/origins.ts'
-import { areOverlapping, type DataLocations } from '../../data/places.ts'
+import type { DataLocations } from '../../data/places.ts'
+import { areOverlapping } from '../../model/data-keys.ts'
 import type { Project } from '../../project.ts'
 import { versionOf } from '../../record.ts'
 import type { ProjectShape } from '../../version.ts'

@@ -3,17 +3,11 @@ import type { PathSwap, ResticPart } from '../../../restic/repository.ts'
 import { leftMarkOf, type NameSwap, type ProjectMarks, type RestoreMark } from '../../data/marks.ts'
 import { planArrival } from '../../data/names/arrival.ts'
 import { placesAfter, stagedPlaces } from '../../data/names/planning.ts'
-import {
-  areOverlapping,
-  type DataLocations,
-  groupsOf,
-  holds,
-  splitKey,
-  usualPlace,
-} from '../../data/places.ts'
+import { type DataLocations, groupsOf, holds, usualPlace } from '../../data/places.ts'
 import { demandMounted } from '../../data/presence.ts'
 import { homeOf, settle } from '../../data/settle.ts'
 import { pathInPool } from '../../data/standby/layout.ts'
+import { areOverlapping, splitKey } from '../../model/data-keys.ts'
 import type { DataPlace } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { ProjectShape } from '../../version.ts'

@@ -3,7 +3,7 @@
  * recovery from a lost host cannot be. It separates them, and the record remembers that.
  */
 
-import { addressOf } from '../../groups/records.ts'
+import { addressOf } from '../../model/groups.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataPlace, Move, Project, SharedItem } from '../../project.ts'
 import { isRemoved, versionOf, without } from '../../record.ts'

@@ -4,12 +4,13 @@ import { posix } from 'node:path'
 import type Docker from 'dockerode'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { parseTarget } from '../../../restic/target.ts'
-import type { BackupPolicy } from '../../backups/policy.ts'
-import { projectOf } from '../../groups/records.ts'
+import type { BackupPolicy } from '../../model/backup-policy.ts'
+import { splitKey } from '../../model/data-keys.ts'
+import { projectOf } from '../../model/groups.ts'
 import { type DataPlace, LABELS, type Project } from '../../project.ts'
 import { liveVersions } from '../../record.ts'
 import type { ProjectShape } from '../../version.ts'
-import { holds, splitKey, usualPlace } from '../places.ts'
+import { holds, usualPlace } from '../places.ts'
 
 /** One volume or path that somebody uses. */
 export interface PlaceUse {

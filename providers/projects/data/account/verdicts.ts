@@ -1,8 +1,9 @@
 import { compareText } from '../../../../runtime/text.ts'
+import { areOverlapping } from '../../model/data-keys.ts'
 import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { isRemoved } from '../../record.ts'
-import { areOverlapping, holds } from '../places.ts'
+import { holds } from '../places.ts'
 import { type AccountEntry, type FoundPlace, type Inventory, PLACE_STATES, placeId } from './account.ts'
 
 /** All that is known about the data of one record. */

@@ -1,11 +1,11 @@
 import { posix } from 'node:path'
 import type Docker from 'dockerode'
+import { splitKey } from '../../model/data-keys.ts'
 import type { DataPlace } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { ProjectShape } from '../../version.ts'
 import type { DataHost } from '../data-host.ts'
 import type { ProjectMarks } from '../marks.ts'
-import { splitKey } from '../places.ts'
 import { isBound } from './volumes.ts'
 
 /**

@@ -1,11 +1,12 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { type NameLink, ownLinkTo } from '../../../restic/name-changes.ts'
+import { splitKey } from '../../model/data-keys.ts'
 import type { PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import type { Version } from '../../version.ts'
 import type { DataHost } from '../data-host.ts'
-import { type DataLocations, groupsOf, holds, splitKey, usualPlace } from '../places.ts'
+import { type DataLocations, groupsOf, holds, usualPlace } from '../places.ts'
 
 interface LinkOrder {
   /** Where the Compose file lies. */

@@ -15,11 +15,12 @@
  * and go, `leftovers.ts` for other stale data, `pool-names.ts` for pools, and `folder-links.ts` beside the Compose file.
  */
 
+import { splitKey } from '../../model/data-keys.ts'
 import type { DataPlace, Project } from '../../project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { ProjectShape } from '../../version.ts'
 import { type ProjectMarks, placesOfMark } from '../marks.ts'
-import { type DataLocations, nestedPlace, splitKey, usualPlace } from '../places.ts'
+import { type DataLocations, nestedPlace, usualPlace } from '../places.ts'
 
 /**
  * Returns the user's name of some data on this host; null for an unnamed volume, and in a project that was restored beside its original.

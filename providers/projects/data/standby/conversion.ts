@@ -2,9 +2,9 @@ import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { compareText, sizeText } from '../../../../runtime/text.ts'
 import type { CopyOrder } from '../../../pools/pool.ts'
+import { itemText } from '../../model/data-keys.ts'
 import type { DataPlace } from '../../project.ts'
 import { requirePoolUnused } from '../account/users.ts'
-import { itemText } from '../changes.ts'
 import { syncDisks } from '../file-systems.ts'
 import type { CopyMark } from '../marks.ts'
 import { demandRest, partsOf, refusal } from '../move/parts.ts'
@@ -22,9 +22,9 @@ import {
   volumeLabels,
 } from '../places.ts'
 import { demandMounted } from '../presence.ts'
+import { offering, type PoolMoveAttempt, progressOf } from './attempt.ts'
 import { pathInPool, readIndex, requireMovablePool, writeIndex } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
-import { offering, type PoolMoveAttempt, progressOf } from './switch-target.ts'
 
 /* Copies a project's data into its pool or out of it: first while the project runs, and then what has changed once it has stopped. */
 

@@ -1,4 +1,4 @@
-import { isInFuture } from '../../backups/dates.ts'
+import { isInFuture } from '../../model/backup-dates.ts'
 import type { DataPlace } from '../../project.ts'
 import { holds } from '../places.ts'
 import type { FoundPool, HostSurvey } from '../survey.ts'

@@ -3,13 +3,13 @@
  * mounted, and after a takeover. A mount of the folder above them would then succeed, and simply lack the data.
  */
 
-import { addressOf } from '../../groups/records.ts'
+import { itemText } from '../../model/data-keys.ts'
+import { addressOf } from '../../model/groups.ts'
 import { isPooled } from '../../pooled.ts'
 import type { SharedItem } from '../../project.ts'
-import type { Borrowing } from '../../runner/collaborators.ts'
 import { awaitedItems, isBorrowed, sharedOn } from '../account/sharing.ts'
-import { itemText } from '../changes.ts'
 import { noData } from '../presence.ts'
+import type { Borrowing } from '../runner-data.ts'
 import type { Standbys } from './standbys.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { PoolError } from '../../../pools/errors.ts'
+import { NotYet } from '../../errors.ts'
 import { dataHolderOf, epochOf } from '../../pooled.ts'
 import { versionOf } from '../../record.ts'
-import { NotYet } from '../../runner/errors.ts'
 import { snapshotsIn } from '../../snapshots.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataItem } from '../../version.ts'

@@ -7,10 +7,12 @@
  * - In a round `receiver.ts` asks and `sender.ts` answers. `sync-state.ts` remembers the result.
  * - `switch-target.ts` and `conversion.ts` take the target's steps of a move.
  */
+
 import { backoffMs } from '../../../../runtime/backoff.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
+import { POOL_MOVES } from '../../operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { isRemoved, versionOf } from '../../record.ts'
@@ -180,7 +182,9 @@ export class PoolKeeper {
     const { move } = this.#project
     const isPrunable =
       move === null ||
-      (move.step === 'preparing' && move.kind !== 'restore' && pool.space?.pressure !== 'full')
+      (move.step === 'preparing' &&
+        !(move.kind && POOL_MOVES[move.kind].needsHistory) &&
+        pool.space?.pressure !== 'full')
     signal.throwIfAborted()
     if (isPrunable) await pool.deleteSnapshots(prunableIn(pool, project), signal)
     if (this.#isHolder) return this.#hold(project, signal)

@@ -2,12 +2,11 @@ import type { Socket } from 'node:net'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
-import { ProjectError } from '../../errors.ts'
+import { NotYet, ProjectError } from '../../errors.ts'
 import { modeOf } from '../../mode.ts'
 import type { PoolMoveKind } from '../../operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
-import { NotYet } from '../../runner/errors.ts'
 import type { PoolReport } from '../../standby.ts'
 import type { ProjectStore } from '../../store.ts'
 import { notePools } from '../account/notes.ts'
@@ -17,7 +16,7 @@ import type { MoveSteps } from '../move/steps.ts'
 import { Wire } from '../move/wire.ts'
 import type { DataLocations } from '../places.ts'
 import { isListed } from '../removal.ts'
-import { adoption, release } from './conversion.ts'
+import type { PoolMoveAttempt } from './attempt.ts'
 import { poolsOf } from './found-pools.ts'
 import { openPool, type PoolOpening, requireStillHolder, type TakeoverWitnesses } from './opening.ts'
 import { PoolKeeper } from './pool-keeper.ts'
@@ -25,7 +24,7 @@ import { type PoolHost, ProjectPool } from './project-pool.ts'
 import { neededIn } from './pruning.ts'
 import type { HostDialer } from './receiver.ts'
 import { type SnapshotRequest, sendSnapshot } from './sender.ts'
-import { type PoolMoveAttempt, restore, switchover, takeover } from './switch-target.ts'
+import { POOL_STEPS } from './switch-target.ts'
 
 interface StandbysCollaborators extends TakeoverWitnesses {
   readonly store: Pick<ProjectStore, 'projects' | 'pools' | 'refresh' | 'onChange'>
@@ -35,10 +34,6 @@ interface StandbysCollaborators extends TakeoverWitnesses {
   readonly onChange: () => void
 }
 
-const STEPS: Readonly<Record<PoolMoveKind, (attempt: PoolMoveAttempt) => MoveSteps>> = {
-  ...{ adoption, release, switchover, takeover, restore },
-  'forced-takeover': takeover,
-}
 /** A copy begins to lag without any event, as while a transfer hangs. */
 const LOOK_MS = 2_000
 const SWEEP_RETRY_MS = 30_000
@@ -107,7 +102,7 @@ export class Standbys {
 
   /** Returns the steps that this host takes as the target of a move of a pool. */
   stepsOf(kind: PoolMoveKind, attempt: Omit<PoolMoveAttempt, 'keeper'>): MoveSteps {
-    return STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })
+    return POOL_STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })
   }
 
   /** Deletes the confirmed pools of a project that is removed with its data, unless another uses them. @throws ProjectError, PoolError, DockerError */

@@ -1,43 +1,24 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
-import { epochOf, type PooledProject } from '../../pooled.ts'
+import type { PoolMoveKind } from '../../operation.ts'
+import { epochOf } from '../../pooled.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../standby.ts'
 import { requirePoolUnused } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
-import type { MoveAttempt, MoveProgress, MoveSteps } from '../move/steps.ts'
-import { placesIn, readIndex } from './layout.ts'
-import type { PoolKeeper } from './pool-keeper.ts'
+import type { MoveProgress, MoveSteps } from '../move/steps.ts'
+import { offering, type PoolMoveAttempt, progressOf } from './attempt.ts'
+import { adoption, release } from './conversion.ts'
 
-/** One attempt of the target at a step of a move. */
-export interface PoolMoveAttempt extends MoveAttempt {
-  readonly keeper: PoolKeeper
-  readonly project: PooledProject
+/** What the target does in the steps `preparing` and `copying`, for each kind of operation on a pool. */
+export const POOL_STEPS: Readonly<Record<PoolMoveKind, (attempt: PoolMoveAttempt) => MoveSteps>> = {
+  ...{ adoption, release, switchover, takeover, restore },
+  'forced-takeover': takeover,
 }
 
 /** A switchover stops the project once a round is this short, since the last round takes about as long. */
 const SHORT_ROUND_MS = 3_000
 const ROUNDS_MAX = 5
 const PROGRESS_MS = 1_000
-
-/** Returns a report about a move without an epoch. */
-export function progressOf(state: MoveProgress['state'], text: string, bytes = 0): MoveProgress {
-  return { state, text, bytes, places: {} }
-}
-
-/** Returns the report by which the target offers to begin the next epoch from a snapshot. */
-export async function offering(
-  { keeper: { pool }, project, signal }: PoolMoveAttempt,
-  text: string,
-  base: string,
-  last: string | null = base,
-): Promise<MoveProgress> {
-  const places = placesIn(pool, project.name, await readIndex(pool, `snapshots/${base}`, signal))
-  return {
-    ...progressOf('equal', text),
-    places,
-    epoch: { number: pool.newestEpoch + 1, base, last, ...(pool.host.names && { isNamed: true }) },
-  }
-}
 
 /** Pulls until little is left to copy, and once more after the holder has stopped. */
 export function switchover(attempt: PoolMoveAttempt): MoveSteps {

@@ -1,8 +1,7 @@
 import { messageOf } from '../../../../runtime/errors.ts'
 import { abortable, within } from '../../../../runtime/wait.ts'
-import { ProjectError } from '../../errors.ts'
+import { NotYet, ProjectError } from '../../errors.ts'
 import type { CopyContext } from '../copy-context.ts'
-import { NotYet } from '../errors.ts'
 import type { CopyCondition, Supervisor } from '../supervisor.ts'
 
 interface InterruptedCopy {

@@ -1,11 +1,10 @@
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import { ProjectError } from '../../errors.ts'
+import { NotYet, ProjectError } from '../../errors.ts'
 import { isPooled } from '../../pooled.ts'
 import { type Assignment, LABELS, type Project } from '../../project.ts'
 import { isRemoved } from '../../record.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
-import { NotYet } from '../errors.ts'
 
 /** What one-off containers need to know of their `CopyContext`. */
 interface Owner {

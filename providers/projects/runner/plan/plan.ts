@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { byKey } from '../../../../runtime/text.ts'
 import { ProjectError } from '../../errors.ts'
-import { restartsWithOtherGroup } from '../../groups/records.ts'
+import { restartsWithOtherGroup } from '../../model/groups.ts'
 import { LABELS } from '../../project.ts'
 import type { Version } from '../../version.ts'
 import { digestOf, type PlacedFiles } from '../folders.ts'

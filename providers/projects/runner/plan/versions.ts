@@ -3,12 +3,10 @@ import { fieldsOf } from '../../../../runtime/json.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { Recipient } from '../../../docker/engine/container.ts'
 import { maskOf } from '../../../docker/masking/mask.ts'
-import { routedModel } from '../../domains/routed-model.ts'
-import { ProjectError } from '../../errors.ts'
+import { NotYet, ProjectError } from '../../errors.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { Bundle, Version } from '../../version.ts'
 import type { Mounts, RunnerCollaborators } from '../collaborators.ts'
-import { NotYet } from '../errors.ts'
 import { digestOf, type Folders } from '../folders.ts'
 import { KnownSecrets } from '../known-secrets.ts'
 import { isOutOfAddresses, outOfAddresses } from '../networks/subnets.ts'
@@ -25,6 +23,7 @@ import {
   secretsInPlan,
   withoutQuotations,
 } from './redaction.ts'
+import { routedModel } from './routed-model.ts'
 
 interface VersionsCollaborators extends Pick<RunnerCollaborators, 'onSecretsKnown' | 'data'> {
   readonly folders: Folders

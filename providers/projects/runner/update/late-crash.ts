@@ -1,4 +1,4 @@
-import { isSplit } from '../../groups/records.ts'
+import { isSplit } from '../../model/groups.ts'
 import { LABELS } from '../../project.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitingText } from '../../groups/dependencies.ts'
 import { modeOf } from '../../mode.ts'
 import type { Project } from '../../project.ts'
+import { waitingText } from '../../schedule/dependencies.ts'
 import { snapshotsIn } from '../../snapshots.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'

@@ -1,7 +1,6 @@
-import { itemText } from '../../data/changes.ts'
 import { historyOf, originsOf } from '../../data/origins.ts'
-import { areOverlapping, splitKey } from '../../data/places.ts'
 import type { FoundPool } from '../../data/survey.ts'
+import { areOverlapping, itemText, splitKey } from '../../model/data-keys.ts'
 import { dataHolderOf, isPooled, poolName, withoutStandby, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf, liveVersions } from '../../record.ts'

@@ -8,7 +8,7 @@ import {
   withMisses,
   withRun,
   withTimes,
-} from '../../../../providers/projects/jobs/history.ts'
+} from '../../../../providers/projects/model/job-history.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { until } from '../../../until.ts'
 import { projectServer, requestOf, WEB } from './api/server.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { dumpOf, withCurrentRecipe } from '../../../../providers/projects/backups/dumps/recipes.ts'
+import { dumpOf, withCurrentRecipe } from '../../../../providers/projects/runner/dumps/recipes.ts'
 
 t.test('a dump is a recipe, or a command with its load command', async (t) => {
   t.same(dumpOf('db', 'mysql', undefined), dumpOf('db', 'mariadb', undefined))

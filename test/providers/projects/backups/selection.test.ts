@@ -3,13 +3,13 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import t from 'tap'
 import { requireExcludable } from '../../../../providers/projects/backups/exclusions.ts'
-import type { DatabaseDump } from '../../../../providers/projects/backups/policy.ts'
 import {
   localKeysOf,
   selectionOf,
   unmatchedIn,
   withMounts,
 } from '../../../../providers/projects/backups/selection.ts'
+import type { DatabaseDump } from '../../../../providers/projects/model/backup-policy.ts'
 import { surveyParts } from '../../../../providers/restic/helper/survey.ts'
 import { shapeOf } from '../data/records.ts'
 

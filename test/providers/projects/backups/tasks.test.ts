@@ -1,14 +1,14 @@
 import t from 'tap'
 import { DISCARDED } from '../../../../providers/pools/errors.ts'
+import { transferMeter } from '../../../../providers/projects/backups/progress.ts'
+import { untilKept } from '../../../../providers/projects/backups/save/sources.ts'
+import { backupTasksOf, methodOf } from '../../../../providers/projects/backups/tasks.ts'
 import {
   type BackupPolicy,
   CLUSTER_POLICY,
   type DatabaseDump,
-} from '../../../../providers/projects/backups/policy.ts'
-import { transferMeter } from '../../../../providers/projects/backups/progress.ts'
-import { untilKept } from '../../../../providers/projects/backups/save/sources.ts'
-import { backupsIn, tagsOf } from '../../../../providers/projects/backups/tags.ts'
-import { backupTasksOf, methodOf } from '../../../../providers/projects/backups/tasks.ts'
+} from '../../../../providers/projects/model/backup-policy.ts'
+import { backupsIn, tagsOf } from '../../../../providers/projects/model/backup-tags.ts'
 import { removed, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { NEW_JOB, withRequests } from '../../../../providers/schedules/job.ts'
 import { content, Model, VOLUME } from '../schedule/model.ts'

@@ -2,7 +2,7 @@
 
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { presentOf } from '../../../../providers/projects/forecast/present.ts'
-import { addressOf } from '../../../../providers/projects/groups/records.ts'
+import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import type { Placement } from '../../../../providers/projects/project.ts'
 import { liveVersions } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { readImage } from '../../../../providers/projects/images/local-image.ts'
-import { type ImageName, ourTag, parseName } from '../../../../providers/projects/images/names.ts'
 import { authOf, readFailure } from '../../../../providers/projects/images/registry-answer.ts'
+import { type ImageName, ourTag, parseName } from '../../../../providers/projects/model/image-names.ts'
 
 const DIGEST = `sha256:${'ab'.repeat(32)}`
 const LOGIN = { registry: 'ghcr.io', username: 'ada', password: 'sesame' }

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream'
 import t from 'tap'
 import { dataChanges } from '../../../../providers/projects/data/changes.ts'
-import { unmetDependencies, upstreamOf } from '../../../../providers/projects/groups/dependencies.ts'
 import { CopyContext } from '../../../../providers/projects/runner/copy-context.ts'
 import { Interruptions } from '../../../../providers/projects/runner/exec/interruptions.ts'
 import { runJob } from '../../../../providers/projects/runner/exec/job-run.ts'
 import { awaitOtherGroups } from '../../../../providers/projects/runner/update/other-hosts.ts'
+import { unmetDependencies, upstreamOf } from '../../../../providers/projects/schedule/dependencies.ts'
 import { begun } from '../../../../providers/projects/schedule/deploy.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 

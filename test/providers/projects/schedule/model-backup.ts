@@ -1,7 +1,7 @@
+import type { RestoreCommand } from '../../../../providers/projects/backups/restore/command.ts'
 import { pathInPool } from '../../../../providers/projects/data/standby/layout.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
-import type { RestoreCommand } from '../../../../providers/projects/schedule/restore-command.ts'
 import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
 

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { BundleFiles } from '../../../../providers/projects/model/packing.ts'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
-import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
 import type { ProjectDisk } from '../../../../providers/projects/spec/collecting/disk.ts'
 import { revisionDisk } from '../../../../providers/projects/spec/collecting/revision-disk.ts'
 import { remarkLine } from '../../../../providers/projects/spec/remark.ts'

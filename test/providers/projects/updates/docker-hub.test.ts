@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import t from 'tap'
-import { parseName } from '../../../../providers/projects/images/names.ts'
+import { parseName } from '../../../../providers/projects/model/image-names.ts'
 import { checkAfter, NEVER_CHECKED } from '../../../../providers/projects/updates/checks.ts'
 import { askDockerHub } from '../../../../providers/projects/updates/docker-hub.ts'
 

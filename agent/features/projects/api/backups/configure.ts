@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../../../consensus/client.ts'
-import { dumpOf } from '../../../../../providers/projects/backups/dumps/recipes.ts'
+import { dumpOf } from '../../../../../providers/projects/runner/dumps/recipes.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import type { ProjectsContext } from '../context.ts'
 import type { BackupPlan, BackupPolicyRequest } from './answers.ts'

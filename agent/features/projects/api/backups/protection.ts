@@ -1,5 +1,5 @@
-import { isSplit, labelOf, projectOf } from '../../../../../providers/projects/groups/records.ts'
 import { modeOf } from '../../../../../providers/projects/mode.ts'
+import { isSplit, labelOf, projectOf } from '../../../../../providers/projects/model/groups.ts'
 import { isRemoved } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectList, ProjectSummary } from '../answers.ts'

@@ -1,7 +1,7 @@
-import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
 import { standingOf } from '../../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
-import { groupsOf } from '../../../../../providers/projects/groups/records.ts'
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backup-policy.ts'
+import { groupsOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { copiesOf, isRemoved } from '../../../../../providers/projects/record.ts'
 import {

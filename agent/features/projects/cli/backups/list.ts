@@ -1,4 +1,4 @@
-import { isInFuture } from '../../../../../providers/projects/backups/dates.ts'
+import { isInFuture } from '../../../../../providers/projects/model/backup-dates.ts'
 import { withAddress } from '../../../../../providers/projects/wording.ts'
 import { abridged, sizeText } from '../../../../../runtime/text.ts'
 import { counted } from '../../../../../runtime/words.ts'

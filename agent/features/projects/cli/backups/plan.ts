@@ -1,4 +1,4 @@
-import { itemText } from '../../../../../providers/projects/data/changes.ts'
+import { itemText } from '../../../../../providers/projects/model/data-keys.ts'
 import { fingerprintOf, parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
 import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import { section } from '../../../../cli/table.ts'

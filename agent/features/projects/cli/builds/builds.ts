@@ -6,7 +6,7 @@ import { type BuildDefinition, definitionsOf } from '../../../../../providers/pr
 import { localPlatforms } from '../../../../../providers/projects/builds/local-docker.ts'
 import { isUnbuilt } from '../../../../../providers/projects/builds/pins.ts'
 import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
-import { parseName } from '../../../../../providers/projects/images/names.ts'
+import { parseName } from '../../../../../providers/projects/model/image-names.ts'
 import { refusal } from '../../../../../providers/projects/spec/collecting/disk.ts'
 import type { BuildResult, ImageBuild } from '../../../../../providers/projects/version.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'

@@ -103,18 +103,7 @@ function stepText({ rollout, move, standby }: RecordDetail): string {
 }
 
 function copyingText({ kind, from, to }: NonNullable<ProjectDetail['move']>): string {
-  if (kind === undefined) return `Copying the data from ${from} to ${to}`
-  switch (kind) {
-    case 'adoption':
-      return `Copying the data into the pool on ${to}`
-    case 'release':
-      return `Copying the data out of the pool on ${to}`
-    case 'switchover':
-      return `Sending the last writes from ${from} to ${to}`
-    case 'takeover':
-    case 'forced-takeover':
-      return `Taking over with the copy on ${to}`
-    case 'restore':
-      return `Restoring the snapshot on ${to}`
-  }
+  return kind === undefined
+    ? `Copying the data from ${from} to ${to}`
+    : POOL_MOVES[kind].copyingText({ from, to })
 }

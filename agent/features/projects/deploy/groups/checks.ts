@@ -1,6 +1,7 @@
-import { dataChanges, itemText } from '../../../../../providers/projects/data/changes.ts'
+import { dataChanges } from '../../../../../providers/projects/data/changes.ts'
 import { type DataHistory, historyOf, originsOf } from '../../../../../providers/projects/data/origins.ts'
 import { modeOf } from '../../../../../providers/projects/mode.ts'
+import { itemText } from '../../../../../providers/projects/model/data-keys.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'

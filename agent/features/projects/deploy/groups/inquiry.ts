@@ -1,7 +1,6 @@
 import { withImageVolumes } from '../../../../../providers/projects/data/items.ts'
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import { formGroups, type GroupingFacts } from '../../../../../providers/projects/groups/forming.ts'
-import { dataOfGroup, groupsOf, isSplit, splitOf } from '../../../../../providers/projects/groups/records.ts'
 import { emptyShapeOf, shapeOfGroup, splitShapeOf } from '../../../../../providers/projects/groups/shapes.ts'
 import {
   flagsOfGroups,
@@ -10,6 +9,7 @@ import {
   originOf,
   type PlannedGroup,
 } from '../../../../../providers/projects/groups/wishes.ts'
+import { dataOfGroup, groupsOf, isSplit, splitOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved } from '../../../../../providers/projects/record.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'

@@ -9,7 +9,7 @@ import {
   isSplit,
   nextVersionOf,
   projectOf,
-} from '../../../../../providers/projects/groups/records.ts'
+} from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, versionOf } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'

@@ -1,4 +1,3 @@
-import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/backups/policy.ts'
 import {
   type BackupRecords,
   failedVerificationOf,
@@ -6,7 +5,8 @@ import {
   standingOf,
 } from '../../../../../providers/projects/backups/standing.ts'
 import { areAllOn, type BackupTask, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
-import { projectOf } from '../../../../../providers/projects/groups/records.ts'
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backup-policy.ts'
+import { projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'

@@ -1,4 +1,3 @@
-import { unmetDependencies, upstreamOf } from '../../../../../providers/projects/groups/dependencies.ts'
 import {
   addressOf,
   groupsOf,
@@ -6,9 +5,10 @@ import {
   isSplit,
   labelOf,
   projectOf,
-} from '../../../../../providers/projects/groups/records.ts'
+} from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../../providers/projects/record.ts'
+import { unmetDependencies, upstreamOf } from '../../../../../providers/projects/schedule/dependencies.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'

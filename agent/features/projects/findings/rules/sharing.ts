@@ -1,5 +1,5 @@
 import { othersIn, separatedItems } from '../../../../../providers/projects/data/account/sharing.ts'
-import { itemText } from '../../../../../providers/projects/data/changes.ts'
+import { itemText } from '../../../../../providers/projects/model/data-keys.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'

@@ -1,5 +1,5 @@
 import { withSharingNoted } from '../../../data/account/sharing.ts'
-import { splitKey } from '../../../data/places.ts'
+import { splitKey } from '../../../model/data-keys.ts'
 import { isPooled, withoutStandby } from '../../../pooled.ts'
 import type { Assignment, Home, Move, Project, RestoredBackup } from '../../../project.ts'
 import { withHostReplaced, without } from '../../../record.ts'
@@ -12,7 +12,7 @@ import { areUp, assignmentOn } from '../steps.ts'
 import { BACK_TO_SNAPSHOT } from './in-pool.ts'
 import { switched } from './pool-switch.ts'
 
-/** The restore of a backup, which `../../restore-command.ts` begins. `Move.kind` is set if the backup is restored into a pool. */
+/** The restore of a backup, which `backups/restore/command.ts` begins. `Move.kind` is set if the backup is restored into a pool. */
 export const BACKUP_RESTORE: Rules = {
   hosts: neededHosts,
   // A takeover waits for the end of the restore, so the restore must not wait for a lost holder.

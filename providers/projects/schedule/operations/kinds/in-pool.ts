@@ -1,6 +1,7 @@
 /* The operations on the pool of a project with a standby. */
 
 import { withSharingNoted } from '../../../data/account/sharing.ts'
+import type { PoolOperationKind } from '../../../operation.ts'
 import { isPooled, withStandby } from '../../../pooled.ts'
 import { snapshotsIn } from '../../../snapshots.ts'
 import { verdictOnTarget } from '../../fitness.ts'
@@ -49,10 +50,10 @@ const IN_POOL: Rules = {
 }
 
 /** Until the data are in the pool, no standby could take over, so a conversion into the pool waits for its host. */
-export const CONVERSION: Rules = { ...IN_POOL, isPatient: ({ project }) => !isPooled(project) }
+const CONVERSION: Rules = { ...IN_POOL, isPatient: ({ project }) => !isPooled(project) }
 
 /** A switchover returns by another switchover. The host that has failed then no longer counts as able to take over. */
-export const SWITCHOVER: Rules = {
+const SWITCHOVER: Rules = {
   ...IN_POOL,
   undo: {
     restoresData: false,
@@ -69,7 +70,7 @@ export const SWITCHOVER: Rules = {
 }
 
 /** A takeover begins in the step `copying`, or in the step `stopping` if a user takes the project from a holder that is up. */
-export const TAKEOVER: Rules = {
+const TAKEOVER: Rules = {
   ...IN_POOL,
   hosts: ({ move: { step, from, to } }) => (step === 'copying' ? [to] : [from, to]),
   // Only an automatic takeover yields to a holder that has its lease again.
@@ -91,13 +92,21 @@ export const BACK_TO_SNAPSHOT: Required<Undo> = {
 }
 
 /** The restore of a snapshot. For `rollback --with-data`, it fails if the rollout that waits for it is aborted. */
-export const SNAPSHOT_RESTORE: Rules = {
+const SNAPSHOT_RESTORE: Rules = {
   ...IN_POOL,
   whyObsolete: ({ project, move: { forVersion } }) =>
     forVersion !== undefined && project.rollout?.to !== forVersion
       ? { result: 'failed', reason: `version ${forVersion} will not start` }
       : null,
   undo: BACK_TO_SNAPSHOT,
+}
+
+/** The rules of each kind of operation on a pool. */
+export const POOL_RULES: Readonly<Record<PoolOperationKind, Rules>> = {
+  conversion: CONVERSION,
+  switchover: SWITCHOVER,
+  takeover: TAKEOVER,
+  'snapshot-restore': SNAPSHOT_RESTORE,
 }
 
 /** Returns the snapshot with the data that a restore has replaced. If another host has restored, the former holder has them as unsent writes. */

@@ -3,15 +3,12 @@ import type { Move } from '../../../project.ts'
 import type { Rules } from '../rules.ts'
 import { BACKUP_RESTORE } from './backup-restore.ts'
 import { HOME_RESTORE } from './home-restore.ts'
-import { CONVERSION, SNAPSHOT_RESTORE, SWITCHOVER, TAKEOVER } from './in-pool.ts'
+import { POOL_RULES } from './in-pool.ts'
 import { MOVE } from './move.ts'
 
 const RULES: Readonly<Record<OperationKind, Rules>> = {
+  ...POOL_RULES,
   move: MOVE,
-  conversion: CONVERSION,
-  switchover: SWITCHOVER,
-  takeover: TAKEOVER,
-  'snapshot-restore': SNAPSHOT_RESTORE,
   'backup-restore': BACKUP_RESTORE,
   'home-restore': HOME_RESTORE,
 }

@@ -3,8 +3,8 @@ import type {
   BackupOperations,
   ListedBackup,
 } from '../../../../../agent/features/projects/backups/operations.ts'
-import { backupJobOf } from '../../../../../providers/projects/backups/policy.ts'
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
+import { backupJobOf } from '../../../../../providers/projects/model/backup-policy.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import {
   type JobState,

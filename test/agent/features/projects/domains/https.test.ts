@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Coverage } from '../../../../../agent/features/certificates/coverage.ts'
 import { LETS_ENCRYPT } from '../../../../../agent/features/certificates/settings.ts'
-import { routeLabels } from '../../../../../providers/projects/domains/route-labels.ts'
+import { routeLabels } from '../../../../../providers/projects/spec/routes/route-labels.ts'
 import { type RenderOptions, renderTraefik } from '../../../../../providers/traefik/document/render.ts'
 import { FakeCatalog, instance } from '../../../../providers/traefik/fixtures.ts'
 

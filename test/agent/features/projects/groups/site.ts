@@ -1,6 +1,6 @@
 import type { Test } from 'tap'
 import { reconcileGroups } from '../../../../../providers/projects/groups/reconcile.ts'
-import { groupsOf } from '../../../../../providers/projects/groups/records.ts'
+import { groupsOf } from '../../../../../providers/projects/model/groups.ts'
 import { projectServer, requestOf } from '../api/server.ts'
 
 export const SHOP = `services:

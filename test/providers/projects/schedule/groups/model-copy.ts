@@ -1,7 +1,7 @@
-import { unmetDependencies } from '../../../../../providers/projects/groups/dependencies.ts'
 import type { Assignment, Project } from '../../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../../providers/projects/record.ts'
 import type { CopyReport } from '../../../../../providers/projects/report.ts'
+import { unmetDependencies } from '../../../../../providers/projects/schedule/dependencies.ts'
 import type { DataItem, ServiceShape, Version } from '../../../../../providers/projects/version.ts'
 import type { GroupsModel } from './model.ts'
 

@@ -5,7 +5,7 @@ import { inquire } from '../../../../../agent/features/projects/deploy/inquire.t
 import { commit, type WriteDecision } from '../../../../../agent/features/projects/deploy/records.ts'
 import { surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import { reconcileGroups } from '../../../../../providers/projects/groups/reconcile.ts'
-import { groupsOf } from '../../../../../providers/projects/groups/records.ts'
+import { groupsOf } from '../../../../../providers/projects/model/groups.ts'
 import { epochOf } from '../../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import type { CopyReport, MoveReport } from '../../../../../providers/projects/report.ts'

@@ -1,5 +1,6 @@
 import type { Member } from '../../../../../discovery/membership/types.ts'
 import { PROJECT_TIMING } from '../../../../../providers/guard/timing.ts'
+import { restoredFromBackup } from '../../../../../providers/projects/backups/restore/command.ts'
 import { surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import { dataHolderOf } from '../../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
@@ -8,7 +9,6 @@ import type { Cluster } from '../../../../../providers/projects/schedule/cluster
 import { deployed } from '../../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../../providers/projects/schedule/presence.ts'
 import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
-import { restoredFromBackup } from '../../../../../providers/projects/schedule/restore-command.ts'
 import {
   type StandbyStatus,
   standbyStatusOf,

@@ -1,0 +1,229 @@
+import { isDeepStrictEqual } from 'node:util'
+import { hostsOfSeparated } from '../../data/account/sharing.ts'
+import { ProjectError } from '../../errors.ts'
+import { modeOf } from '../../mode.ts'
+import type { StoredBackup } from '../../model/backup-tags.ts'
+import { itemText } from '../../model/data-keys.ts'
+import { isPooled, poolName } from '../../pooled.ts'
+import type { Move, Project, RestoredBackup } from '../../project.ts'
+import { copiesOf, isRemoved, versionOf, withHostReplaced, without, withVersion } from '../../record.ts'
+import { assign } from '../../schedule/assigning.ts'
+import { requireNoMove, requireNoRollout } from '../../schedule/checks.ts'
+import { type Cluster, isLost, nodeOf, statusOf } from '../../schedule/cluster.ts'
+import { begun } from '../../schedule/deploy.ts'
+import { isAmong, ranked, whyDown, whyNot, whyUnfit } from '../../schedule/eligibility.ts'
+import { DEFAULT_PLACEMENT, refused, whyNoHost } from '../../schedule/placement-change.ts'
+import { endAbortedRollout } from '../../schedule/rollout.ts'
+import { NEW_STANDBY } from '../../schedule/standby/wish.ts'
+import { isSameContent, type VersionContent } from '../../schedule/versions.ts'
+import { wayBackOf } from '../../schedule/way-back.ts'
+import type { Version } from '../../version.ts'
+import { GIVEN_UP } from '../../wording.ts'
+import type { BackupManifest } from '../manifest.ts'
+import { upHostsOf } from '../tasks.ts'
+import { keysLacking } from './coverage.ts'
+
+export interface RestoreCommand {
+  /** Of the move. Random, and valid in the name of a volume. */
+  readonly id: string
+  readonly name: string
+  readonly by: string
+  readonly backup: Omit<RestoredBackup, 'version' | 'hasData' | 'isSourceWrittenOff'> &
+    Pick<StoredBackup, 'copy'>
+  readonly saved: Pick<
+    BackupManifest,
+    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders'
+  >
+  /** The version of the backup, with the names that its files and secrets have in this cluster. */
+  readonly content: VersionContent
+  /** The number that a new version gets in all groups of a split project. */
+  readonly number?: number
+  readonly on?: string | undefined
+  /** These hosts are chosen last, unless the project is there already. */
+  readonly avoids: readonly string[]
+  /** The hosts that could have a pool. A new project gets its standby back if two of them can. */
+  readonly poolHosts: readonly string[]
+}
+
+/**
+ * Returns the record that begins to restore a backup. Without a record, the project is created as it was at the time of the backup.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function restoredFromBackup(old: Project | null, command: RestoreCommand, cluster: Cluster): Project {
+  const { id, saved, content, by, poolHosts } = command
+  const { copy, ...backup } = command.backup
+  const base = old === null ? created(command, cluster) : idle(old, cluster)
+  // Isolation makes shared data local, and a group needs places of its own for them.
+  const { split, isolation, data } = content.shape
+  const hasData =
+    saved.items.length > 0 || Boolean(split && isolation && data.length > 0) || modeOf(base).hasLocalData
+  if (hasData && !modeOf(base).hasLocalData && base.placement.copies.max > 1)
+    throw refused(
+      `the backup has local data, and "${base.name}" has several copies without any; scale it to 1, or use --as`,
+    )
+  if (isPooled(base) && saved.items.length === 0)
+    throw refused(
+      `the backup has no local data for the standby of "${base.name}"; choose a later one, or use --as`,
+    )
+  const current = versionOf(base, base.current)
+  const number = command.number ?? (base.versions.at(-1)?.number ?? 0) + 1
+  const made = {
+    ...content,
+    number,
+    by,
+    cause: `restore of the backup ${backup.id}`,
+    at: new Date(cluster.nowMs).toISOString(),
+  }
+  const source = sourceOf(base, command.on, copy, cluster)
+  const to = targetOf({ ...base, versions: [made] }, source, command, cluster)
+  const from = source ?? to
+  if (from !== to && content.shape.isolation === undefined) requireNothingLeft(base, from, command, cluster)
+  const isSame = (version: Version): boolean =>
+    isSameContent(version, content) && isDeepStrictEqual(version.restoredSecrets, content.restoredSecrets)
+  // All copies have one version, and the data of the others must not meet an older one. The restored copy catches up instead.
+  const isKept = current !== undefined && (modeOf(base).hasDataPerCopy || isSame(current))
+  const next = isKept ? base : withVersion(base, withImagesFrom(to, made))
+  const getsPool =
+    saved.standby !== null &&
+    base.current === null &&
+    base.homes.length === 0 &&
+    poolHosts.includes(to) &&
+    poolHosts.length > 1
+  const move: Move = {
+    ...{ id, from, to, step: 'preparing', sinceMs: cluster.nowMs },
+    ...((getsPool || isPooled(base)) && { kind: 'restore' }),
+    ...wayBackOf(base, from, 'restore', cluster),
+    backup: {
+      ...backup,
+      version: isKept ? current.number : number,
+      hasData,
+      isSourceWrittenOff: isLost(cluster, from),
+    },
+  }
+  // Volumes are named after the pool, and those of the move exist beside them.
+  const standby = getsPool && {
+    standby: { ...NEW_STANDBY, ...saved.standby, pool: poolName(base.name, `${id}p`), epochs: [] },
+  }
+  return assign({ ...next, ...standby, move }, cluster)
+}
+
+/** A restore on another host brings only the backup, so a later deploy would begin without the data that it lacks. */
+function requireNothingLeft(
+  project: Project,
+  from: string,
+  { saved, content }: RestoreCommand,
+  cluster: Cluster,
+): void {
+  const [key] = keysLacking(project, from, saved.items, content.shape)
+  const isGone = isLost(cluster, from) || cluster.reportsOf(project.name).get(from)?.state === 'no-data'
+  if (key !== undefined && !isGone)
+    throw refused(
+      `the backup lacks ${itemText(key)}, which would stay behind on ${from}; restore without --on and then run \`constellation projects move\`, or use --as`,
+    )
+}
+
+function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cluster): Project {
+  const { placement, healthyWithinMs, items, folders } = saved
+  const { on } = placement
+  const allowed = cluster.nodes
+    .filter((node) => node.status === 'up' && isAmong(on, node))
+    .map((node) => node.name)
+  // A new cluster may have other hosts, and one backup has the data of only one copy.
+  const isPartial = items.length > 0 && placement.copies.max > 1
+  const fits =
+    !isPartial &&
+    allowed.length >= (on.kind === 'nodes' ? on.nodes.length : 1) &&
+    (host === undefined || allowed.includes(host))
+  const loose = {
+    ...placement,
+    on: DEFAULT_PLACEMENT.on,
+    ...(isPartial && { copies: DEFAULT_PLACEMENT.copies }),
+  }
+  return {
+    ...begun(name, null),
+    ...(folders && !content.shape.isolation && { folders }),
+    healthyWithinMs,
+    placement: content.shape.isolation ? DEFAULT_PLACEMENT : fits ? placement : loose,
+  }
+}
+
+/** Returns the record without a rollout. A rollout whose hosts are all lost would never end, so the restore gives it up. */
+function idle(project: Project, cluster: Cluster): Project {
+  const { name, rollout } = project
+  if (isRemoved(project))
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `"${name}" is being removed; \`constellation projects ${name}\` shows which host that waits for`,
+    )
+  requireNoMove(project)
+  if (rollout !== null && copiesOf(project).every(({ node }) => isLost(cluster, node)))
+    return endAbortedRollout(
+      project,
+      { ...without(rollout, 'replacedData'), reason: GIVEN_UP },
+      'a backup is restored',
+      cluster.nowMs,
+    )
+  requireNoRollout(project)
+  return project
+}
+
+/** Returns the host whose copy is replaced; undefined if the project has none. */
+function sourceOf(
+  project: Project,
+  on: string | undefined,
+  copy: string,
+  cluster: Cluster,
+): string | undefined {
+  const { pinnedHosts, hasDataPerCopy } = modeOf(project)
+  const hosts = pinnedHosts ?? copiesOf(project).map(({ node }) => node)
+  const named = [on, copy].find((node) => node !== undefined && hosts.includes(node))
+  if (hasDataPerCopy && named === undefined)
+    throw refused(
+      `"${project.name}" has different data on ${hosts.join(', ')}; say with --on which of these to replace`,
+    )
+  const source = named ?? hosts.find((node) => statusOf(cluster, node) === 'up') ?? hosts[0]
+  if (source !== undefined && statusOf(cluster, source) === 'away')
+    throw new ProjectError('PRJ_BUSY', `${source} may be back in a moment; try again in half a minute`)
+  return source
+}
+
+/** @param project has only the version of the backup */
+function targetOf(
+  project: Project,
+  source: string | undefined,
+  { on, saved, avoids }: RestoreCommand,
+  cluster: Cluster,
+): string {
+  const whyNotOn = (name: string): string | null => {
+    const node = nodeOf(cluster, name)
+    if (node === undefined) return `there is no node "${name}"`
+    // A cordon does not keep a project from the host that it is on.
+    if (name === source)
+      return whyDown(cluster, name) ?? whyUnfit(project.name, project.versions, node, cluster)
+    if (project.homes.some((home) => home.node === name)) return `${name} has another copy`
+    return whyNot(source === undefined ? project : withHostReplaced(project, source, name), name, cluster)
+  }
+  const others = ranked(project, upHostsOf(cluster), cluster)
+  const preferred = [source, project.standby?.node, saved.node].flatMap((node) =>
+    node && others.includes(node) ? node : [],
+  )
+  const taken = hostsOfSeparated(project.name, cluster.projects)
+  const rankOf = (node: string): number =>
+    node === source ? 0 : taken.includes(node) ? 2 : Number(avoids.includes(node))
+  const byWish = [...preferred, ...others].sort((a, b) => rankOf(a) - rankOf(b))
+  const hosts = on === undefined ? byWish : [on]
+  const to = hosts.find((name) => whyNotOn(name) === null)
+  if (to !== undefined) return to
+  throw refused(
+    `"${project.name}" cannot be restored: ${hosts[0] === undefined ? whyNoHost(project, cluster) : whyNotOn(hosts[0])}`,
+  )
+}
+
+/** Names the host that loads the backup's images as their origin. */
+function withImagesFrom(origin: string, version: Version): Version {
+  const images = Object.entries(version.images).map(([name, image]) => [
+    name,
+    image.origin === undefined ? image : { ...image, origin },
+  ])
+  return { ...version, images: Object.fromEntries(images) }
+}

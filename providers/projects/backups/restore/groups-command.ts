@@ -1,0 +1,160 @@
+import { byName } from '../../../../runtime/text.ts'
+import { shortHash } from '../../data/places.ts'
+import { ProjectError } from '../../errors.ts'
+import { usersOf } from '../../groups/forming.ts'
+import { emptyShapeOf } from '../../groups/shapes.ts'
+import { modeOf } from '../../mode.ts'
+import { dataOfGroup, groupsOf, nextVersionOf, projectOf } from '../../model/groups.ts'
+import type { GroupData } from '../../model/split.ts'
+import type { Move, Project } from '../../project.ts'
+import { copiesOf, isRemoved, versionOf, without, withVersion } from '../../record.ts'
+import { requireNoMove, requireNoRollout } from '../../schedule/checks.ts'
+import { type Cluster, isLost } from '../../schedule/cluster.ts'
+import { refused } from '../../schedule/placement-change.ts'
+import { endAbortedRollout } from '../../schedule/rollout.ts'
+import { isSameContent } from '../../schedule/versions.ts'
+import type { Version } from '../../version.ts'
+import { GIVEN_UP } from '../../wording.ts'
+import { type RestoreCommand, restoredFromBackup } from './command.ts'
+
+/** The restore of a project that is split, or was so at the time of the backup. */
+export interface GroupsRestore {
+  readonly project: string
+  /** One for each group of the backup. */
+  readonly commands: readonly RestoreCommand[]
+  /** The groups that keep their data, and go on running. */
+  readonly spared: readonly string[]
+  /** The data that removed groups of the project have left. */
+  readonly former: readonly GroupData[]
+  /** There are commands only for the groups that get data, each with its current version. All other groups go on running. */
+  readonly keepsVersion?: boolean
+}
+
+/**
+ * Returns the records that begin to restore a backup, the main one first. `groups/restoring.ts` continues from there.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function restoredTogether(restore: GroupsRestore, cluster: Cluster): readonly Project[] {
+  const { project, commands, keepsVersion } = restore
+  const all = groupsOf(project, cluster.projects)
+  const living = withoutRollout(
+    all.filter((each) => !isRemoved(each)),
+    cluster,
+  )
+  requireFit(restore, living, cluster)
+  const others = living.filter((each) => !commands.some(({ name }) => name === each.name))
+  const spared = keepsVersion ? others.map(({ name }) => name) : restore.spared
+  const number = nextVersionOf(all)
+  // The groups stop before any starts, so their ports are not in each other's way.
+  const apart = { ...cluster, projects: cluster.projects.filter((each) => !all.includes(each)) }
+  const restored = commands
+    .filter(({ name }) => !spared.includes(name))
+    .map(
+      (command): Project => ({
+        ...restoredFromBackup(
+          [...living, ...all].find(({ name }) => name === command.name) ?? null,
+          { ...command, number },
+          apart,
+        ),
+        ...(command.name !== project && { partOf: project }),
+        wanted: living[0]?.wanted ?? 'running',
+      }),
+    )
+  const [first] = restored
+  if (first === undefined)
+    throw refused('that backup has none of the groups to restore; choose another with --backup')
+  const dropped = keepsVersion ? [] : others
+  const moving = [...restored, ...dropped.map((each) => emptied(each, first, number))]
+  const together = moving.map(({ name }) => name)
+  // The groups go back all or none. A group that is new, is dropped or does not run has nothing to go back to.
+  const hasWayBack = moving.every(({ move }) => move?.before !== undefined)
+  return [
+    ...living.filter(({ name }) => spared.includes(name)),
+    ...moving.map((each) => {
+      const move = each.move as Required<Move>
+      return {
+        ...each,
+        move: { ...(hasWayBack ? move : without(move, 'before')), backup: { ...move.backup, together } },
+      }
+    }),
+  ].sort(byName)
+}
+
+/** A rollout would never end once all hosts of one group are lost, so the restore gives it up. */
+function withoutRollout(groups: readonly Project[], cluster: Cluster): readonly Project[] {
+  const isStuck = groups
+    .map(copiesOf)
+    .some((copies) => copies.length > 0 && copies.every(({ node }) => isLost(cluster, node)))
+  return groups.map((each) => {
+    requireNoMove(each)
+    if (!isStuck) requireNoRollout(each)
+    return each.rollout
+      ? endAbortedRollout(
+          each,
+          { ...without(each.rollout, 'replacedData'), reason: GIVEN_UP },
+          'a backup is restored',
+          cluster.nowMs,
+        )
+      : each
+  })
+}
+
+function requireFit(
+  { project, commands, spared, former, keepsVersion }: GroupsRestore,
+  living: readonly Project[],
+  cluster: Cluster,
+): void {
+  const afresh = `use --as, or first run \`constellation projects remove ${project}\``
+  for (const record of living) {
+    const [command, current] = [
+      commands.find(({ name }) => name === record.name),
+      versionOf(record, record.current),
+    ]
+    const isCurrent = command && current && isSameContent(current, command.content)
+    if (keepsVersion && command && !isCurrent)
+      throw new ProjectError('PRJ_BUSY', `"${project}" was deployed meanwhile; try again`)
+    if (!keepsVersion && spared.includes(record.name) && !isCurrent)
+      throw refused(
+        `the backup is of another version, which must not meet the present data of "${record.name}"; ${modeOf(record).hasDataPerCopy ? `each of its copies has its own, so roll back to that version, ${afresh}` : `\`constellation projects restore ${project}\` restores all groups`}`,
+      )
+    const added = command?.content.shape.services.find(({ name }) =>
+      current?.shape.services.every((each) => each.name !== name),
+    )
+    if (command && added && record.placement.copies.max > command.saved.placement.copies.max)
+      throw refused(
+        `"${added.name}" would have more copies than it had; scale "${record.name}" to ${command.saved.placement.copies.max}, ${afresh}`,
+      )
+  }
+  for (const { name, content } of commands) {
+    const foreign = cluster.projects.find((each) => each.name === name && projectOf(each) !== project)
+    if (foreign)
+      throw refused(
+        `the name "${name}" belongs to the project "${projectOf(foreign)}"; choose another with --as`,
+      )
+    const other = [...living.map(dataOfGroup), ...former].find(
+      (each) => each.name !== name && usersOf(content.shape, each.keys).length > 0,
+    )
+    if (other)
+      throw refused(
+        `the backup has data in "${name}" that are now in "${other.name}", and data cannot change their group; use --as, or first remove the project with --volumes`,
+      )
+  }
+}
+
+/** Lets a group that the backup lacks take part with a version without services, so that it stops with the others. */
+function emptied(record: Project, other: Project, number: number): Project {
+  const { id, to, step, sinceMs, backup } = other.move as Required<Move>
+  const version = versionOf(other, backup.version) as Version
+  return {
+    ...withVersion(record, {
+      ...version,
+      number,
+      images: {},
+      shape: emptyShapeOf(projectOf(record), version.shape),
+    }),
+    move: {
+      ...{ id: shortHash(id + record.name), from: to, to, step, sinceMs },
+      backup: { ...backup, version: number, bytes: 0, hasData: false, isOfOtherGroup: true },
+    },
+  }
+}

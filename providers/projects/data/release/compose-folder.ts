@@ -1,0 +1,121 @@
+/* Compares what plain Compose would read in a folder with the current version of a project. Nothing here changes anything. */
+
+import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { readEnvFile } from '../../../compose/dotenv.ts'
+import { entriesOf, fieldOf, scalarText } from '../../../compose/values.ts'
+import { NAMES, OVERRIDES } from '../../spec/collecting/discover.ts'
+import { OF_THE_USER } from '../../spec/environment.ts'
+import { type LoadedProject, load } from '../../spec/load.ts'
+import { Remarks } from '../../spec/remark.ts'
+import { volumesOf } from '../../spec/volumes.ts'
+import type { Bundle } from '../../version.ts'
+
+/** Returns the text of a file by its path from the folder of the project; null if there is none. */
+export type FolderReader = (path: string) => Promise<string | null>
+
+/** How a folder differs from a version. */
+export interface FolderComparison {
+  /** The name that Compose gives the project there now. */
+  readonly name: string
+  /** What `.env` must set, so that Compose reads the files as the deploy has. */
+  readonly variables: Readonly<Record<string, string>>
+  /** The Compose files and env files that are not those of the version. */
+  readonly changed: readonly string[]
+  /** The mounts of the version that Compose would make differently there, such as `/data of "db"`. */
+  readonly lostMounts: readonly string[]
+}
+
+/** Returns the path of a file of a bundle from the folder of the project. */
+export function pathInFolder({ composeFiles: [first = ''] }: Bundle, path: string): string {
+  return posix.relative(posix.dirname(`/${first}`), `/${path}`)
+}
+
+/** Reads the files of a version as if they were in a folder. */
+export function readerOf(bundle: Bundle): FolderReader {
+  const files = new Map(bundle.files.map(({ path, base64 }) => [pathInFolder(bundle, path), base64]))
+  return async (path) => (files.has(path) ? Buffer.from(files.get(path) ?? '', 'base64').toString() : null)
+}
+
+/** Returns the files of a version that only Compose reads, by their paths from the folder. @throws ComposeError */
+export async function filesOfCompose(project: string, bundle: Bundle): Promise<ReadonlySet<string>> {
+  const [read, paths] = [readerOf(bundle), new Set<string>()]
+  const loaded = await loadAsDeployed(project, bundle, (path) => read(path).finally(() => paths.add(path)))
+  return paths.difference(new Set(volumesOf(loaded, new Remarks()).map(({ source }) => source)))
+}
+
+/** @throws ComposeError if Compose cannot read the files in the folder; what `read` throws */
+export async function compareFolder(
+  project: string,
+  bundle: Bundle,
+  folder: string,
+  read: FolderReader,
+): Promise<FolderComparison> {
+  const ofVersion = readerOf(bundle)
+  const texts = new Map<string, Promise<string | null>>()
+  const readOnce: FolderReader = async (path) =>
+    posix.isAbsolute(path) ? null : texts.getOrInsertComputed(path, read)
+  const files = bundle.composeFiles.map((path) => pathInFolder(bundle, path))
+  const [wanted, found] = [
+    await loadAsDeployed(project, bundle, ofVersion),
+    await loadAsDeployed(project, bundle, readOnce),
+  ]
+  const changed: string[] = []
+  for (const [path, text] of texts) if ((await text) !== (await ofVersion(path))) changed.push(path)
+  const { name } = (await load(files, readOnce, bundle.variables, { folderName: posix.basename(folder) }))
+    .project
+  const { values } = readEnvFile('.env', (await readOnce('.env')) ?? '', () => undefined)
+  const chosen = values.get('COMPOSE_FILE')?.value.split(':').map(posix.normalize)
+  // Each shell sets these itself, and the shell's value wins.
+  const given = Object.entries(bundle.variables).filter(([key]) => key !== 'PWD' && !OF_THE_USER.has(key))
+  const variables = {
+    ...Object.fromEntries(given.filter(([key, value]) => values.get(key)?.value !== value)),
+    ...(name !== project && { COMPOSE_PROJECT_NAME: project }),
+    ...(!isDeepStrictEqual(chosen ?? (await usualFiles(readOnce)), files) && {
+      COMPOSE_FILE: files.join(':'),
+    }),
+  }
+  const present = mountsOf(found)
+  const lostMounts = [...mountsOf(wanted)].flatMap(([at, source]) => (present.get(at) === source ? [] : at))
+  return { name, variables, changed: changed.sort(), lostMounts }
+}
+
+/** Returns the lines for `.env` that set these variables. */
+export function envLines(variables: Readonly<Record<string, string>>): string {
+  const quoted = (value: string): string =>
+    /^[\w./:,-]*$/.test(value)
+      ? value
+      : `"${value
+          .replace(/[\\"$]/g, '\\$&')
+          .replaceAll('\n', '\\n')
+          .replaceAll('\r', '\\r')}"`
+  return Object.entries(variables)
+    .map(([name, value]) => `${name}=${quoted(value)}\n`)
+    .join('')
+}
+
+function loadAsDeployed(project: string, bundle: Bundle, read: FolderReader): Promise<LoadedProject> {
+  const files = bundle.composeFiles.map((path) => pathInFolder(bundle, path))
+  return load(files, read, { ...bundle.variables, COMPOSE_PROJECT_NAME: project })
+}
+
+/** Returns the files that Compose chooses by their names. */
+async function usualFiles(read: FolderReader): Promise<readonly string[]> {
+  const first = async (names: readonly string[]): Promise<string[]> => {
+    for (const name of names) if ((await read(name)) !== null) return [name]
+    return []
+  }
+  return [...(await first(NAMES)), ...(await first(OVERRIDES))]
+}
+
+/** Returns what each service mounts at each target. A service without mounts may have data too, in a `VOLUME` of its image. */
+function mountsOf(loaded: LoadedProject): ReadonlyMap<string, string> {
+  const declared = entriesOf(loaded.project.root, 'volumes')
+  const mounts = volumesOf(loaded, new Remarks())
+    .filter(({ type, isReadOnly }) => type === 'volume' || (type === 'bind' && !isReadOnly))
+    .map(({ service, type, source, target }) => {
+      const name = type === 'volume' ? scalarText(fieldOf(declared.get(source), 'name')) : ''
+      return [`${target} of "${service}"`, [type, source, name].join(' ')] as const
+    })
+  return new Map([...loaded.services.keys().map((name) => [`the service "${name}"`, ''] as const), ...mounts])
+}

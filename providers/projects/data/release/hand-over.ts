@@ -1,0 +1,59 @@
+import { projectOf } from '../../model/groups.ts'
+import type { Release } from '../../model/release.ts'
+import type { Project } from '../../project.ts'
+import type { Bundle, Version } from '../../version.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import { settle } from '../settle.ts'
+import { bringUnderNames } from './data-names.ts'
+import { completeEnv, createFolder, writeFiles } from './folder-writes.ts'
+import { requireNoPlainRun } from './inspection.ts'
+import { createPlaceholders, removePlain, tagImages } from './placeholders.ts'
+
+/**
+ * Puts the data and the files of a project where plain Compose finds them. Its own containers must be gone. It can be repeated after a
+ * crash at any point.
+ * @throws ProjectError, DockerError, ResticError, ComposeError
+ */
+export async function handOver(
+  host: DataHost,
+  project: Project & { readonly release: Release },
+  { version, bundle }: { readonly version: Version; readonly bundle: Bundle },
+  signal: AbortSignal,
+): Promise<void> {
+  const { storage, marks } = host
+  const { release } = project
+  const name = projectOf(project)
+  await requireNoPlainRun(host, name, signal)
+  await removePlain(storage, name, version, signal)
+  await createFolder(storage, release, signal)
+  const places = await marks.alone(project.name, async () => {
+    await settle(host, project, signal)
+    return bringUnderNames(host, withComposeNames(project), release, signal)
+  })
+  if (project.partOf === undefined) {
+    const order = { ...release, project: name, bundle }
+    const data = Object.values(places).flatMap((place) => ('path' in place ? place.path : []))
+    await writeFiles(storage, order, data, signal)
+    await completeEnv(storage, order, signal)
+  }
+  await tagImages(storage, version, signal)
+  await createPlaceholders(storage, name, version, places, signal)
+  await syncDisks(signal)
+}
+
+/** A group names its volumes after its record, and Compose after the project. */
+function withComposeNames(project: Project): Project {
+  const { partOf } = project
+  if (partOf === undefined) return project
+  const versions = project.versions.map((version) => {
+    const data = version.shape.data.map((item) => {
+      const { key, volume } = item
+      return volume?.name === null
+        ? { ...item, volume: { ...volume, name: key.replace('volume:', `${partOf}_`) } }
+        : item
+    })
+    return { ...version, shape: { ...version.shape, data } }
+  })
+  return { ...project, versions }
+}

@@ -1,0 +1,135 @@
+import { posix } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { abridged } from '../../../../runtime/text.ts'
+import { splitKey } from '../../model/data-keys.ts'
+import type { ReleaseInspection } from '../../model/release.ts'
+import { isPooled } from '../../pooled.ts'
+import type { DataPlace, Project } from '../../project.ts'
+import { versionOf } from '../../record.ts'
+import { OF_THE_USER } from '../../spec/environment.ts'
+import { requireUnused } from '../account/users.ts'
+import type { DataHost } from '../data-host.ts'
+import type { ProjectMarks } from '../marks.ts'
+import { refusal } from '../move/parts.ts'
+import { planSwaps } from '../names/planning.ts'
+import { helperOf } from '../names/renaming.ts'
+import { adoptedFolders } from '../names/user-names.ts'
+import { type DataLocations, placeText, usualPlace } from '../places.ts'
+import { demandPresent } from '../presence.ts'
+import { homeOf } from '../settle.ts'
+import { chooseFolder, type FolderQuestion } from './folder-choice.ts'
+import { plainContainers, tagStates } from './placeholders.ts'
+
+/** What the host is asked before a release. */
+export interface InspectionOrder extends Pick<FolderQuestion, 'bundle' | 'records' | 'given' | 'cwd'> {
+  /** All records of the project, the main one first. */
+  readonly groups: readonly [Project, ...Project[]]
+}
+
+/**
+ * Finds out whether this host can hand a project to plain Compose, and how. It changes nothing.
+ * @throws ProjectError with the way out if it cannot; DockerError
+ */
+export async function inspectRelease(
+  host: DataHost,
+  order: InspectionOrder,
+  signal: AbortSignal,
+): Promise<ReleaseInspection> {
+  const { node, storage } = host
+  const { groups, bundle } = order
+  const [project] = groups
+  await requireNoPlainRun(host, project.name, signal)
+  const parts = []
+  for (const record of groups) {
+    const marks = await host.marks.alone(record.name, () => host.marks.read(record.name, signal))
+    parts.push({ record, marks, places: homeOf(record, node)?.places ?? {} })
+  }
+  const places: DataLocations = Object.assign({}, ...parts.map((part) => part.places))
+  const adopted = Object.assign({}, ...parts.map(({ marks }) => adoptedFolders(marks, host.dataDir())))
+  const { folder, files, comparison } = await chooseFolder(
+    host,
+    { ...order, project, places, adopted },
+    signal,
+  )
+  const shown: Record<string, string> = {}
+  const notes: string[] = []
+  for (const { record, marks, places } of parts) {
+    const version = versionOf(record, record.current)
+    for (const [key, place] of Object.entries(places)) {
+      const item = version?.shape.data.find((each) => each.key === key)
+      const { kind, rest } = splitKey(key)
+      if (kind === 'anonymous') shown[key] = 'a stopped container, from which Compose takes it over'
+      if (item?.scope !== 'local') continue
+      if (!isPooled(record)) await demandPresent(host, record, item, place, marks, signal)
+      if (kind === 'anonymous') continue
+      const name: DataPlace =
+        kind === 'folder' ? { path: posix.resolve(folder, rest) } : usualPlace(project.name, item, '')
+      if (!isDeepStrictEqual(name, place))
+        await requireFreeName(host, record, { key, place, name, marks }, signal)
+      shown[key] = 'volume' in name ? `the volume ${name.volume}` : name.path
+    }
+    for (const [image, state] of version ? await tagStates(storage, version, signal) : [])
+      if (state === 'newer')
+        notes.push(`${node} has a newer image "${image}" than the one that runs, and Compose will use that`)
+  }
+  if (comparison.changed.length > 0)
+    notes.push(
+      `Compose will read the folder's ${abridged(comparison.changed, 3)}, which version ${project.current} has otherwise. An empty FOLDER would get the files that run`,
+    )
+  for (const name of Object.keys(bundle.variables).filter((each) => OF_THE_USER.has(each)))
+    notes.push(`the files use $${name}, so run Compose as the user who has deployed them`)
+  const target = { node, folder, ...(files && { files }) }
+  return { target, variables: Object.keys(comparison.variables), places: shown, notes }
+}
+
+/** A hand-over cannot be undone, so this asks beforehand what `bringUnderNames` will ask. */
+async function requireFreeName(
+  host: DataHost,
+  record: Project,
+  {
+    key,
+    place,
+    name,
+    marks,
+  }: {
+    readonly key: string
+    readonly place: DataPlace
+    readonly name: DataPlace
+    readonly marks: ProjectMarks
+  },
+  signal: AbortSignal,
+): Promise<void> {
+  await requireUnused(host, record.name, [place], 'take-away', signal)
+  const helper = helperOf(host)
+  if ((await planSwaps(host, record.name, { id: 'plan', names: { [key]: name }, marks }, signal)).length > 0)
+    return
+  if ('path' in name && 'path' in place) {
+    const [link, data] = await helper.run(
+      'planNames',
+      [[name.path, place.path], 'plan', host.dataDir()],
+      signal,
+    )
+    // The link beside the Compose file gives way to the data.
+    if (link && link.resolved === data?.resolved) return
+  }
+  await requireUnused(host, record.name, [name], 'replace', signal)
+  throw refusal(
+    `${placeText(name)} on ${host.node} has data that are not the project's, and Compose would use them; move them aside${'path' in name ? ', or name another folder' : ''}`,
+  )
+}
+
+/** @throws ProjectError `PRJ_REFUSED` while plain Compose runs containers of a project on this host; DockerError */
+export async function requireNoPlainRun(
+  { storage, node }: DataHost,
+  project: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const running = (await plainContainers(storage, project, signal)).filter(
+    ({ State }) => !['created', 'exited', 'dead'].includes(State),
+  )
+  if (running.length === 0) return
+  const names = running.map(({ Names }) => Names[0]?.slice(1)).join(' ')
+  throw refusal(
+    `plain Compose runs containers of "${project}" on ${node}; stop them there with: docker stop ${names}`,
+  )
+}

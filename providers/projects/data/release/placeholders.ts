@@ -1,0 +1,110 @@
+/* What plain Compose needs in the engine besides the data. All functions throw DockerError. */
+
+import type Docker from 'dockerode'
+import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { createFromEmptyImage } from '../../../guard/containers.ts'
+import { EMPTY_IMAGE } from '../../../guard/definition.ts'
+import { splitKey } from '../../model/data-keys.ts'
+import { parseName, repositoryOf } from '../../model/image-names.ts'
+import { LABELS } from '../../project.ts'
+import type { Version } from '../../version.ts'
+import type { DataLocations } from '../places.ts'
+import type { Storage } from '../storage.ts'
+
+/** Returns the containers that plain Compose has created of a project on this host. */
+export async function plainContainers(
+  storage: Storage,
+  project: string,
+  signal: AbortSignal,
+): Promise<readonly Docker.ContainerInfo[]> {
+  const filters = { label: [`${COMPOSE_LABELS.project}=${project}`, COMPOSE_LABELS.oneOff] }
+  const all = await storage.call(signal, (docker, abortSignal) =>
+    docker.listContainers({ all: true, filters, abortSignal }),
+  )
+  return all.filter(({ Labels }) => !(LABELS.project in Labels || LABELS.oneOff in Labels))
+}
+
+/** Removes the containers of plain Compose for the services of a version, which may mount stale data. Their volumes stay. */
+export async function removePlain(
+  storage: Storage,
+  project: string,
+  { shape }: Version,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { Id, Labels } of await plainContainers(storage, project, signal))
+    if (shape.services.some(({ name }) => name === Labels[COMPOSE_LABELS.service]))
+      await storage
+        .call(signal, (docker, abortSignal) => docker.getContainer(Id).remove({ abortSignal } as object))
+        .catch(unlessStatus(404))
+}
+
+/**
+ * Creates a stopped container for each service with an unnamed volume. Compose finds such a volume only in the container that it
+ * replaces, and it replaces this one because of its hash.
+ */
+export async function createPlaceholders(
+  storage: Storage,
+  project: string,
+  { shape }: Version,
+  places: DataLocations,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { name: service } of shape.services) {
+    const Mounts = Object.entries(places).flatMap(([key, place]): Docker.MountSettings[] => {
+      if (!key.startsWith(`anonymous:${service}:`) || !('volume' in place)) return []
+      return [{ Type: 'volume', Source: place.volume, Target: splitKey(splitKey(key).rest).rest }]
+    })
+    if (Mounts.length === 0) continue
+    const definition = {
+      name: `${project}-${service}-1`,
+      Image: `${EMPTY_IMAGE.repo}:${EMPTY_IMAGE.tag}`,
+      Cmd: ['/run-docker-compose-up'],
+      Labels: {
+        [COMPOSE_LABELS.project]: project,
+        [COMPOSE_LABELS.service]: service,
+        [COMPOSE_LABELS.oneOff]: 'False',
+        'com.docker.compose.container-number': '1',
+        'com.docker.compose.config-hash': 'released',
+      },
+      HostConfig: { Mounts, NetworkMode: 'none' },
+    }
+    await storage.call(signal, (docker, abortSignal) => createFromEmptyImage(docker, definition, abortSignal))
+  }
+}
+
+/** What the name of an image in the Compose file means on this host, compared with the image that the project has run. */
+type TagState = 'same' | 'missing' | 'older' | 'newer'
+
+/** Returns the state of each name of a version whose pinned image this host has. */
+export async function tagStates(
+  storage: Storage,
+  { images }: Version,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, TagState>> {
+  const inspect = (name: string) =>
+    storage
+      .call(signal, (docker, abortSignal) => docker.getImage(name).inspect({ abortSignal } as object))
+      .catch(unlessStatus(404))
+  const states = new Map<string, TagState>()
+  for (const [name, { reference }] of Object.entries(images)) {
+    const pinned = parseName(name)?.digest === null ? await inspect(reference) : null
+    if (pinned === null) continue
+    const named = await inspect(name)
+    const age = Date.parse(named?.Created ?? '') > Date.parse(pinned.Created) ? 'newer' : 'older'
+    states.set(name, named === null ? 'missing' : named.Id === pinned.Id ? 'same' : age)
+  }
+  return states
+}
+
+/** Gives the images that have run their names from the Compose file. Otherwise Compose would pull or build others, or use older ones. */
+export async function tagImages(storage: Storage, version: Version, signal: AbortSignal): Promise<void> {
+  for (const [name, state] of await tagStates(storage, version, signal)) {
+    const parts = parseName(name)
+    if (parts === null || state === 'same' || state === 'newer') continue
+    const options = { repo: repositoryOf(parts), tag: parts.tag ?? 'latest' }
+    await storage.call(signal, (docker, abortSignal) =>
+      docker.getImage(version.images[name]?.reference ?? '').tag({ ...options, abortSignal }),
+    )
+  }
+}

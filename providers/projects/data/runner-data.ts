@@ -1,0 +1,59 @@
+import type { DataPlace, Project } from '../project.ts'
+import type { Bundle, DataItem, FileOwner, Version } from '../version.ts'
+
+/** Stops the containers of these services, runs `work`, and removes them if it succeeds. */
+export type WriterReplacement = (services: readonly string[], work: () => Promise<void>) => Promise<void>
+
+/** The start of a version that may mount data of other projects. */
+export interface Borrowing {
+  readonly project: Project
+  readonly version: Version
+  /** The records that the host knows. Without a quorum, those of its own copies. */
+  readonly records: readonly Project[]
+}
+
+/** The data of projects on this host. */
+export interface RunnerData {
+  /** Returns the data items of a version, including the `VOLUME`s of its images. The images must be on this host. @throws DockerError */
+  itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]>
+  /** Checks before a start what a version mounts of other projects' pools. @throws ProjectError `PRJ_NO_DATA`, NotYet */
+  requireLent(start: Borrowing, signal: AbortSignal): Promise<void>
+  /**
+   * Creates the new data items of a version, and returns the location of each item by its key. Call it before each start. An item
+   * without a location is mounted as the Compose file says.
+   * @param isUnderLease another host may have taken over while this host lacked the lease, so a leader must confirm the record
+   * @param replaceWriters needed if data must be copied into a pool while containers run
+   * @throws ProjectError `PRJ_NO_DATA` if an item that should be here is missing, or is a stale leftover of a move
+   */
+  open(
+    project: Project,
+    version: Version,
+    signal: AbortSignal,
+    isUnderLease?: boolean,
+    replaceWriters?: WriterReplacement,
+  ): Promise<Readonly<Record<string, DataPlace>>>
+  /**
+   * Returns which device, shared path, external volume or room a version lacks on this host; null if it lacks none.
+   * @throws ProjectError `PRJ_NO_DATA`, DockerError
+   */
+  whyUnfit(
+    project: Project,
+    version: Version,
+    devices: readonly string[],
+    signal: AbortSignal,
+  ): Promise<string | null>
+  /**
+   * Writes a file into an existing folder through the engine, because the agent lacks the privilege to change a file's owner.
+   * @throws DockerError
+   */
+  writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void>
+  /** Returns `Pool.cgroupParent` for a project whose data are in a pool; otherwise null. @throws DockerError */
+  cgroupParentOf(project: Project, signal: AbortSignal): Promise<string | null>
+  /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */
+  remove(project: Project, signal: AbortSignal): Promise<void>
+  /**
+   * Does this host's part in the release of a removed project. Its containers must be gone.
+   * @throws ProjectError, DockerError, PoolError; what `bundleOf` throws
+   */
+  release(project: Project, bundleOf: (version: Version) => Bundle, signal: AbortSignal): Promise<void>
+}

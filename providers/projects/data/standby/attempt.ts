@@ -1,0 +1,30 @@
+import type { PooledProject } from '../../pooled.ts'
+import type { MoveAttempt, MoveProgress } from '../move/steps.ts'
+import { placesIn, readIndex } from './layout.ts'
+import type { PoolKeeper } from './pool-keeper.ts'
+
+/** One attempt of the target at a step of a move. */
+export interface PoolMoveAttempt extends MoveAttempt {
+  readonly keeper: PoolKeeper
+  readonly project: PooledProject
+}
+
+/** Returns a report about a move without an epoch. */
+export function progressOf(state: MoveProgress['state'], text: string, bytes = 0): MoveProgress {
+  return { state, text, bytes, places: {} }
+}
+
+/** Returns the report by which the target offers to begin the next epoch from a snapshot. */
+export async function offering(
+  { keeper: { pool }, project, signal }: PoolMoveAttempt,
+  text: string,
+  base: string,
+  last: string | null = base,
+): Promise<MoveProgress> {
+  const places = placesIn(pool, project.name, await readIndex(pool, `snapshots/${base}`, signal))
+  return {
+    ...progressOf('equal', text),
+    places,
+    epoch: { number: pool.newestEpoch + 1, base, last, ...(pool.host.names && { isNamed: true }) },
+  }
+}

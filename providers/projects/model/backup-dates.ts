@@ -1,0 +1,62 @@
+/* The time of a backup comes from the clock of one host, which may have been wrong. */
+
+import type { Retention } from '../../restic/snapshot.ts'
+import type { BackupTarget } from './backup-policy.ts'
+import type { StoredBackup } from './backup-tags.ts'
+
+type Dated = Pick<StoredBackup, 'atMs' | 'copy' | 'group' | 'afterMs'> & { readonly address?: string }
+
+/** Clocks that differ by more than this are not merely unsynchronised. */
+const SKEW_MS_MAX = 600_000
+const DAY_MS = 86_400_000
+
+export function isInFuture(atMs: number, nowMs: number): boolean {
+  return atMs > nowMs + SKEW_MS_MAX
+}
+
+/** Returns `BackupFacts.afterMs` for a new backup, given those that its repository has of the same data. */
+export function afterMsOf(earlier: readonly Dated[], atMs: number): number | undefined {
+  const latestMs = Math.max(0, ...earlier.map((each) => each.atMs))
+  return latestMs > atMs ? latestMs : undefined
+}
+
+/**
+ * Returns the backups that must not count as the newest: those that are dated in the future, and those that a backup with an earlier
+ * date has followed. The latter stay wrong when their date has come.
+ */
+export function misdatedIn<Backup extends Dated>(
+  backups: readonly Backup[],
+  nowMs: number,
+): readonly Backup[] {
+  const followers = backups.filter(({ afterMs }) => afterMs !== undefined)
+  const follows = (later: Backup, { atMs, afterMs, address, copy, group }: Backup): boolean =>
+    afterMs === undefined &&
+    later.address === address &&
+    later.copy === copy &&
+    later.group === group &&
+    later.atMs < atMs &&
+    atMs <= (later.afterMs ?? 0)
+  return backups.filter(
+    (each) => isInFuture(each.atMs, nowMs) || followers.some((later) => follows(later, each)),
+  )
+}
+
+/**
+ * Returns the retention to apply after a backup; null if nothing is to expire now. Backups in the future take no period from the others.
+ * A long gap may be a leap of the clock, after which the backups of the last day would look old, so the next run decides.
+ * @param earlier the backups from before this one
+ */
+export function retentionOf(
+  { keep, everyMs }: Pick<BackupTarget, 'keep' | 'everyMs'>,
+  earlier: readonly Dated[],
+  nowMs: number,
+  isFull: boolean,
+): Retention | null {
+  const ages = earlier.flatMap(({ atMs }) => (isInFuture(atMs, nowMs) ? [] : nowMs - atMs))
+  const isLeap = everyMs !== null && ages.every((ageMs) => ageMs > DAY_MS + 2 * everyMs)
+  if (!ages.some((ageMs) => ageMs > DAY_MS) || (isLeap && !isFull)) return null
+  const ahead = earlier.length - ages.length
+  return Object.fromEntries(
+    Object.entries(keep).map(([period, count]) => [period, count > 0 ? count + ahead : count]),
+  )
+}

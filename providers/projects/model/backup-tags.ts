@@ -1,0 +1,67 @@
+/* The tags of a restic snapshot say all that a list of backups shows, so that a list takes one call for each target. */
+import type { ResticSnapshot } from '../../restic/snapshot.ts'
+import type { BackupMethod } from './backup-policy.ts'
+
+export interface BackupFacts {
+  /** Eight hexadecimal digits, the same on all targets of one run. */
+  readonly id: string
+  /** The number that the version had at that time; 0 for a backup of the cluster. */
+  readonly version: number
+  readonly method: BackupMethod
+  /** The host whose data it has, if each copy had its own; otherwise "". */
+  readonly copy: string
+  /** The group whose data it has, unless that is the main one. */
+  readonly group?: string | undefined
+  /** The size of all its files. */
+  readonly bytes: number
+  /** The latest date of the backups that were there before it, if that is later than its own. Some clock was wrong then. */
+  readonly afterMs?: number | undefined
+}
+
+/** A backup in one repository. */
+export interface StoredBackup extends BackupFacts {
+  /** The moment whose data it has, in milliseconds since 1970. */
+  readonly atMs: number
+  /** The id that restic knows. */
+  readonly snapshot: string
+}
+
+export const TAGS = { complete: 'complete', incomplete: 'incomplete' } as const
+
+export function tagsOf(facts: BackupFacts): readonly string[] {
+  return [
+    TAGS.complete,
+    ...Object.entries(facts).flatMap(([name, value]) =>
+      value === '' || value === undefined ? [] : `${name}=${value}`,
+    ),
+  ]
+}
+
+/** Returns the snapshots that are backups, in the same order. */
+export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly StoredBackup[] {
+  return snapshots.flatMap(({ id: snapshot, atMs, tags }) => {
+    const {
+      id,
+      version,
+      method,
+      copy = '',
+      group,
+      bytes,
+      afterMs,
+    } = Object.fromEntries(tags.map((tag) => tag.split('=')))
+    if (!tags.includes(TAGS.complete) || id === undefined || method === undefined) return []
+    return [
+      {
+        id,
+        version: Number(version) || 0,
+        method,
+        copy,
+        ...(group && { group }),
+        bytes: Number(bytes) || 0,
+        ...(afterMs && { afterMs: Number(afterMs) }),
+        atMs,
+        snapshot,
+      },
+    ]
+  })
+}

@@ -1,0 +1,20 @@
+/** The parts of the key of a data item. */
+export function splitKey(key: string): { readonly kind: string; readonly rest: string } {
+  const colon = key.indexOf(':')
+  return { kind: key.slice(0, colon), rest: key.slice(colon + 1) }
+}
+
+/** Tells whether two keys name the same data, or one names a folder within the other. */
+export function areOverlapping(a: string, b: string): boolean {
+  const isWithin = (inner: string, outer: string): boolean =>
+    inner.startsWith(outer) && (inner[outer.length] === '/' || outer.endsWith('/'))
+  return a === b || isWithin(a, b) || isWithin(b, a)
+}
+
+/** Names a data item for users, such as `the volume "db"`. */
+export function itemText(key: string): string {
+  const { kind, rest } = splitKey(key)
+  if (kind !== 'anonymous') return `the ${kind} ${JSON.stringify(rest)}`
+  const { kind: service, rest: target } = splitKey(rest)
+  return `the volume of "${service}" at ${JSON.stringify(target)}`
+}

@@ -1,0 +1,147 @@
+/*
+ * Scheduled jobs: services that run at the times of a cron expression, each time in a one-off container.
+ *
+ * - Each job has one replicated key with its history. Every node works out the same host for it (`jobs/jobs.ts`).
+ * - That host begins a run by a compare-and-set that also moves `nextMs` on (`jobs/dispatcher.ts`), so no time has two runs. Unlike a backup
+ *   (`providers/schedules/job.ts`) a run is never retried, because it may already have sent its mails or booked its payments.
+ * - A time stays due until the next one comes, and is then recorded as missed.
+ * - The cluster stops waiting for the run of a lost host. A lease keeps that run from overlapping the next (`runner/exec/job-run.ts`).
+ */
+
+import { randomBytes } from 'node:crypto'
+import { type CronTimes, timeAfter, timeUpTo } from '../../schedules/cron.ts'
+
+/** How a run has ended. */
+export interface RunEnd {
+  /** Null unless its program has ended by itself. */
+  readonly exitCode: number | null
+  /** What went wrong, in one line without secrets. */
+  readonly text: string
+}
+
+/** A run, or successive times that had none. All moments are milliseconds since 1970. */
+export interface HistoryEntry extends RunEnd {
+  readonly result: 'running' | 'succeeded' | 'failed' | 'missed'
+  /** Its scheduled time, or when a user asked for it. */
+  readonly dueMs: number
+  readonly endedMs: number | null
+  readonly run?: {
+    readonly id: string
+    readonly node: string
+    readonly version: number
+    readonly startedMs: number
+    readonly isRequested: boolean
+  }
+  /** `count` is a lower bound from 1,000 on. */
+  readonly missed?: { readonly count: number; readonly lastMs: number }
+}
+
+export interface JobHistory {
+  /** The times that `nextMs` is one of; null while the project is stopped. */
+  readonly times: CronTimes | null
+  /** The first time that has neither a run nor was missed. */
+  readonly nextMs: number
+  /** The time on the clock that has determined `nextMs`. */
+  readonly plannedMs: number
+  /** A run that a user has asked for, and that has not begun. */
+  readonly request: { readonly id: string; readonly atMs: number } | null
+  /** Oldest first. */
+  readonly entries: readonly HistoryEntry[]
+}
+
+export const NO_HISTORY: JobHistory = { times: null, nextMs: 0, plannedMs: 0, request: null, entries: [] }
+
+/** So many of the latest entries are kept, and so many of the latest bad ones. */
+const ENTRIES_KEPT = 25
+const COUNTED_MAX = 1_000
+const SKEW_MS_MAX = 600_000
+
+export function newRunId(): string {
+  return randomBytes(4).toString('hex')
+}
+
+export function isBad({ result }: HistoryEntry): boolean {
+  return result === 'failed' || result === 'missed'
+}
+
+export function runningIn({ entries }: JobHistory): HistoryEntry['run'] {
+  return entries.find(({ result }) => result === 'running')?.run
+}
+
+/** Tells whether a clock was far ahead or is far behind. Going back by itself could repeat a time, so only a requested run does. */
+export function isAhead({ plannedMs }: JobHistory, nowMs: number): boolean {
+  return plannedMs > nowMs + SKEW_MS_MAX
+}
+
+/** Follows a new schedule from now on, or none. */
+export function withTimes(history: JobHistory, times: CronTimes | null, nowMs: number): JobHistory {
+  if (history.times?.cron === times?.cron && history.times?.timeZone === times?.timeZone) return history
+  if (times === null) return { ...history, times, request: null }
+  const plannedMs = Math.max(nowMs, history.plannedMs)
+  return {
+    ...history,
+    times: { cron: times.cron, timeZone: times.timeZone },
+    nextMs: timeAfter(times, plannedMs),
+    plannedMs,
+  }
+}
+
+/** Records all times but the latest as missed. @param text says why */
+export function withMisses(history: JobHistory, text: string, nowMs: number): JobHistory {
+  const { times, nextMs, entries } = history
+  if (times === null || nextMs > nowMs) return history
+  const latestMs = timeUpTo(times, nowMs)
+  if (latestMs <= nextMs) return history
+  let count = 0
+  for (let ms = nextMs; ms < latestMs && count < COUNTED_MAX; ms = timeAfter(times, ms)) count++
+  const last = entries.at(-1)
+  const continued =
+    last?.missed && last.text === text && timeAfter(times, last.missed.lastMs) === nextMs ? last : undefined
+  return withEntry(
+    { ...history, nextMs: latestMs, plannedMs: nowMs, entries: entries.filter((each) => each !== continued) },
+    {
+      result: 'missed',
+      dueMs: continued?.dueMs ?? nextMs,
+      endedMs: nowMs,
+      exitCode: null,
+      text,
+      missed: { count: count + (continued?.missed?.count ?? 0), lastMs: timeUpTo(times, latestMs - 1) },
+    },
+  )
+}
+
+/** Begins the requested run, or else that of the time that is due, unless another is running. */
+export function withRun(
+  history: JobHistory,
+  host: { readonly id: string; readonly node: string; readonly version: number },
+  nowMs: number,
+): JobHistory {
+  const { times, nextMs, request } = history
+  if (times === null || runningIn(history) || (request === null && nextMs > nowMs)) return history
+  const planned = (request === null || isAhead(history, nowMs)) && {
+    nextMs: timeAfter(times, nowMs),
+    plannedMs: nowMs,
+  }
+  const run = { ...host, id: request?.id ?? host.id, startedMs: nowMs, isRequested: request !== null }
+  return withEntry(
+    { ...history, ...planned, request: null },
+    { result: 'running', dueMs: request?.atMs ?? nextMs, endedMs: null, exitCode: null, text: '', run },
+  )
+}
+
+/** Records the end of a run. A host that returns may thereby correct the entry of a run that was given up. */
+export function withEnd(history: JobHistory, id: string, end: RunEnd, endedMs: number): JobHistory {
+  const result = end.exitCode === 0 ? 'succeeded' : 'failed'
+  return {
+    ...history,
+    entries: history.entries.map((each) =>
+      each.run?.id === id ? { ...each, ...end, result, endedMs } : each,
+    ),
+  }
+}
+
+function withEntry(history: JobHistory, entry: HistoryEntry): JobHistory {
+  const all = [...history.entries, entry]
+  const kept = new Set([...all.slice(-ENTRIES_KEPT), ...all.filter(isBad).slice(-ENTRIES_KEPT)])
+  return { ...history, entries: all.filter((each) => kept.has(each) || each.result === 'running') }
+}

@@ -1,0 +1,44 @@
+/*
+ * The routes of `deploy --domain`. They are stored in the shape of a version, and the user's files stay as they are. A deploy
+ * decides where each domain leads (`domains/resolve.ts`), and plans as if the files had the labels (`spec/routes/routed-files.ts`). Each host then adds
+ * the same labels to its containers (`runner/plan/routed-model.ts`).
+ */
+
+/** A TCP port in the containers of a service. */
+export interface ServicePort {
+  readonly service: string
+  readonly port: number
+}
+
+/** A host name, and where its requests go. */
+export interface DomainRoute extends ServicePort {
+  /** In lower case and ASCII. */
+  readonly name: string
+  /** The user has not named the port, so a deploy asks again if the files replace it with another. */
+  readonly isPortChosen?: true
+  /** The load balancer of the service's own labels, which the route shares; "" if the labels only imply one. */
+  readonly balancer?: string
+}
+
+/** The domains of a version. Each group of a split project has them all. */
+export interface Routing {
+  /** Sorted by name; at least one. */
+  readonly domains: readonly DomainRoute[]
+  /** The user's choice of `--unpublish` or `--no-unpublish`; absent before either. */
+  readonly unpublish?: boolean
+  /** The ports that are not published although the files publish them. */
+  readonly unpublished: readonly ServicePort[]
+}
+
+/** The names of the routers of one service must fit into one label. */
+export const DOMAINS_MAX = 20
+
+/** Returns the container ports of a service that are no longer published. */
+export function unpublishedOf({ unpublished }: Routing, service: string): readonly number[] {
+  return unpublished.filter((each) => each.service === service).map(({ port }) => port)
+}
+
+/** Words a port as users write it after `--domain NAME=`. */
+export function portText({ service, port }: ServicePort): string {
+  return `${service}:${port}`
+}

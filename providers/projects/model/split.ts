@@ -1,0 +1,59 @@
+/*
+ * Split projects: the services of one Compose file in groups, each of which has its own hosts.
+ *
+ * The model
+ * - Each group has a record of its own (`project.ts`), so it is placed, scaled, moved and given a standby like a project.
+ * - The main group has the name of the project. The others are called `PROJECT--SERVICE`, and name the project in `Project.partOf`.
+ * - A version of a group has only that group's services, images and data. `ProjectShape.split` describes the whole project.
+ * - Commands and the scheduler write all records of a project in one transaction.
+ *
+ * Invariants
+ * - The groups enter each step of a rollout together, so a version becomes current in all of them or in none.
+ * - Local data never change their group, because volumes, pools and backups are named after its record.
+ * - A service that changes its group has stopped in the old one before it starts in the new one.
+ *
+ * Files: `groups/forming.ts` divides the services, `groups/wishes.ts` gives each group its flags, `groups/reconcile.ts` and `groups/rollout.ts` are the
+ * scheduler's part, `groups/commands.ts` is that of users, `schedule/regrouping.ts` follows services into other groups, and
+ * `schedule/dependencies.ts` tells who waits for whom.
+ */
+
+/** Services that always share a host. */
+export interface GroupShape {
+  /** Of its record. */
+  readonly name: string
+  readonly services: readonly string[]
+  /** The services that a user has placed. The one group without any has all remaining services. */
+  readonly placed: readonly string[]
+}
+
+/** An entry of `depends_on`. */
+export interface ServiceDependency {
+  readonly service: string
+  readonly on: string
+  readonly condition: 'started' | 'healthy' | 'completed'
+  /** The service is replaced whenever its dependency is. */
+  readonly restarts: boolean
+}
+
+/** What the versions of all groups know about the whole project. */
+export interface SplitShape {
+  readonly project: string
+  /** The main group comes first. */
+  readonly groups: readonly GroupShape[]
+  readonly dependencies: readonly ServiceDependency[]
+  /** What `x-constellation` asks for. A later deploy applies only what differs from it, and so undoes no `scale`, `move` or takeover. */
+  readonly declared: Readonly<Record<string, object>>
+  /** A digest of all images, so that a new image of one group makes a new version of each. */
+  readonly images: string
+}
+
+/** The local data of a group. It is stored when the group's record is deleted, so that a later deploy finds them. */
+export interface GroupData {
+  readonly name: string
+  readonly project: string
+  /** Empty after a release. */
+  readonly keys: readonly string[]
+  /** The hosts that have them. */
+  readonly nodes: readonly string[]
+  readonly copyNumbers: Readonly<Record<string, number>>
+}

@@ -1,0 +1,92 @@
+import { posix } from 'node:path'
+import { entriesOf, packed, type TarMember, TYPES } from '../../data/tar.ts'
+import { ProjectError } from '../../errors.ts'
+import type { DatabaseDump, ServerFiles } from '../../model/backup-policy.ts'
+import type { ProjectContainer } from '../containers.ts'
+import type { CopyContext } from '../copy-context.ts'
+import { servingOf } from '../exec/processes.ts'
+import { serverScriptsOf } from './recipes.ts'
+import { runScript } from './run-script.ts'
+
+type Write = (bytes: Buffer) => Promise<void>
+
+const SURVEY_BYTES_MAX = 256 * 1024
+const KEPT_TYPES: readonly string[] = Object.values(TYPES)
+
+/** Runs the command of a dump in the container of its service, and passes its output to `write`. @throws as `runScript` */
+export async function saveDump(
+  context: CopyContext,
+  { service, command }: DatabaseDump,
+  write: Write,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id, mask } = await containerOf(context, service, signal)
+  await runScript(
+    context.with,
+    { title: `the dump of "${service}"`, container: id, script: command, write, mask },
+    signal,
+  )
+}
+
+/**
+ * Asks the server of a recipe where its files are, and passes those that its dump lacks to `write`, as a tar. Returns undefined for any
+ * other dump.
+ * @throws as `runScript`
+ */
+export async function saveServerFiles(
+  context: CopyContext,
+  dump: DatabaseDump,
+  write: Write,
+  signal: AbortSignal,
+): Promise<ServerFiles | undefined> {
+  const script = serverScriptsOf(dump)?.survey
+  if (script === undefined) return undefined
+  const { id, mask } = await containerOf(context, dump.service, signal)
+  const title = `the dump of "${dump.service}"`
+  let answer = Buffer.alloc(0)
+  const collect = async (bytes: Buffer): Promise<void> => {
+    answer = Buffer.concat([answer, bytes])
+    if (answer.length > SURVEY_BYTES_MAX)
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `${title} has found too many other files in the data folder; use --stop`,
+      )
+  }
+  await runScript(context.with, { title, container: id, script, write: collect, mask }, signal)
+  const valuesOf = (word: string): string[] =>
+    `${answer}`
+      .split('\n')
+      .flatMap((line) => (line.startsWith(`${word} `) ? line.slice(word.length + 1) : []))
+  const server = {
+    folders: valuesOf('folder').map((path) => posix.resolve('/', path)),
+    kept: valuesOf('keep'),
+  }
+  async function* members(): AsyncGenerator<TarMember> {
+    for (const name of server.kept) {
+      const path = posix.join(server.folders[0] ?? '', name)
+      const tar = await context.with.engine.use(
+        signal,
+        (client, abortSignal) => client.getContainer(id).getArchive({ path, abortSignal }),
+        Number.POSITIVE_INFINITY,
+      )
+      for await (const entry of entriesOf(tar as AsyncIterable<Buffer>))
+        if (KEPT_TYPES.includes(entry.type)) yield entry
+      tar.resume()
+    }
+  }
+  for await (const bytes of packed(members())) await write(bytes)
+  return server
+}
+
+async function containerOf(
+  context: CopyContext,
+  service: string,
+  signal: AbortSignal,
+): Promise<ProjectContainer> {
+  const container = servingOf(context, await context.containers.list(signal), service)
+  if (container !== undefined) return container
+  throw new ProjectError(
+    'PRJ_FAILED',
+    `"${service}" has no running container for its dump; see \`constellation projects ${context.name}\``,
+  )
+}

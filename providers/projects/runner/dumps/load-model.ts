@@ -1,0 +1,60 @@
+import { ProjectError } from '../../errors.ts'
+import type { DatabaseDump } from '../../model/backup-policy.ts'
+import { pathBelow, tidy } from '../../spec/mounts.ts'
+import { serviceIn } from '../exec/processes.ts'
+import { creationOf, type HostBindings } from '../plan/creation.ts'
+import type { Model } from '../plan/model.ts'
+import type { VersionPlan } from '../plan/plan.ts'
+
+/** The fields that tie a container to the other containers of its project. */
+const TIES: readonly string[] = ['networks', 'links', 'volumes_from', 'pid', 'ipc', 'dns']
+/** Keeps a container running without its service. */
+const IDLE = { entrypoint: ['sh', '-c', 'read line'], command: [], stdin_open: true } as const
+
+/**
+ * Returns the model of the temporary container that loads a dump. It has no network, and no data except `places`.
+ * @param plan isolated as for a verification
+ * @throws ProjectError if the database would not end up in `places`
+ */
+export function loadModelOf(
+  plan: VersionPlan,
+  dump: DatabaseDump,
+  { project: name, places, labels }: Omit<HostBindings, 'joined'>,
+): Model {
+  const service = serviceIn(plan, dump.service)
+  const lenders = (service.definition.volumes_from ?? []).map((from) =>
+    serviceIn(plan, from.split(':')[0] ?? ''),
+  )
+  const all = [...lenders, service].flatMap(({ data }) => data)
+  const data = [...new Map(all.map((each) => [each.mount.target, each])).values()].filter(
+    ({ key }) => key in places,
+  )
+  const definition = Object.fromEntries(
+    Object.entries(service.definition).filter(([field]) => !TIES.includes(field)),
+  )
+  const bindings = { project: name, places, labels, joined: new Map() }
+  const model = creationOf(plan, { ...service, data, definition }, bindings, {
+    scale: 1,
+    networks: new Set(),
+  })
+  const whole = model.services[service.name] ?? {}
+  const restored = (whole.volumes ?? []).filter(
+    (mount) => !mount.read_only && !service.definition.volumes?.includes(mount),
+  )
+  const [file] = dump.files
+  if (!restored.some(({ target }) => file === undefined || pathBelow(tidy(target), file) !== null))
+    throw new ProjectError(
+      'PRJ_FAILED',
+      `the dump of "${service.name}" cannot be loaded, because ${file ?? 'its database'} is not in a writable volume or folder that is restored`,
+    )
+  const alone = {
+    ...whole,
+    ...(file !== undefined && IDLE),
+    container_name: name,
+    network_mode: 'none',
+    extra_hosts: [`${service.name}:127.0.0.1`],
+    healthcheck: { disable: true },
+    labels: { ...service.definition.labels, ...labels },
+  }
+  return { ...model, services: { [service.name]: alone } }
+}

@@ -1,0 +1,195 @@
+import { randomBytes } from 'node:crypto'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import { ProjectError } from '../../errors.ts'
+import type { DatabaseDump } from '../../model/backup-policy.ts'
+import { type DataPlace, LABELS } from '../../project.ts'
+import type { Version } from '../../version.ts'
+import type { RunnerCollaborators } from '../collaborators.ts'
+import { Containers } from '../containers.ts'
+import { endOf } from '../decisions.ts'
+import { Folders, type Roots } from '../folders.ts'
+import { Versions } from '../plan/versions.ts'
+import { LoadErrors } from './load-errors.ts'
+import { loadModelOf } from './load-model.ts'
+import { serverScriptsOf } from './recipes.ts'
+import { type DumpScript, endOfText, runScript } from './run-script.ts'
+
+/** A dump to load into data that no project uses yet. */
+export interface DumpLoad {
+  readonly project: string
+  /** Its bundle and secrets must be in the store, and its images on this host. */
+  readonly version: Version
+  /** By the key of the data item. They must exist. */
+  readonly places: Readonly<Record<string, DataPlace>>
+  readonly dump: DatabaseDump
+  readonly input: AsyncIterable<Buffer>
+  /** The archive with `ServerFiles.kept`. It is read only if the dump has any. */
+  readonly keptFiles?: AsyncIterable<Buffer>
+  /** An error in the dump does not end the load. */
+  readonly goesOn?: boolean | undefined
+  readonly signal: AbortSignal
+}
+
+/** Marks a temporary container. Its value is the name of the node. */
+const LOAD_LABEL = 'io.constellation.load'
+/** A database writes much of what it has loaded only when it shuts down. */
+const GRACE_SECONDS = 600
+/** Success, and the ends by SIGINT and SIGTERM. */
+const CLEAN_EXITS: readonly number[] = [0, 130, 143]
+const REMOVAL_MS = 120_000
+/** For the removal, and for the creation, which the engine would complete after the removal if it were cancelled. */
+const UNABORTED: AbortSignal = new AbortController().signal
+
+/** Loads dumps in temporary containers. Each is a Compose project of its own, so that nothing takes it for a part of the real project. */
+export class DumpLoads {
+  readonly #node: string
+  readonly #roots: Roots
+  readonly #with: RunnerCollaborators
+  readonly #active = new Set<string>()
+
+  constructor(node: string, { durable, volatile }: Roots, collaborators: RunnerCollaborators) {
+    this.#node = node
+    this.#roots = { durable: join(durable, '.loads'), volatile: join(volatile, '.loads') }
+    this.#with = collaborators
+  }
+
+  /**
+   * Loads a dump, and removes its container. Returns the errors that it has gone on after, in one line; null if there were none.
+   * @throws ProjectError, DockerError, NotYet, what the input throws
+   */
+  async load(load: DumpLoad): Promise<string | null> {
+    const name = `${load.project}-load-${randomBytes(4).toString('hex')}`
+    const saved = { now: { inputs: {}, containers: {} }, change: async (): Promise<void> => {} }
+    const versions = new Versions(load.project, {
+      ...this.#with,
+      folders: new Folders(this.#roots, name),
+      saved,
+    })
+    this.#active.add(name)
+    try {
+      await this.#create(name, versions, load)
+      return await this.#fill(name, (text) => versions.mask(text), load)
+    } finally {
+      this.#active.delete(name)
+      await this.sweep(UNABORTED).catch((err) =>
+        this.#with.log.warn({ err }, 'cannot remove the container that has loaded a dump'),
+      )
+    }
+  }
+
+  /** Removes the containers and files of all loads that are not in progress. @throws DockerError, errors of the file system */
+  async sweep(signal: AbortSignal): Promise<void> {
+    const { engine } = this.#with
+    const filters = { label: [`${LOAD_LABEL}=${this.#node}`] }
+    const all = await engine.use(signal, (client, abortSignal) =>
+      client.listContainers({ all: true, filters, abortSignal }),
+    )
+    for (const { Id } of all.filter(({ Labels }) => !this.#active.has(Labels[LABELS.oneOff] ?? '')))
+      await engine
+        .use(
+          signal,
+          (client, abortSignal) =>
+            client.getContainer(Id).remove({ v: true, force: true, abortSignal } as object),
+          REMOVAL_MS,
+        )
+        .catch(unlessStatus(404, 409))
+    for (const name of await readdir(this.#roots.durable).catch(() => []))
+      if (!this.#active.has(name)) await new Folders(this.#roots, name).remove(false)
+  }
+
+  async #create(
+    name: string,
+    versions: Versions,
+    { version, places, dump, signal }: DumpLoad,
+  ): Promise<void> {
+    // Mounted sources are left out, since only a host with an assignment has them.
+    const shape = { ...version.shape, sources: {}, isolation: 'verification' as const }
+    const plan = await versions.open({ ...version, shape }, signal)
+    const labels = { [LOAD_LABEL]: this.#node, [LABELS.oneOff]: name }
+    const model = loadModelOf({ ...plan, version }, dump, { project: name, places, labels })
+    await this.#with.admission.require(version, signal)
+    await versions.create(async () => model, UNABORTED, name)
+  }
+
+  async #fill(name: string, mask: (text: string) => string, load: DumpLoad): Promise<string | null> {
+    const { dump, input, keptFiles, goesOn, signal } = load
+    const { engine } = this.#with
+    const containers = new Containers(name, engine)
+    const title = `loading the dump of "${dump.service}"`
+    const requireNoCrash = async (): Promise<void> => {
+      const container = await containers.inspect(name, signal)
+      if (container === null)
+        throw new ProjectError('PRJ_FAILED', `${title} has failed: its container was removed`)
+      if (container.isUp || CLEAN_EXITS.includes(container.exitCode)) return
+      const lines = await containers.lastLines(container, signal)
+      const log = endOfText(mask(lines.map(({ text }) => text).join('\n')))
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `${title} has failed: the service ${endOf(container)}${log && `: ${log}`}`,
+      )
+    }
+    const run = (script: string, more: Partial<DumpScript> = {}): Promise<number> =>
+      runScript(this.#with, { title, container: name, script, mask, ...more }, signal).catch(
+        async (error) => {
+          signal.throwIfAborted()
+          await requireNoCrash()
+          throw error
+        },
+      )
+    const isServer = dump.files.length === 0
+    const stop = async (): Promise<void> => {
+      await engine.stop(name, isServer ? GRACE_SECONDS : 0, signal, GRACE_SECONDS * 1000 + REMOVAL_MS)
+      if (isServer) await requireNoCrash()
+    }
+    const before = serverScriptsOf(dump)?.before
+    const putBack = (): Promise<void> => this.#putBack(name, dump, keptFiles, signal)
+    await engine.start(name, signal)
+    if (before !== undefined) {
+      await run(before.started).then(putBack)
+      await run(before.prepare).then(stop)
+      await engine.start(name, signal)
+    }
+    const errors = goesOn && isServer ? new LoadErrors(dump) : undefined
+    const script = serverScriptsOf(dump) ? `goes_on=${errors ? 'yes' : ''}\n${dump.load}` : dump.load
+    const code = await run(script, { input, onComplaint: errors && ((line) => errors.note(line)) }).catch(
+      (error) => Promise.reject(isServer && !goesOn ? withWayOut(error) : error),
+    )
+    // The clients of the recipes end with 0 after errors in statements, so any other code means that the load has broken off.
+    if (code !== 0 && dump.recipe !== 'command')
+      throw new ProjectError(
+        'PRJ_FAILED',
+        `${title} has broken off with exit code ${code}: ${errors?.text(0) ?? 'see its log'}`,
+      )
+    if (before === undefined) await putBack()
+    await stop()
+    return errors?.text(code) ?? null
+  }
+
+  async #putBack(
+    container: string,
+    { server }: DatabaseDump,
+    keptFiles: DumpLoad['keptFiles'],
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (keptFiles === undefined || !server?.kept.length) return
+    const body = Readable.from(keptFiles, { objectMode: false })
+    await this.#with.engine
+      .use(
+        signal,
+        (client, abortSignal) =>
+          client.getContainer(container).putArchive(body, { path: server.folders[0], abortSignal }),
+        Number.POSITIVE_INFINITY,
+      )
+      .catch((error) => Promise.reject(body.errored ?? error))
+  }
+}
+
+/** The same dump would meet the same error again, so the restore does not download it for another attempt. */
+function withWayOut(error: unknown): unknown {
+  return error instanceof ProjectError && error.message.includes(' has ended with exit code ')
+    ? new ProjectError('PRJ_REFUSED', `${error.message}. A restore with --ignore-load-errors loads the rest`)
+    : error
+}

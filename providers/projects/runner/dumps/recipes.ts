@@ -1,0 +1,49 @@
+import { posix } from 'node:path'
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
+import type { DatabaseDump } from '../../model/backup-policy.ts'
+import { refused } from '../../schedule/placement-change.ts'
+import { MARIADB, POSTGRES, type ServerScripts, SQLITE } from './scripts.ts'
+
+/**
+ * Returns the dump that `--dump SERVICE=SPEC` asks for.
+ * @param spec `postgres`, `mariadb`, `mysql`, `sqlite:/PATH`, or a shell command that prints a dump
+ * @param load the shell command that reads the output of such a command
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function dumpOf(service: string, spec: string, load: string | undefined): DatabaseDump {
+  const recipe = recipeOf(service, spec.trim())
+  if (recipe !== null) {
+    if (load === undefined) return { service, ...recipe }
+    throw refused(`the recipe ${recipe.recipe} loads its own dump; remove --load for "${service}"`)
+  }
+  if (spec.trim() === '' || !load?.trim())
+    throw refused(
+      `the dump of "${service}" must be postgres, mariadb, mysql or sqlite:/PATH, or a command together with --load ${service}=COMMAND, which reads the dump from its standard input`,
+    )
+  return { service, recipe: 'command', command: spec, load, files: [] }
+}
+
+/** Returns a stored dump with the scripts that this release has for its recipe. */
+export function withCurrentRecipe(dump: DatabaseDump): DatabaseDump {
+  return { ...dump, ...recipeOf(dump.service, [dump.recipe, ...dump.files.slice(0, 1)].join(':')) }
+}
+
+/** Returns the scripts of a recipe for a server; undefined for SQLite and for a user's commands. */
+export function serverScriptsOf({ recipe }: Pick<DatabaseDump, 'recipe'>): ServerScripts | undefined {
+  return recipe === 'postgres' ? POSTGRES : recipe === 'mariadb' ? MARIADB : undefined
+}
+
+function recipeOf(service: string, spec: string): Omit<DatabaseDump, 'service'> | null {
+  const recipe = spec === 'mysql' ? 'mariadb' : spec
+  const server = serverScriptsOf({ recipe })
+  if (server !== undefined) return { recipe, command: server.command, load: server.load, files: [] }
+  if (!/^sqlite(:|$)/.test(spec)) return null
+  const path = posix.normalize(spec.slice('sqlite:'.length))
+  if (!path.startsWith('/') || /\/$|\p{Cc}/u.test(path))
+    throw refused(
+      `sqlite needs the absolute path of the database file in the container, as in --dump ${service}=sqlite:/data/app.db`,
+    )
+  const head = `db=${shellQuote(path)}\n`
+  const files = ['', '-wal', '-shm', '-journal'].map((suffix) => path + suffix)
+  return { recipe: 'sqlite', command: head + SQLITE.command, load: head + SQLITE.load, files }
+}

@@ -1,0 +1,31 @@
+import { unpublishedOf } from '../../model/routing.ts'
+import { routeLabels } from '../../spec/routes/route-labels.ts'
+import type { ProjectShape } from '../../version.ts'
+import type { Model, ModelService } from './model.ts'
+
+/** Adds the labels of a version's domains to the model of Compose, and removes the ports that the version does not publish. */
+export function routedModel(model: Model, project: string, { routing }: ProjectShape): Model {
+  if (routing === undefined) return model
+  const services = Object.entries(model.services).map(([name, given]) => {
+    const labels = routeLabels(project, name, routing)
+    const service = withoutPorts(given, unpublishedOf(routing, name))
+    return [
+      name,
+      Object.keys(labels).length === 0 ? service : { ...service, labels: { ...service.labels, ...labels } },
+    ]
+  })
+  return { ...model, services: Object.fromEntries(services) }
+}
+
+/** The ports stay exposed, so that the catalog still lists them. */
+function withoutPorts(service: ModelService, closed: readonly number[]): ModelService {
+  if (closed.length === 0) return service
+  const { ports = [], expose = [] } = service
+  return {
+    ...service,
+    ports: ports.filter(
+      ({ target, protocol = 'tcp' }) => protocol.toLowerCase() !== 'tcp' || !closed.includes(target),
+    ),
+    expose: [...new Set([...expose, ...closed].map(String))],
+  }
+}

@@ -1,0 +1,105 @@
+import { groupsOf, groupWith, isSplit, projectOf } from '../model/groups.ts'
+import type { ServiceDependency } from '../model/split.ts'
+import type { Project } from '../project.ts'
+import { liveVersions, versionOf } from '../record.ts'
+import { type Cluster, type Node, serves } from './cluster.ts'
+
+/** What the state of a dependency is read from. A host's runner has it too. */
+export interface DependencyFacts extends Pick<Cluster, 'projects' | 'reportsOf'> {
+  readonly nodes: readonly Pick<Node, 'name' | 'isAlive'>[]
+}
+
+/** Returns a group and all groups that it needs, directly or through others. */
+export function neededBy(record: Project, groups: readonly Project[]): ReadonlySet<Project> {
+  const reached = new Set([record])
+  for (const each of reached) for (const other of groups) if (uses(each, other.name)) reached.add(other)
+  return reached
+}
+
+/** Returns the groups that a group needs, directly or through others, and that do not need it in turn. */
+export function upstreamOf(record: Project, groups: readonly Project[]): readonly Project[] {
+  return [...neededBy(record, groups)].filter(
+    (other) =>
+      !neededBy(other, groups)
+        .values()
+        .some(({ name }) => name === record.name),
+  )
+}
+
+/** Tells whether a group needs another one in which no copy serves. Its own copies would then be sick on any host. */
+export function lacksUpstream(record: Project, cluster: Cluster): boolean {
+  return (
+    isSplit(record) &&
+    upstreamOf(record, groupsOf(projectOf(record), cluster.projects)).some(
+      (other) => !other.assignments.some((each) => serves(other, each, cluster)),
+    )
+  )
+}
+
+/** Returns the entries of `depends_on` that lead from a group to another one, and that no living host meets. */
+export function unmetDependencies(
+  record: Project,
+  number: number | null,
+  facts: DependencyFacts,
+): readonly ServiceDependency[] {
+  const split = versionOf(record, number)?.shape.split
+  return throughJobs(split?.dependencies ?? []).filter((dependency) => {
+    const [own, other] = [dependency.service, dependency.on].map((name) => split && groupWith(split, name))
+    if (own !== record.name || other === own) return false
+    const group = facts.projects.find(({ name }) => name === other)
+    return group === undefined || !meets(group, dependency, number, facts)
+  })
+}
+
+/** Says what a service waits for, such as `"web" waits for "db" to be healthy`. */
+export function waitingText({ service, on, condition }: ServiceDependency): string {
+  return `"${service}" waits for "${on}" to ${{ started: 'start', healthy: 'be healthy', completed: 'complete' }[condition]}`
+}
+
+/** A job that has completed does not run again, so the services that wait for it must themselves wait for its dependencies. */
+function throughJobs(direct: readonly ServiceDependency[]): readonly ServiceDependency[] {
+  const keyOf = ({ service, on, condition }: ServiceDependency): string => `${service} ${on} ${condition}`
+  const all = new Map(direct.map((each) => [keyOf(each), each]))
+  for (const { service, on } of all.values().filter(({ condition }) => condition === 'completed'))
+    for (const ofJob of direct.filter((each) => each.service === on)) {
+      const inherited = { ...ofJob, service, restarts: false }
+      all.getOrInsert(keyOf(inherited), inherited)
+    }
+  return [...all.values()]
+}
+
+function meets(
+  group: Project,
+  { on, condition }: ServiceDependency,
+  number: number | null,
+  facts: DependencyFacts,
+): boolean {
+  const isComing = group.rollout?.to === number
+  const isJob = liveVersions(group)
+    .at(-1)
+    ?.shape.services.some((each) => each.name === on && each.isJob)
+  if (isJob && (!isComing || group.rollout?.jobs?.completed.includes(on))) return true
+  return group.assignments.some(({ node, version, generation }) => {
+    const report = facts.reportsOf(group.name).get(node)
+    if (version === null || (isComing && version !== number) || report?.generation !== generation)
+      return false
+    if (!facts.nodes.some(({ name, isAlive }) => name === node && isAlive)) return false
+    if (report.state === 'ready' || report.progress?.[on] === 'ready') return true
+    return condition === 'started' && (report.state === 'sick' || report.progress?.[on] === 'started')
+  })
+}
+
+/** What a scheduled job needs holds up only its runs. */
+function uses(record: Project, group: string): boolean {
+  const { split, services = [] } = liveVersions(record).at(-1)?.shape ?? {}
+  return (
+    split !== undefined &&
+    services.some(
+      ({ name, schedule, reliesOn = [] }) =>
+        !schedule &&
+        [...reliesOn, ...split.dependencies.flatMap(({ service, on }) => (service === name ? on : []))].some(
+          (other) => groupWith(split, other) === group,
+        ),
+    )
+  )
+}

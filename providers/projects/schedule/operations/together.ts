@@ -1,0 +1,17 @@
+import type { Project } from '../../project.ts'
+import { awaitsReturn } from '../way-back.ts'
+
+/** Tells whether the groups of a project take the present step of this record's move together. */
+export function isMovedTogether(record: Project): boolean {
+  return isOnProbation(record) || isReturning(record)
+}
+
+/** Tells whether a restored group may still have to go back, because not all groups have started yet. */
+export function isOnProbation({ move }: Project): boolean {
+  return move?.step === 'starting' && move.before !== undefined && move.backup?.together !== undefined
+}
+
+/** Tells whether a group waits to go back to its former data together with other groups. */
+export function isReturning(record: Project): boolean {
+  return awaitsReturn(record) && record.move?.undoes?.together !== undefined
+}

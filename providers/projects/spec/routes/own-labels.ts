@@ -1,0 +1,68 @@
+/* What the labels that a user has written mean for a domain of the same service. */
+import { parseBool } from '../../../../runtime/text.ts'
+import { scopeOf } from '../../../traefik/rules/scope.ts'
+import type { LoadedService } from '../load.ts'
+
+/** Tells whether labels keep a service away from Traefik. */
+export function isHidden(service: LoadedService): boolean {
+  return valuesOf(service, /^(traefik|constellation)\.enable$/i).some((value) => parseBool(value) === false)
+}
+
+/** Tells whether a router of a service may restrict who gets in, which another router would bypass. */
+export function mayBeProtected(service: LoadedService): boolean {
+  const router = (field: string) =>
+    valuesOf(service, new RegExp(`^traefik\\.http\\.routers\\.[^.]+\\.(${field})\\b`, 'i'))
+  return (
+    router('middlewares|tls\\.options|parentrefs').length > 0 ||
+    router('entrypoints').some((list) => !/(^|,)\s*(web|websecure|https?)\s*(,|$)/i.test(list)) ||
+    router('rule').some((rule) => /!|\b(clientip|header\w*)\s*\(/i.test(rule))
+  )
+}
+
+/** Tells whether a rule of a service takes all paths of a host name. */
+export function routesHost(service: LoadedService, name: string): boolean {
+  return valuesOf(service, /^traefik\.http\.routers\.[^.]+\.rule$/i).some((rule) => takesHost(rule, name))
+}
+
+/** Tells whether a rule names a host, and is not limited to a path. */
+export function takesHost(rule: string, name: string): boolean {
+  const { hosts, path } = scopeOf(rule)
+  return hosts?.has(name) === true && path.length <= 1
+}
+
+/** Returns the HTTP load balancers of a service's labels by their port, which is null if only the image knows it. One that is implied has the name "". */
+export function balancersOf(service: LoadedService): ReadonlyMap<number | null, string> {
+  const ports = new Map<string, number | null>()
+  for (const [label, { value }] of service.labels) {
+    const [, name, field = ''] = /^traefik\.http\.services\.([^.]+)\.(.*)$/i.exec(label) ?? []
+    if (name === undefined) continue
+    const port = field.toLowerCase() === 'loadbalancer.server.port' && containerPortOf(service, Number(value))
+    ports.set(name, port || (ports.get(name) ?? null))
+  }
+  if (ports.size === 0 && valuesOf(service, /^traefik\.http\.routers\./i).length > 0) ports.set('', null)
+  return new Map([...ports].map(([name, port]) => [port ?? mainPortOf(service), name]))
+}
+
+/** Tells whether a TCP router leads to the main port of a service, which the port of a domain would replace. */
+export function reliesOnMainPort(service: LoadedService): boolean {
+  return (
+    valuesOf(service, /^traefik\.tcp\.routers\./i).length > 0 &&
+    valuesOf(service, /^(constellation|traefik\.tcp\.services\..*\.server)\.port$/i).length === 0
+  )
+}
+
+/** Accepts the port of the host for that of the container, as the label `server.port` does. */
+export function containerPortOf({ ports, exposed }: LoadedService, port: number): number {
+  const tcp = ports.filter(({ protocol }) => protocol === 'tcp')
+  if (exposed.includes(port) || tcp.some(({ target }) => target === port)) return port
+  return tcp.find(({ published }) => published === port)?.target ?? port
+}
+
+function mainPortOf(service: LoadedService): number | null {
+  const known = [...service.ports.map(({ target }) => target), ...service.exposed]
+  return Number(valuesOf(service, /^constellation\.port$/i)[0]) || (known.sort((a, b) => a - b)[0] ?? null)
+}
+
+function valuesOf({ labels }: LoadedService, pattern: RegExp): readonly string[] {
+  return [...labels].flatMap(([label, { value }]) => (pattern.test(label) ? value.trim() : []))
+}
