@@ -16,6 +16,10 @@
  *
  * `schedule/operations/advance.ts` takes the steps, by the rules in `schedule/operations/kinds/`. On the target, `data/move/mover.ts`
  * does the work of the steps 1 and 3.
+ *
+ * A new kind of operation on a pool needs three entries, and the compiler asks for each: its names in `POOL_MOVES`, its rules in
+ * `schedule/operations/kinds/in-pool.ts`, and the target's work in `data/standby/switch-target.ts`. A command or a decision then begins
+ * it with `withPoolMove`, once the cluster has a level that knows the kind (`agent/cluster/levels/table.ts`).
  */
 
 /**

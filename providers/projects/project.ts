@@ -44,12 +44,18 @@
  *   once its lease is free; the replacement runs the old version, if any, until its turn. A copy that is pinned or has local data catches up
  *   when its host returns. If it is the only copy, the rollout waits for it.
  *
- * Files
- * - `record.ts` reads and edits a record, and `store.ts` keeps records, reports and encrypted values in the replicated state.
- * - `schedule/` decides what runs where (start at `scheduler.ts`), and `runner/` carries that out on a host (start at `runner.ts`).
- * - `spec/` reads and checks Compose files, `images/` pins and transfers images, and `data/` finds, checks and moves local data.
- * - `forecast/` runs the scheduler on a copy of the cluster, to tell what the loss of hosts would do.
- * - `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
+ * Floors
+ * A part imports only from lower floors, also for a type. `scripts/lint/imports.ts` enforces this order:
+ * 1. `model/` has all that is stored, and the functions that read and edit it. `store.ts` keeps it in the replicated state.
+ * 2. `spec/` reads and checks Compose files.
+ * 3. `data/` finds, checks, copies and releases the local data on a host.
+ * 4. `images/` pins and transfers images. `schedule/` decides what runs where for one record (start at `schedule/reconcile.ts`).
+ * 5. `domains/` decides where each domain leads. `groups/` decides for all records of a project together.
+ *    `runner/` carries the decisions out on a host (start at `runner/runner.ts`).
+ * 6. `backups/` saves and restores projects. `figures/` measures them.
+ * 7. `admission/`, `builds/`, `canary/`, `files/`, `forecast/`, `jobs/` and `updates/` are features that no other part needs.
+ *    `scheduler.ts` is the loop that commits the decisions.
+ * Above them, `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
  */
 
 import type { AutoUpdate } from './model/auto-update.ts'

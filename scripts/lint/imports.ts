@@ -12,7 +12,7 @@ const AGENT_LAYERS: readonly string[] = [
 ]
 const PROJECTS = 'providers/projects/'
 /** The parts of `providers/projects/` from the ground up. The parts of one floor do not import each other. */
-export const PROJECT_FLOORS: readonly (readonly string[])[] = [
+const PROJECT_FLOORS: readonly (readonly string[])[] = [
   ['model'],
   ['spec'],
   ['data'],

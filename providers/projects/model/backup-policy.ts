@@ -18,7 +18,7 @@
  * - Only the memory of the agent keeps a project stopped for a backup, so the project starts again if the agent dies.
  * - A restore changes no existing data before its switch is recorded, and deletes none.
  *
- * Files: `backups/save/` creates backups on a host, `backups/restore/` brings them back, and `backups/dumps/` runs the commands of databases.
+ * Files: `backups/save/` creates backups on a host, `backups/restore/` brings them back, and `runner/dumps/` runs the commands of databases.
  */
 
 import type { Retention } from '../../restic/snapshot.ts'
