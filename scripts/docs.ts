@@ -6,6 +6,7 @@ import { schemaOf } from '../agent/config/schema.ts'
 import { FEATURES } from '../agent/features/all.ts'
 import { buildProgram, commandTablesOf } from '../agent/run-cli.ts'
 import { withCommands } from './reference/commands.ts'
+import { withConflicts } from './reference/conflicts.ts'
 import { withCodes } from './reference/findings.ts'
 import { limitValues } from './reference/limit-values.ts'
 import { withLimits } from './reference/limits.ts'
@@ -31,6 +32,7 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     'findings.md': (text) => withCodes(text, tables.codes),
     'limits.md': (text) => withLimits(text, limitValues(defaults)),
     'metrics.md': (text) => withMetrics(text, metrics),
+    'projects/placement.md': withConflicts,
   }
   return new Map(
     Object.entries(writers).map(([file, write]) => [file, write(readFileSync(join(FOLDER, file), 'utf8'))]),

@@ -1,5 +1,6 @@
 import { parseTarget } from '../../restic/target.ts'
 import { type JobState, type JobTask, taskStateOf } from '../../schedules/job.ts'
+import { whyBusy } from '../conflicts.ts'
 import { modeOf } from '../mode.ts'
 import {
   type BackupMethod,
@@ -140,9 +141,9 @@ export function upHostsOf({ nodes }: Cluster): readonly string[] {
 }
 
 function savingHost(project: Project, { address }: BackupTarget, copy: string, cluster: Cluster): TaskHost {
-  const { current, rollout, move, homes } = project
-  if (move !== null) return hindered(move.backup ? 'a restore is under way' : 'a move is under way')
-  if (rollout !== null && rollout.step !== 'waiting') return hindered(`version ${rollout.to} is rolling out`)
+  const { current, homes } = project
+  const busy = whyBusy('backup', project)
+  if (busy !== null) return hindered(busy)
   if (current === null) return hindered('no version has got healthy')
   const copies = copiesOf(project)
   const node = copy || (homes[0] ?? copies.find((each) => statusOf(cluster, each.node) === 'up'))?.node

@@ -3,7 +3,9 @@
  * share, promotes or rolls back. The record says how many steps have passed. The counts and the time of the current step exist only in
  * memory, so a new scheduler repeats that step, which can delay a promotion but never brings it forward.
  */
+
 import { abridged } from '../../../runtime/text.ts'
+import { whyBusy } from '../conflicts.ts'
 import type { CanaryProgress, Project } from '../project.ts'
 import { canaryPercent, copiesOf, stepsOf } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
@@ -90,7 +92,8 @@ function hindranceOf(
   if (readings.size === 0)
     return 'no host reads the metrics of a Traefik; set projects.traefik_metrics on the hosts that have one'
   for (const record of groups) {
-    if (record.move !== null) return 'a move is under way'
+    const conflict = whyBusy('promote', record)
+    if (conflict !== null) return conflict
     const present = copiesOf(record).filter(({ node }) => !isLost(cluster, node))
     if (present.length === 0) return `no host runs "${record.name}"`
     const busy = present.find((copy) => !serves(record, copy, cluster))

@@ -4,6 +4,7 @@ import type { BackupHost } from '../backups/backup-host.ts'
 import { livePlacesOf } from '../backups/save/sources.ts'
 import { localKeysOf } from '../backups/selection.ts'
 import { savedVersionOf } from '../backups/tasks.ts'
+import { mayBegin } from '../conflicts.ts'
 import { homeOf } from '../data/settle.ts'
 import { readIndex } from '../data/standby/layout.ts'
 import { ProjectError } from '../errors.ts'
@@ -116,7 +117,7 @@ async function requireUnmoved({ store }: BackupHost, project: Project, signal: A
   if (
     now === undefined ||
     isRemoved(now) ||
-    now.move !== null ||
+    !mayBegin('write', now) ||
     !isDeepStrictEqual(essence(now), essence(project))
   )
     throw new ProjectError('PRJ_BUSY', `"${name}" is being moved, restored or removed; try again afterwards`)

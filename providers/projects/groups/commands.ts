@@ -5,7 +5,7 @@ import { dataOfGroup, groupsOf, groupWith, isSplit, projectOf } from '../model/g
 import type { GroupData } from '../model/split.ts'
 import type { Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
-import { checked, requireNoMove } from '../schedule/checks.ts'
+import { checked } from '../schedule/checks.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import type { DataDeletion } from '../schedule/commands.ts'
 import { removed, started } from '../schedule/commands.ts'
@@ -129,7 +129,6 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
   return asOneRollout(
     groups.map((record) => {
       if (record === next) return record
-      requireNoMove(record)
       const own = needed.includes(record.name) ? versionIn(record) : undefined
       const content = own ? contentOf(own) : { bundle, shape: emptyShapeOf(project, shape), images: {} }
       const rolling = withRollout(

@@ -1,4 +1,5 @@
 import { compareText } from '../../../runtime/text.ts'
+import { whyBusy } from '../conflicts.ts'
 import { projectOf } from '../model/groups.ts'
 import type { Assignment, Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
@@ -49,12 +50,11 @@ export function pauseOf({ record }: ProjectJob): string | null {
 /** Chooses the host of a job's next run. If each copy has its own data, it is always the same copy. */
 export function hostOfJob(job: ProjectJob, cluster: Cluster): JobHost {
   const { record, service, version } = job
-  const { rollout, move, homes, assignments } = record
+  const { homes, assignments } = record
   const pause = pauseOf(job)
   if (pause !== null) return hindered(pause)
-  if (move !== null) return hindered(`the project is moving to ${move.to}`)
-  if (rollout?.step === 'updating' || rollout?.step === 'rolling-back')
-    return hindered(`version ${rollout.to} is rolling ${rollout.step === 'updating' ? 'out' : 'back'}`)
+  const busy = whyBusy('job', record)
+  if (busy !== null) return hindered(busy)
   const [unmet] = unmetDependencies(record, version, cluster).filter((each) => each.service === service)
   if (unmet !== undefined) return hindered(waitingText(unmet))
   const flaw = (copy: Assignment): number =>

@@ -1,8 +1,8 @@
+import { type Action, type Activity, conflictOf, operationText } from '../conflicts.ts'
 import { ProjectError } from '../errors.ts'
 import { type ModeKind, modeOf } from '../mode.ts'
-import { isSplit } from '../model/groups.ts'
-import { kindOfMove, POOL_MOVES } from '../operation.ts'
-import type { Placement, Project } from '../project.ts'
+import { isSplit, projectOf } from '../model/groups.ts'
+import type { Move, Placement, Project, Rollout } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
@@ -13,42 +13,42 @@ import { isExpendable } from './regrouping.ts'
 
 /* The preconditions that several commands share. */
 
-/** Refuses a command for a project that is being handed to plain Compose. @throws ProjectError `PRJ_BUSY` */
-export function requireNoRelease({ name, partOf = name, release }: Project): void {
-  if (release !== undefined)
-    throw new ProjectError(
-      'PRJ_BUSY',
-      `"${partOf}" is being released to "${release.folder}" on ${release.node}; \`constellation projects release ${partOf}\` waits for the end of that`,
-    )
+/** Refuses a command that the table in `../conflicts.ts` does not permit now. @throws ProjectError `PRJ_BUSY` */
+export function requireAllowed(action: Action, project: Project): void {
+  const activity = conflictOf(action, project)
+  if (activity !== null) throw busyWith(activity, project)
 }
 
-/** Refuses a command for a project that is being removed or released. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+/** Returns the error which says that a project is busy with one of its present activities, and how a user can end that. */
+export function busyWith(activity: Activity, project: Project): ProjectError {
+  const name = projectOf(project)
+  const busy = (text: string): ProjectError => new ProjectError('PRJ_BUSY', text)
+  if (activity === 'release')
+    return busy(
+      `"${name}" is being released to "${project.release?.folder}" on ${project.release?.node}; \`constellation projects release ${name}\` waits for the end of that`,
+    )
+  if (activity === 'operation') {
+    const move = project.move as Move
+    const way =
+      move.step === 'starting'
+        ? ''
+        : `, or give it up with \`constellation projects move ${project.name} ${move.from}\``
+    return busy(`"${project.name}" ${operationText(move)}; wait for that${way}`)
+  }
+  const { to, step } = project.rollout as Rollout
+  const [version, end] = [`version ${to} of "${name}"`, `\`constellation projects rollback ${name}\``]
+  if (step === 'waiting')
+    return busy(`${version} waits for \`constellation projects promote ${name}\` or ${end}`)
+  if (step === 'rolling-back') return busy(`${version} is being rolled back; try again in a moment`)
+  return busy(`${version} is rolling out; wait for it, or end it with ${end}`)
+}
+
+/** Refuses a command for a project that is being removed, which is also the last step of a release. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
 export function requireNotRemoved(project: Project): void {
-  // While the data leave their pool, the move refuses other commands, and a user may give it up.
-  if (project.standby === undefined) requireNoRelease(project)
-  if (isRemoved(project)) throw refused(`"${project.name}" is being removed; deploy it to have it again`)
-}
-
-/** Refuses a command during a rollout. @throws ProjectError `PRJ_BUSY` */
-export function requireNoRollout({ name, rollout }: Project): void {
-  if (rollout !== null)
-    throw new ProjectError(
-      'PRJ_BUSY',
-      `version ${rollout.to} of "${name}" is rolling out; wait for it, or end it with \`constellation projects rollback ${name}\``,
-    )
-}
-
-/** Refuses a command while the project is moving. @throws ProjectError `PRJ_BUSY` */
-export function requireNoMove({ name, move }: Project): void {
-  if (move === null) return
-  const way =
-    move.step === 'starting'
-      ? ''
-      : `, or give it up with \`constellation projects move ${name} ${move.from}\``
-  const kind = kindOfMove(move)
-  const doing =
-    kind === undefined ? `is moving to ${move.to}` : `is in the middle of ${POOL_MOVES[kind].name}`
-  throw new ProjectError('PRJ_BUSY', `"${name}" ${doing}; wait for that${way}`)
+  if (!isRemoved(project)) return
+  throw project.release
+    ? busyWith('release', project)
+    : refused(`"${project.name}" is being removed; deploy it to have it again`)
 }
 
 /**

@@ -1,9 +1,8 @@
-import { ProjectError } from '../errors.ts'
 import type { Assignment, Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { assign, reissued } from './assigning.ts'
-import { placed, requireNoMove, requireNoRelease, requireNotRemoved } from './checks.ts'
+import { busyWith, placed, requireAllowed, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
 import { abortOperation } from './operations/advance.ts'
@@ -27,11 +26,7 @@ export function promoted(project: Project, cluster: Cluster): Project {
   if (rollout?.phase === 'promoted' && rollout.step === 'updating') return project
   if (rollout === null || rollout.strategy.kind === 'rolling' || rollout.step === 'rolling-back')
     throw refused(`no version of "${name}" waits to be promoted; deploy one with --canary or --keep-old`)
-  if (rollout.step !== 'waiting')
-    throw new ProjectError(
-      'PRJ_BUSY',
-      `version ${rollout.to} of "${name}" is not healthy everywhere yet; wait for that`,
-    )
+  requireAllowed('promote', project)
   return { ...project, rollout: { ...rollout, step: 'updating', phase: 'promoted', sinceMs: cluster.nowMs } }
 }
 
@@ -41,7 +36,7 @@ export function promoted(project: Project, cluster: Cluster): Project {
  */
 export function scaled(project: Project, change: Partial<Placement>, cluster: Cluster): Project {
   requireNotRemoved(project)
-  requireNoMove(project)
+  requireAllowed('scale', project)
   const placement = changedPlacement(project.placement, change)
   requireKnownHosts(placement, project.placement, cluster)
   const next = placed(project, placement, cluster)
@@ -70,6 +65,7 @@ export function scaled(project: Project, change: Partial<Placement>, cluster: Cl
 /** Stops all copies, and gives up a rollout. A move goes on, and starts nothing at its end. @throws ProjectError `PRJ_REFUSED` */
 export function stopped(project: Project, cluster: Cluster): Project {
   requireNotRemoved(project)
+  requireAllowed('stop', project)
   const { follows, rollout } = project
   // If the stop interrupts the rollout of a followed revision, that revision is deployed again after `start`.
   const isCut = follows !== undefined && rollout?.to === follows.version && rollout.step !== 'rolling-back'
@@ -84,6 +80,7 @@ export function stopped(project: Project, cluster: Cluster): Project {
  */
 export function started(project: Project, cluster: Cluster): Project {
   requireNotRemoved(project)
+  requireAllowed('stop', project)
   if (project.current === null && project.rollout === null)
     throw refused(`no version of "${project.name}" has got healthy; deploy it again`)
   if (project.wanted === 'stopped') {
@@ -111,7 +108,7 @@ export function removed(
 ): Project {
   const wanted = withData ? 'removed-with-data' : 'removed'
   // A plain removal ends a release that cannot go on. The record no longer knows where the data are, so it must not delete any.
-  if (withData) requireNoRelease(project)
+  if (withData && project.release) throw busyWith('release', project)
   if (project.wanted === wanted && project.release === undefined) return project
   const { move } = project
   const idle = interrupted(

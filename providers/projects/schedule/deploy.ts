@@ -2,19 +2,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
 import { HEALTHY_WITHIN_MS } from '../health-limit.ts'
 import { modeOf } from '../mode.ts'
-import { projectOf } from '../model/groups.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
 import { isolationOf, requirePrivatePaths } from '../spec/isolation.ts'
 import { FOR_NEWER, GIVEN_UP } from '../wording.ts'
-import {
-  checked,
-  placed,
-  requireNoMove,
-  requireNoRelease,
-  requireNoStrayCopy,
-  requireNotRemoved,
-} from './checks.ts'
+import { busyWith, checked, placed, requireAllowed, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
 import { whyNotWithData } from './homes.ts'
@@ -72,7 +64,8 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
 function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
   const { number, isForced, ...fields } = deploy.group ?? {}
   const base = old === null || isRemoved(old) ? { ...fields, ...begun(deploy.name, old) } : old
-  requireNoMove(base)
+  // Every deploy may change the placement. `superseded` applies the stricter rule for a new version.
+  requireAllowed('scale', base)
   if (base.partOf === undefined && isolationOf(base) !== deploy.content.shape.isolation)
     throw new ProjectError('PRJ_BUSY', `"${base.name}" was restored or removed meanwhile; deploy again`)
   requirePrivatePaths(base.name, deploy.content.shape, base.homes[0]?.places)
@@ -114,8 +107,9 @@ export function rolledBack(
 ): Project {
   const { name, rollout, current } = project
   requireNotRemoved(project)
-  requireNoMove(project)
-  if (rollout !== null && (to === undefined || to === rollout.from))
+  const cancels = rollout !== null && (to === undefined || to === rollout.from)
+  requireAllowed(cancels ? 'cancel' : 'deploy', project)
+  if (cancels)
     return rollout.step === 'rolling-back'
       ? project
       : abortRollout(project, rollout, `${GIVEN_UP} by ${by}`, cluster.nowMs)
@@ -168,7 +162,7 @@ function flagsOf(project: Project, { placement = {} }: Deploy): Partial<Placemen
 
 /** Returns the record of a project that has no version to run yet. */
 export function begun(name: string, removed: Project | null): Project {
-  if (removed !== null) requireNoRelease(removed)
+  if (removed?.release) throw busyWith('release', removed)
   if (removed?.wanted === 'removed-with-data')
     throw new ProjectError(
       'PRJ_BUSY',
@@ -194,19 +188,13 @@ export function begun(name: string, removed: Project | null): Project {
   }
 }
 
-/** Gives up a rollout that has changed no host yet. @throws ProjectError `PRJ_BUSY` during any other */
+/** Makes room for a new version by giving up a rollout that has changed no host yet. @throws ProjectError `PRJ_BUSY` */
 export function superseded(project: Project, by: string, cluster: Cluster): Project {
-  const [name, { rollout }] = [projectOf(project), project]
-  if (rollout === null) return project
-  if (rollout.step === 'preparing')
-    return abortRollout(project, rollout, `${GIVEN_UP} by ${by} ${FOR_NEWER}`, cluster.nowMs)
-  const end = `\`constellation projects rollback ${name}\``
-  const advice = {
-    updating: `is rolling out; wait for it, or end it with ${end}`,
-    waiting: `waits for \`constellation projects promote ${name}\` or ${end}`,
-    'rolling-back': 'is being rolled back; try again in a moment',
-  }
-  throw new ProjectError('PRJ_BUSY', `version ${rollout.to} of "${name}" ${advice[rollout.step]}`)
+  requireAllowed('deploy', project)
+  const { rollout } = project
+  return rollout === null
+    ? project
+    : abortRollout(project, rollout, `${GIVEN_UP} by ${by} ${FOR_NEWER}`, cluster.nowMs)
 }
 
 /**

@@ -1,4 +1,5 @@
 import { type Revision, short } from '../../sources/source.ts'
+import { mayBegin } from '../conflicts.ts'
 import type { FollowedSource, HandledRevision, Project } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
 import { isSameContent, type VersionContent } from './versions.ts'
@@ -120,11 +121,12 @@ const ROLLOUT = { preparing: 'is being prepared', updating: 'rolls out', waiting
 
 /** Returns why a revision must wait, as a phrase that follows the revision's name; null if it can be deployed now. */
 function hindranceOf(project: Project): string | null {
-  const { wanted, rollout, move } = project
+  const { wanted, rollout } = project
   if (wanted === 'stopped' || isRemoved(project)) return 'is deployed when the project is started'
+  if (mayBegin('renew', project)) return null
   if (rollout?.step === 'waiting') return `is deployed when version ${rollout.to} is promoted`
   if (rollout !== null) return `is deployed after version ${rollout.to}`
-  return move === null ? null : 'is deployed after the move'
+  return 'is deployed after the move'
 }
 
 function hasSameFiles(a: VersionContent, b: VersionContent): boolean {

@@ -7,7 +7,7 @@ import type { Assignment, DataPlace, Move, Project } from '../project.ts'
 import { copiesOf, newAssignment, withAssignment, withHostReplaced, without } from '../record.ts'
 import { requirePrivatePaths } from '../spec/isolation.ts'
 import { GIVEN_UP } from '../wording.ts'
-import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
+import { busyWith, requireAllowed, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
 import { abortOperation } from './operations/advance.ts'
@@ -50,7 +50,8 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
       return abortOperation(project, { result: 'given-up', reason: 'a user has asked for that' }, cluster)
     if (move.to === to) return project
   }
-  requireNoMove(project)
+  const copiesItems = modeOf(project).hasLocalData && !isPooled(project)
+  requireAllowed(data !== undefined ? 'rescue' : copiesItems ? 'operation' : 'relocate', project)
   requirePrivatePaths(name, project.versions.at(-1)?.shape)
   const from = sourceOf(project, order)
   const next: Move = { id, from, to, step: 'starting', sinceMs: cluster.nowMs }
@@ -63,7 +64,6 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
     const noted = withSharingNoted(project, from, cluster.projects)
     return withoutCopying(noted, next, data === 'empty' ? {} : data.places, source, cluster)
   }
-  requireNoRollout(project)
   const lack = whyUnreadable(project, project.current, cluster)
   if (lack !== null) throw refused(`"${name}" could not start on ${to}: ${lack}`)
   if (order.rejoins) return rejoined(project, next, source, cluster)
@@ -192,7 +192,7 @@ function withoutCopying(
     )
   const { rollout } = project
   // The old version would start at once, while another group may still run some of its services.
-  if (rollout?.regrouping && rollout.step !== 'preparing') requireNoRollout(project)
+  if (rollout?.regrouping && rollout.step !== 'preparing') throw busyWith('updating', project)
   const idle =
     rollout === null
       ? project

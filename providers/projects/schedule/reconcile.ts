@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { mayBegin } from '../conflicts.ts'
 import { isRestoredTogether } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
@@ -83,13 +84,12 @@ function decide(project: Project, cluster: SchedulerView, isGroup: boolean): Pro
   return next
 }
 
-function improve(project: Project, cluster: SchedulerView): Project {
-  const { rollout, move, current } = project
-  if (!cluster.isSettled || move !== null || current === null) return project
+/** Retries failed copies, scales by load and fails back. */
+export function improve(project: Project, cluster: SchedulerView): Project {
+  const { current } = project
+  if (!cluster.isSettled || !mayBegin('improve', project) || current === null) return project
   // No other host could start an unreadable version, so the containers that still run must stay.
   if (whyUnreadable(project, current, cluster) !== null) return project
-  if (rollout !== null && rollout.step !== 'waiting') return project
   if (lacksUpstream(project, cluster)) return retryInPlace(project, cluster)
-  if (rollout !== null) return retry(project, cluster)
   return failBack(scale(retry(project, cluster), cluster), cluster)
 }

@@ -5,7 +5,7 @@ import { isPooled, withoutStandby, withStandby } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
 import { assign, reissued } from './assigning.ts'
-import { requireNoMove, requireNoRollout, requireNotRemoved } from './checks.ts'
+import { requireAllowed, requireNotRemoved } from './checks.ts'
 import { type Cluster, statusOf, troubleOf } from './cluster.ts'
 import { removed } from './commands.ts'
 import { whyDown } from './eligibility.ts'
@@ -90,8 +90,7 @@ export function advanceRelease(project: Project, cluster: Cluster): Project {
 function requireReleasable(record: Project, isGroup: boolean, cluster: Cluster): void {
   const name = projectOf(record)
   requireNotRemoved(record)
-  requireNoMove(record)
-  requireNoRollout(record)
+  requireAllowed('operation', record)
   if (record.current === null)
     throw refused(
       `no version of "${name}" has got healthy, so there is nothing to hand back; run \`constellation projects remove ${name}\``,

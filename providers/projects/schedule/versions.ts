@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { mayBegin } from '../conflicts.ts'
 import { groupsOf, nextVersionOf, projectOf } from '../model/groups.ts'
 import type { Project, Rollout, Strategy } from '../project.ts'
 import { versionOf, withVersion } from '../record.ts'
@@ -43,7 +44,7 @@ export function withRollout(
  */
 export function secretChanged(project: Project, cluster: Cluster, isStarting = false): Project {
   const current = versionOf(project, project.current)
-  if (current === undefined || project.wanted !== 'running' || project.rollout || project.move) return project
+  if (current === undefined || project.wanted !== 'running' || !mayBegin('renew', project)) return project
   const secrets = presentSecrets(current, cluster)
   const content = { ...contentOf(current), secrets }
   if (!isReadable(content, cluster)) return project

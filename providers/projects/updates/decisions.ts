@@ -1,5 +1,6 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { abridged } from '../../../runtime/text.ts'
+import { whyBusy } from '../conflicts.ts'
 import { asOneRollout } from '../groups/commands.ts'
 import { digestOfImages } from '../groups/shapes.ts'
 import { summaryOfGroups } from '../groups/summary.ts'
@@ -44,6 +45,8 @@ export function needsBackup(record: Project): boolean {
 export function updateObstacle(groups: ProjectGroups, cluster: Cluster): string | null {
   const [{ autoUpdate }, state] = [groups[0], stateOfGroups(groups, cluster)]
   if (autoUpdate === undefined) return 'automatic updates are off'
+  const [busy] = groups.flatMap((each) => whyBusy('renew', each) ?? [])
+  if (busy !== undefined) return busy
   if (state !== 'running') return `the project is ${state}`
   if (!isWindowOpen(autoUpdate.window, cluster.nowMs)) return 'the window is closed'
   const other = cluster.projects.find(

@@ -1,3 +1,4 @@
+import { mayBegin } from '../../../../providers/projects/conflicts.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { backupJobOf } from '../../../../providers/projects/model/backup-policy.ts'
 import { addressOf, projectOf } from '../../../../providers/projects/model/groups.ts'
@@ -29,9 +30,9 @@ export function hostsOfProjects(cluster: Cluster): readonly ProjectHosts[] {
 export function workUnderWay(node: string, cluster: Cluster, { runs, jobs }: RunningWork): readonly string[] {
   const sentences = cluster.projects.flatMap((record) => {
     const project = projectOf(record)
-    if (record.rollout !== null) return `"${project}" is rolling out version ${record.rollout.to}`
-    if (record.move !== null || record.assignments.some(({ role }) => role === 'leaving'))
-      return `"${project}" is moving`
+    const isBusy = !mayBegin('drill', record)
+    if (isBusy && record.rollout !== null) return `"${project}" is rolling out version ${record.rollout.to}`
+    if (isBusy || record.assignments.some(({ role }) => role === 'leaving')) return `"${project}" is moving`
     if (!hostsOf(record, cluster).includes(node) || !canMove(record, cluster)) return []
     // Work on other hosts counts too, because it may use the database that would move.
     const running = [...runs.values].filter(

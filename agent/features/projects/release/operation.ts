@@ -5,7 +5,7 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved } from '../../../../providers/projects/record.ts'
-import { requireNoRelease } from '../../../../providers/projects/schedule/checks.ts'
+import { busyWith } from '../../../../providers/projects/schedule/checks.ts'
 import { hostOfRelease, released, releaseRetried } from '../../../../providers/projects/schedule/releasing.ts'
 import { tidy } from '../../../../providers/projects/spec/mounts.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
@@ -37,7 +37,7 @@ export async function release(
       `"${name}" is a group, and this command is for the whole project; name "${partOf}"`,
     )
   if (begun !== undefined) {
-    if ((folder ?? begun.folder) !== begun.folder) requireNoRelease(project)
+    if ((folder ?? begun.folder) !== begun.folder) throw busyWith('release', project)
     const retried = body.dryRun
       ? null
       : await change(context, reply, (_, cluster) =>

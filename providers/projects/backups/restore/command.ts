@@ -8,7 +8,7 @@ import { isPooled, poolName } from '../../pooled.ts'
 import type { Move, Project, RestoredBackup } from '../../project.ts'
 import { copiesOf, isRemoved, versionOf, withHostReplaced, without, withVersion } from '../../record.ts'
 import { assign } from '../../schedule/assigning.ts'
-import { requireNoMove, requireNoRollout } from '../../schedule/checks.ts'
+import { requireAllowed } from '../../schedule/checks.ts'
 import { type Cluster, isLost, nodeOf, statusOf } from '../../schedule/cluster.ts'
 import { begun } from '../../schedule/deploy.ts'
 import { isAmong, ranked, whyDown, whyNot, whyUnfit } from '../../schedule/eligibility.ts'
@@ -155,15 +155,15 @@ function idle(project: Project, cluster: Cluster): Project {
       'PRJ_BUSY',
       `"${name}" is being removed; \`constellation projects ${name}\` shows which host that waits for`,
     )
-  requireNoMove(project)
-  if (rollout !== null && copiesOf(project).every(({ node }) => isLost(cluster, node)))
+  const isStuck = copiesOf(project).every(({ node }) => isLost(cluster, node))
+  requireAllowed(isStuck ? 'rescue' : 'operation', project)
+  if (rollout !== null)
     return endAbortedRollout(
       project,
       { ...without(rollout, 'replacedData'), reason: GIVEN_UP },
       'a backup is restored',
       cluster.nowMs,
     )
-  requireNoRollout(project)
   return project
 }
 

@@ -8,7 +8,7 @@ import { dataOfGroup, groupsOf, nextVersionOf, projectOf } from '../../model/gro
 import type { GroupData } from '../../model/split.ts'
 import type { Move, Project } from '../../project.ts'
 import { copiesOf, isRemoved, versionOf, without, withVersion } from '../../record.ts'
-import { requireNoMove, requireNoRollout } from '../../schedule/checks.ts'
+import { requireAllowed } from '../../schedule/checks.ts'
 import { type Cluster, isLost } from '../../schedule/cluster.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import { endAbortedRollout } from '../../schedule/rollout.ts'
@@ -86,8 +86,7 @@ function withoutRollout(groups: readonly Project[], cluster: Cluster): readonly 
     .map(copiesOf)
     .some((copies) => copies.length > 0 && copies.every(({ node }) => isLost(cluster, node)))
   return groups.map((each) => {
-    requireNoMove(each)
-    if (!isStuck) requireNoRollout(each)
+    requireAllowed(isStuck ? 'rescue' : 'operation', each)
     return each.rollout
       ? endAbortedRollout(
           each,

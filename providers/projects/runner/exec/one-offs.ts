@@ -1,5 +1,6 @@
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { whyBusy } from '../../conflicts.ts'
 import { NotYet, ProjectError } from '../../errors.ts'
 import { isPooled } from '../../pooled.ts'
 import { type Assignment, LABELS, type Project } from '../../project.ts'
@@ -125,7 +126,8 @@ export class OneOffs {
     } = this.#context
     const see = `; see \`constellation projects ${name}\``
     if (isRemoved(project)) return `"${name}" is being removed`
-    if (project.move !== null) return `"${name}" is moving to ${project.move.to}${see}`
+    const busy = whyBusy('write', project)
+    if (busy !== null) return busy + see
     if (
       assignment === undefined ||
       (assignment.version === null && (project.wanted !== 'stopped' || assignment.role))

@@ -1,3 +1,4 @@
+import { mayBegin } from '../../conflicts.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { withHostReplaced, without } from '../../record.ts'
@@ -67,7 +68,7 @@ function otherZonesFirst(names: readonly string[], holder: string, cluster: Clus
 
 /** Gives a project a standby if it has none, and replaces a standby that stays away, broken or unfit. */
 export function chooseStandby(project: Project, cluster: SchedulerView): Project {
-  if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
+  if (!isPooled(project) || !mayBegin('takeover', project) || !cluster.isSettled) return project
   const { node, isChosen } = project.standby
   const holder = dataHolderOf(project)
   const epochOn = (name: string | null): number => poolReportOf(project, name, cluster)?.newestEpoch ?? 0

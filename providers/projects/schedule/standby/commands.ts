@@ -3,7 +3,7 @@ import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../poole
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { type DataSnapshot, snapshotBeforeVersion } from '../../snapshots.ts'
-import { requireNoMove, requireNoRollout, requireNotRemoved } from '../checks.ts'
+import { requireAllowed, requireNotRemoved } from '../checks.ts'
 import { type Cluster, isLost, statusOf, troubleOf } from '../cluster.ts'
 import { rolledBack } from '../deploy.ts'
 import { whyDown } from '../eligibility.ts'
@@ -29,7 +29,7 @@ export function requirePooled(project: Project): asserts project is PooledProjec
  */
 export function takenOver(project: Project, id: string, cluster: Cluster): Project {
   requirePooled(project)
-  requireNoMove(project)
+  requireAllowed('rescue', project)
   const { name } = project
   const [holder, { node }] = [dataHolderOf(project), project.standby]
   const epoch = poolReportOf(project, node, cluster)?.newestEpoch ?? 0
@@ -118,8 +118,7 @@ function hasTouchedData({ outcomes, standby }: PooledProject, version: number): 
 
 function requireRestorable(project: Project, cluster: Cluster): asserts project is PooledProject {
   requirePooled(project)
-  requireNoMove(project)
-  requireNoRollout(project)
+  requireAllowed('operation', project)
   const { name } = project
   const down = whyDown(cluster, dataHolderOf(project))
   if (down !== null)

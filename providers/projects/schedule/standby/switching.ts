@@ -1,3 +1,4 @@
+import { mayBegin } from '../../conflicts.ts'
 import { modeOf } from '../../mode.ts'
 import type { PoolMoveKind } from '../../operation.ts'
 import { dataHolderOf, epochOf, isPooled, withEpoch, withoutStandby, withStandby } from '../../pooled.ts'
@@ -40,12 +41,14 @@ function successorOfCordoned(project: Project, cluster: Cluster): string | null 
 
 /** Begins the moves that no command begins: the conversions that a deploy has asked for, and the switchover from a cordoned holder. */
 export function beginPoolMove(project: Project, cluster: SchedulerView): Project {
-  const { standby, move, rollout, current } = project
-  if (standby === undefined || move !== null || rollout !== null || current === null) return project
-  if (!modeOf(project).hasLocalData) return withoutStandby(project)
+  const { standby, current } = project
+  if (standby === undefined || current === null) return project
+  const mayConvert = mayBegin('convert', project)
+  if (mayConvert && !modeOf(project).hasLocalData) return withoutStandby(project)
   if (statusOf(cluster, dataHolderOf(project)) !== 'up') return project
-  if (!isPooled(project)) return withPoolMove(project, { kind: 'adoption' }, cluster)
-  if (!standby.isWanted) return withPoolMove(project, { kind: 'release' }, cluster)
+  if (mayConvert && !isPooled(project)) return withPoolMove(project, { kind: 'adoption' }, cluster)
+  if (mayConvert && !standby.isWanted) return withPoolMove(project, { kind: 'release' }, cluster)
+  if (!mayBegin('drain', project)) return project
   const to = successorOfCordoned(project, cluster)
   const last = project.outcomes.at(-1)
   if (to === null) return project

@@ -1,3 +1,4 @@
+import { mayBegin } from '../../conflicts.ts'
 import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
@@ -33,8 +34,8 @@ export function isStandbyReady(project: PooledProject, cluster: Cluster): boolea
 
 /** Puts a project under its lease while the standby could take over, and frees it from the lease otherwise. */
 export function arm(project: Project, cluster: SchedulerView): Project {
-  if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
-  const { name, standby, wanted, rollout } = project
+  if (!isPooled(project) || !mayBegin('takeover', project) || !cluster.isSettled) return project
+  const { name, standby, wanted } = project
   const [copy] = copiesOf(project)
   // The assignment of an absent holder stays as it is, since the holder follows what it has last heard.
   if (copy === undefined || statusOf(cluster, copy.node) !== 'up') return project
@@ -42,13 +43,13 @@ export function arm(project: Project, cluster: SchedulerView): Project {
   const isUseful = isWished && isStandbyReady(project, cluster)
   const leaseHolder = cluster.holderOf(name)
   if (standby.state === 'unarmed')
-    return isUseful && rollout === null && serves(project, copy, cluster)
+    return isUseful && mayBegin('arm', project) && serves(project, copy, cluster)
       ? withStandby(project, { state: 'armed' })
       : project
   if (standby.state === 'declined' && leaseHolder === copy.node)
     return withStandby(project, { state: 'armed' })
   // A new assignment would interrupt the update of the containers.
-  const isUpdating = rollout !== null && rollout.step !== 'waiting' && leaseHolder === copy.node
+  const isUpdating = !mayBegin('arm', project) && leaseHolder === copy.node
   if (isUseful || isUpdating || (leaseHolder !== null && leaseHolder !== copy.node)) return project
   const isDue = (!isWished && leaseHolder === copy.node) || cluster.lasted('unprotected') >= DISARM_MS
   return isDue ? withStandby(project, { state: 'unarmed' }) : project
@@ -56,7 +57,7 @@ export function arm(project: Project, cluster: SchedulerView): Project {
 
 /** Asks the standby to take over once the holder is fenced. The standby declines if its copy is too old. */
 export function takeOver(project: Project, cluster: SchedulerView): Project {
-  if (!isPooled(project) || project.move !== null || !cluster.isSettled) return project
+  if (!isPooled(project) || !mayBegin('takeover', project) || !cluster.isSettled) return project
   const { node, state, takeover } = project.standby
   const [copy] = copiesOf(project)
   if (state !== 'armed' || takeover !== 'auto' || project.wanted !== 'running' || node === null)

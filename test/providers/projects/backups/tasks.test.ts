@@ -57,7 +57,7 @@ t.test('a backup runs where the data are, once they match the version', async (t
   t.equal(hostsOf(model, {}, 'verify', requested), 'n2', 'a verification does not need that host')
   t.equal(hostsOf(model, { name: CLUSTER_POLICY }), 'n2')
   t.equal(hostsOf(model.wipe('n1').pass(10)), 'n1 lacks the data')
-  t.equal(hostsOf(model.restore(backupOf(model.record), 1)), 'a restore is under way')
+  t.equal(hostsOf(model.restore(backupOf(model.record), 1)), 'the project is in the middle of the restore')
   t.equal(hostsOf(model.command((old, cluster) => removed(old, { withData: false }, cluster))), '')
 })
 
