@@ -5,9 +5,10 @@ import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
 import type { EngineAddress } from '../docker/engine/types.ts'
 import type { DockerSource } from '../docker/source.ts'
-import { EMPTY_IMAGE, GUARD_LABELS, type GuardDefinition, guardDefinition } from './definition.ts'
+import { EMPTY_IMAGE } from '../helpers/definition.ts'
+import type { HelperProgram } from '../helpers/program.ts'
+import { GUARD_LABELS, type GuardDefinition, guardDefinition } from './definition.ts'
 import { GuardError } from './errors.ts'
-import type { GuardProgram } from './program.ts'
 
 interface GuardContainersOptions {
   readonly node: string
@@ -16,7 +17,7 @@ interface GuardContainersOptions {
   readonly withRunOnce: boolean
   /** Id of the agent's container, or its beginning; empty if it runs in none. */
   readonly ownContainer: string
-  readonly program: () => GuardProgram
+  readonly program: () => HelperProgram
 }
 
 interface GuardContainersCollaborators {

@@ -1,12 +1,11 @@
 import { hash } from 'node:crypto'
 import { dirname, join, relative } from 'node:path'
 import type Docker from 'dockerode'
+import { EMPTY_IMAGE } from '../helpers/definition.ts'
+import type { HelperProgram } from '../helpers/program.ts'
 import { GuardError } from './errors.ts'
 import { GUARD_ARGUMENT, INSIDE, WITH_RUN_ONCE } from './invocation.ts'
-import type { GuardProgram } from './program.ts'
 
-/** An image without any file. The program and its libraries are mounted, so they still match after an upgrade of the host. */
-export const EMPTY_IMAGE = { repo: 'localhost/constellation-guard', tag: 'empty' } as const
 /** The labels that say whose guard a container is. */
 export const GUARD_LABELS = {
   node: 'io.constellation.guard',
@@ -19,7 +18,7 @@ export interface GuardPlan {
   readonly folder: string
   readonly socket: string
   readonly withRunOnce: boolean
-  readonly program: GuardProgram
+  readonly program: HelperProgram
   /** The container in which the agent runs; null if it runs on the host of the engine. */
   readonly own: {
     readonly Image: string

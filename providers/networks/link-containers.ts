@@ -5,8 +5,8 @@ import type Docker from 'dockerode'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
 import { createFromEmptyImage } from '../guard/containers.ts'
-import { EMPTY_IMAGE } from '../guard/definition.ts'
-import { type GuardProgram, ownProgram } from '../guard/program.ts'
+import { EMPTY_IMAGE } from '../helpers/definition.ts'
+import { type HelperProgram, ownProgram } from '../helpers/program.ts'
 import { linkAddressOf } from './addresses.ts'
 import type { HeldNetwork } from './host-state.ts'
 import { LINK_ARGUMENT, LINK_FOLDER } from './invocation.ts'
@@ -18,7 +18,7 @@ const CHANGE_MS = 60_000
 /** The containers of this host's links. Every method throws DockerError. */
 export class LinkContainers {
   readonly #engine: Pick<DockerEngine, 'use'>
-  #program: GuardProgram | null = null
+  #program: HelperProgram | null = null
 
   constructor(engine: Pick<DockerEngine, 'use'>) {
     this.#engine = engine
@@ -79,7 +79,7 @@ function remove(client: Docker, { Id }: Docker.ContainerInfo, abortSignal: Abort
 function definitionOf(
   network: HeldNetwork,
   folder: string,
-  program: GuardProgram,
+  program: HelperProgram,
 ): Docker.ContainerCreateOptions {
   const bind = (Source: string, Target: string) => ({ Type: 'bind' as const, Source, Target, ReadOnly: true })
   return {

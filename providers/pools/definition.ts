@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
 import { statSync } from 'node:fs'
 import type Docker from 'dockerode'
-import { EMPTY_IMAGE } from '../guard/definition.ts'
-import { hostPrograms } from '../guard/host-programs.ts'
-import type { GuardProgram } from '../guard/program.ts'
-import { HELPER_PATHS, POOLS_ARGUMENT } from './invocation.ts'
+import { EMPTY_IMAGE } from '../helpers/definition.ts'
+import { hostPrograms } from '../helpers/host-programs.ts'
+import { HELPER_PATHS } from '../helpers/mounts.ts'
+import type { HelperProgram } from '../helpers/program.ts'
+import { POOLS_ARGUMENT, POOLS_PATH } from './invocation.ts'
 
 /** The labels that say whose helper a container is. */
 export const HELPER_LABELS = { node: 'io.constellation.pools', root: 'io.constellation.pools.root' } as const
@@ -16,7 +17,7 @@ interface HelperPlan {
   /** The folder of pools. */
   readonly root: string
   readonly socketFolder: string
-  readonly program: GuardProgram
+  readonly program: HelperProgram
 }
 
 /** Returns the request that creates the helper container. Its name changes with anything else in it. */
@@ -44,7 +45,7 @@ export function helperDefinition(
     },
     HostConfig: {
       // The engine creates a missing folder only for this form. The propagation takes the helper's mounts to the host.
-      Binds: [`${root}:${HELPER_PATHS.pools}:rshared`],
+      Binds: [`${root}:${POOLS_PATH}:rshared`],
       Mounts,
       NetworkMode: 'none',
       ReadonlyRootfs: true,

@@ -4,9 +4,9 @@ import { normalize } from 'node:path'
 import type Docker from 'dockerode'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
+import type { HostPlace } from '../helpers/mounts.ts'
+import { isWithin } from '../helpers/mounts.ts'
 import { PoolError } from './errors.ts'
-import type { HostPlace } from './pool.ts'
-import { isWithin } from './protocol.ts'
 
 type Engine = Pick<DockerEngine, 'use'>
 

@@ -1,4 +1,5 @@
 import { CodedError, messageOf } from '../../runtime/errors.ts'
+import type { HelperError, HelperErrorCode } from '../helpers/errors.ts'
 
 /**
  * `POOL_UNSUPPORTED`: this host cannot have pools. `POOL_MISSING`: the pool does not exist. `POOL_NO_ROOM`: the disk is too full.
@@ -16,6 +17,18 @@ export type PoolErrorCode =
 /** Its message is one line for the operator, with the remedy if there is one. */
 export class PoolError extends CodedError<PoolErrorCode> {
   override readonly name = 'PoolError'
+}
+
+const CODES_OF_HELPER: Readonly<Record<string, PoolErrorCode>> = {
+  HELPER_UNSUPPORTED: 'POOL_UNSUPPORTED',
+  HELPER_AWAY: 'POOL_AWAY',
+  HELPER_NO_ROOM: 'POOL_NO_ROOM',
+  HELPER_FAILED: 'POOL_FAILED',
+} satisfies Record<HelperErrorCode, PoolErrorCode>
+
+/** Turns a failure of the helper container into the error that the users of pools expect. */
+export function asPoolError({ code, message, cause }: HelperError): PoolError {
+  return new PoolError(CODES_OF_HELPER[code] ?? (code as PoolErrorCode), message, { cause })
 }
 
 /** Begins the message about a snapshot that may not be of one moment. It reaches a standby of any release as text, so do not reword it. */

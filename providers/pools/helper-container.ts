@@ -9,12 +9,13 @@ import { abortable, pause } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
 import { createFromEmptyImage } from '../guard/containers.ts'
-import { hostProgramsProblem } from '../guard/host-programs.ts'
-import { type GuardProgram, ownProgram } from '../guard/program.ts'
+import { HelperError } from '../helpers/errors.ts'
+import { connectHelper, exchange, resultOf } from '../helpers/exchange.ts'
+import { hostProgramsProblem } from '../helpers/host-programs.ts'
+import { type HelperProgram, ownProgram } from '../helpers/program.ts'
 import { HELPER_LABELS, helperDefinition } from './definition.ts'
-import { PoolError } from './errors.ts'
-import { connectHelper, exchange, resultOf } from './exchange.ts'
-import type { HelperRequest } from './protocol.ts'
+import { asPoolError, PoolError } from './errors.ts'
+import type { PoolRequest } from './protocol.ts'
 
 export interface HostPoolsOptions {
   readonly node: string
@@ -37,7 +38,7 @@ const CHANGE_MS = 30_000
 const START_MS = 20_000
 const RETIRE_EVERY_MS = 30_000
 const STOP_MS = 3000
-const LIST: HelperRequest = { method: 'list', args: [] }
+const LIST: PoolRequest = { method: 'list', args: [] }
 
 /** Starts the helper container for a call, replaces one that is outdated or hangs, and removes it from a host without pools. */
 export class HelperContainer {
@@ -46,7 +47,7 @@ export class HelperContainer {
   readonly #socketFolder: string
   readonly #changes = new SerialQueue()
   readonly #stopping = new AbortController()
-  #program: GuardProgram | null = null
+  #program: HelperProgram | null = null
   /** The folder of pools for which the right helper is known to run. */
   #servedRoot: string | null = null
   #starting: Promise<void> | null = null
@@ -71,7 +72,7 @@ export class HelperContainer {
 
   /** As `exchange`, with a helper that is started if necessary. */
   async *call(
-    request: HelperRequest,
+    request: PoolRequest,
     signal: AbortSignal,
     input?: AsyncIterable<Buffer>,
   ): AsyncGenerator<Buffer, unknown> {
@@ -80,7 +81,8 @@ export class HelperContainer {
     this.#openCalls++
     try {
       return yield* exchange(await this.#connect(ended), request, ended, input)
-    } catch (error) {
+    } catch (thrown) {
+      const error = thrown instanceof HelperError ? asPoolError(thrown) : thrown
       if (error instanceof PoolError && error.code === 'POOL_AWAY') this.#servedRoot = null
       throw error
     } finally {
@@ -118,7 +120,7 @@ export class HelperContainer {
     const isFirst = !this.mayExist
     // Whoever reaches the socket can write any file of the host.
     await mkdir(this.#socketFolder, { recursive: true, mode: 0o700 })
-    this.#program ??= ownProgram(sources, 'providers/pools')
+    this.#program ??= ownProgram(sources, 'providers/pools', 'providers/helpers')
     const definition = helperDefinition({
       node,
       root,

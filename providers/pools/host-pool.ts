@@ -2,20 +2,14 @@ import { join } from 'node:path'
 import { ByteReader } from '../../runtime/byte-reader.ts'
 import { abortable } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
+import { resultOf } from '../helpers/exchange.ts'
+import type { HelperArguments, HelperResult } from '../helpers/protocol.ts'
 import { containersOf, pathOfPlace } from './engine-view.ts'
 import { PoolError } from './errors.ts'
-import { resultOf } from './exchange.ts'
 import type { StoredPool } from './helper/stored-pool.ts'
 import type { HelperContainer } from './helper-container.ts'
 import type { CopyOrder, Pool, PoolContents, PoolSpace, SnapshotOrder } from './pool.ts'
-import {
-  checkedName,
-  type HelperArguments,
-  type HelperResult,
-  MOUNT_NAME,
-  POOL_NAME,
-  sliceOf,
-} from './protocol.ts'
+import { checkedName, MOUNT_NAME, POOL_NAME, sliceOf } from './protocol.ts'
 
 const SNAPSHOT_TRIES = 3
 

@@ -22,14 +22,16 @@
 
 import { readdir } from 'node:fs/promises'
 import { refusalIn } from '../docker/engine/refusals.ts'
+import { resultOf } from '../helpers/exchange.ts'
+import type { HostPlace } from '../helpers/mounts.ts'
+import type { HelperArguments, HelperResult } from '../helpers/protocol.ts'
 import { pathOfPlace } from './engine-view.ts'
 import { PoolError } from './errors.ts'
-import { resultOf } from './exchange.ts'
 import type { PoolFolder } from './helper/pool-folder.ts'
 import { HelperContainer, type HostPoolsCollaborators, type HostPoolsOptions } from './helper-container.ts'
 import { HostPool } from './host-pool.ts'
-import type { HostPlace, Pool, PoolSupport, Pools } from './pool.ts'
-import { type HelperArguments, type HelperResult, POOL_NAME } from './protocol.ts'
+import type { Pool, PoolSupport, Pools } from './pool.ts'
+import { POOL_NAME } from './protocol.ts'
 
 /** The pools of this host. `support` and `measure` also start the helper, which then stays for up to 30 s. */
 export class HostPools implements Pools {

@@ -2,9 +2,5 @@
 
 /** The first argument, which makes the executable the helper for pools. The host's path of the folder of pools follows. */
 export const POOLS_ARGUMENT = '__pools'
-/** Where the helper's container has the folder of pools, the folder of its socket, and the root of the host. */
-export const HELPER_PATHS = {
-  pools: '/helper/pools',
-  socket: '/helper/socket',
-  host: '/helper/host',
-} as const
+/** Where the helper's container mounts the folder of pools. */
+export const POOLS_PATH = '/helper/pools'

@@ -1,5 +1,4 @@
-/** A Docker volume, or a file or folder of the host. */
-export type HostPlace = { readonly volume: string } | { readonly path: string }
+import type { HostPlace } from '../helpers/mounts.ts'
 
 /** Whether a host can have pools. */
 export interface PoolSupport {

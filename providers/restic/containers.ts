@@ -3,27 +3,26 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type Docker from 'dockerode'
 import type { Logger } from 'pino'
+import { byLine } from '../../runtime/by-line.ts'
 import { abortable, pause } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { attachTo } from '../docker/engine/process.ts'
 import { copyOutput } from '../docker/engine/process-output.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
 import { createFromEmptyImage } from '../guard/containers.ts'
-import { hostProgramsProblem } from '../guard/host-programs.ts'
-import { type GuardProgram, ownProgram } from '../guard/program.ts'
-import { HELPER_PATHS } from '../pools/invocation.ts'
 import {
   CAPABILITIES,
   commandDefinition,
   inputOf,
-  mountOf,
   RESTIC_LABEL,
   type RootCommand,
   USAGE_LINE,
-} from './definition.ts'
+} from '../helpers/command.ts'
+import { hostProgramsProblem } from '../helpers/host-programs.ts'
+import { HELPER_PATHS, mountOf } from '../helpers/mounts.ts'
+import { type HelperProgram, ownProgram } from '../helpers/program.ts'
 import { decodeError, ResticError } from './errors.ts'
 import { BACKUPS_ARGUMENT } from './invocation.ts'
-import { byLine } from './lines.ts'
 import type { BackupHelperTasks } from './main.ts'
 
 export interface RootContainersOptions {
@@ -62,7 +61,7 @@ export class RootContainers {
   readonly #running = new Map<string, Promise<unknown>>()
   readonly #stopping = new AbortController()
   #prepared: Promise<void> | null = null
-  #program: GuardProgram | null = null
+  #program: HelperProgram | null = null
 
   constructor(options: RootContainersOptions, collaborators: RootContainersCollaborators) {
     this.#options = options
@@ -116,7 +115,12 @@ export class RootContainers {
     task: Task,
     ...args: Parameters<BackupHelperTasks[Task]>
   ): RootCommand {
-    this.#program ??= ownProgram(this.#options.sources, 'providers/restic', 'providers/pools')
+    this.#program ??= ownProgram(
+      this.#options.sources,
+      'providers/restic',
+      'providers/pools',
+      'providers/helpers',
+    )
     return {
       command: [...this.#program.command, BACKUPS_ARGUMENT, task, JSON.stringify(args)],
       program: this.#program,

@@ -1,12 +1,12 @@
 import { join, relative } from 'node:path'
 import { PassThrough } from 'node:stream'
+import { byLine } from '../../runtime/by-line.ts'
 import { Garbage } from '../../runtime/garbage.ts'
 import { parseJson } from '../../runtime/json.ts'
 import { abortable } from '../../runtime/wait.ts'
 import type { RootContainers } from './containers.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 import type { FileLook } from './file-entry.ts'
-import { byLine } from './lines.ts'
 import { argumentsFor, lookInSnapshot } from './listing.ts'
 import { demandProgram, multicastHostsOf, sftpCleanup, shownHostKey } from './logins.ts'
 import {

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path'
+import { byLine } from '../../runtime/by-line.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { type FileEntry, type FileLook, LISTED_MAX } from './file-entry.ts'
-import { byLine } from './lines.ts'
 import { SNAPSHOT_ROOT, type SnapshotChoice } from './repository.ts'
 import type { RunRestic } from './runner.ts'
 

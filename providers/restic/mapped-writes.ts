@@ -4,9 +4,9 @@
  * once more when the writers have stopped.
  */
 
-import type { HostPlace } from '../pools/pool.ts'
+import type { HostPlace } from '../helpers/mounts.ts'
+import { mountOf } from '../helpers/mounts.ts'
 import type { RootContainers } from './containers.ts'
-import { mountOf } from './definition.ts'
 
 /** Covers file systems that store times in steps of up to two seconds. */
 const MARGIN_S = 2

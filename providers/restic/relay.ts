@@ -5,12 +5,12 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { byLine } from '../../runtime/by-line.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { messageOf } from '../../runtime/errors.ts'
 import { Garbage } from '../../runtime/garbage.ts'
 import { abortable, deadline, within } from '../../runtime/wait.ts'
 import { decodeError, ResticError } from './errors.ts'
-import { byLine } from './lines.ts'
 
 type Dial = (signal: AbortSignal) => Promise<Socket>
 

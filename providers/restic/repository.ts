@@ -1,4 +1,4 @@
-import type { HostPlace } from '../pools/pool.ts'
+import type { HostPlace } from '../helpers/mounts.ts'
 import type { FileLook } from './file-entry.ts'
 import type { ResticSnapshot, Retention } from './snapshot.ts'
 

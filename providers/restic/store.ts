@@ -1,10 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
-import { connectHelper } from '../pools/exchange.ts'
-import { HELPER_PATHS } from '../pools/invocation.ts'
+import { connectHelper } from '../helpers/exchange.ts'
+import { HELPER_PATHS, mountOf } from '../helpers/mounts.ts'
 import type { RootContainers } from './containers.ts'
-import { mountOf } from './definition.ts'
 import { ResticError } from './errors.ts'
 
 interface Server {

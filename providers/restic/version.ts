@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { outputOf } from '../../runtime/program.ts'
-import { HOST_PATH } from '../guard/host-programs.ts'
+import { HOST_PATH } from '../helpers/host-programs.ts'
 
 /** The first release of restic that can do each thing, from its changelog. */
 export const RESTIC_SINCE = {

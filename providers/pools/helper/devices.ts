@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { open, readdir, readFile } from 'node:fs/promises'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { logFailure, run } from './programs.ts'
+import { logFailure, run } from '../../helpers/inside/programs.ts'
 
 const CONTROL_NUMBERS = { loop: '10:237', btrfs: '10:234' } as const
 /** A discard would punch holes into the preallocated image. */

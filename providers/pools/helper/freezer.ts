@@ -8,10 +8,10 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { start } from '../../helpers/inside/programs.ts'
+import { HELPER_PATHS } from '../../helpers/mounts.ts'
 import { DISCARDED, PoolError } from '../errors.ts'
-import { HELPER_PATHS } from '../invocation.ts'
 import { type FreezeTarget, SLICE_NAME } from '../protocol.ts'
-import { start } from './programs.ts'
 
 const FREEZE_MS_MAX = 1900
 const GROUPS = join(HELPER_PATHS.host, 'sys/fs/cgroup')

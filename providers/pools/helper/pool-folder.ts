@@ -4,20 +4,21 @@ import { join } from 'node:path'
 import { syncPath } from '../../../runtime/atomic-file.ts'
 import { onPath } from '../../../runtime/program.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { diskUsage, resolveOnHost } from '../../helpers/inside/host-paths.ts'
+import { flush, logFailure } from '../../helpers/inside/programs.ts'
+import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
-import { HELPER_PATHS } from '../invocation.ts'
+import { POOLS_PATH } from '../invocation.ts'
 import { type PoolSupport, poolBytesFor } from '../pool.ts'
-import { checkedName, type HelperCall, POOL_NAME } from '../protocol.ts'
+import { checkedName, POOL_NAME } from '../protocol.ts'
 import { hasDriver } from './devices.ts'
 import { canFreeze } from './freezer.ts'
-import { diskUsage, resolveOnHost } from './host-paths.ts'
-import { flush, logFailure } from './programs.ts'
 import { allocations, MIB, spareBytes } from './space.ts'
 import { PoolStorage } from './storage.ts'
 import { StoredPool } from './stored-pool.ts'
 import { isOnBtrfs } from './subvolumes.ts'
 
-const ROOT = HELPER_PATHS.pools
+const ROOT = POOLS_PATH
 /** Holds a pool while it is created or deleted. */
 const UNFINISHED = join(ROOT, '.unfinished')
 const PACKAGES = {

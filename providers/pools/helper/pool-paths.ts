@@ -5,8 +5,8 @@
 
 import { constants, type FileHandle, mkdir, open, readlink } from 'node:fs/promises'
 import { exists, replaceFile } from '../../../runtime/atomic-file.ts'
+import { flush } from '../../helpers/inside/programs.ts'
 import { PoolError } from '../errors.ts'
-import { flush } from './programs.ts'
 
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants
 const TEXT_BYTES_MAX = 128 * 1024

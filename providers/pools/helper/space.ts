@@ -1,10 +1,10 @@
 import { readFileSync, statfsSync, statSync } from 'node:fs'
 import { syncPath } from '../../../runtime/atomic-file.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { HELPER_PATHS } from '../invocation.ts'
+import { logFailure, run } from '../../helpers/inside/programs.ts'
+import { POOLS_PATH } from '../invocation.ts'
 import type { PoolSpace } from '../pool.ts'
 import { deviceAt } from './devices.ts'
-import { logFailure, run } from './programs.ts'
 
 export const MIB = 2 ** 20
 /** An application can write a gigabyte per second into the page cache. */
@@ -27,7 +27,7 @@ export function reserveBytes(diskBytes: number): number {
 
 /** Returns the room that pools may still take. */
 export function spareBytes(): number {
-  const { bavail, blocks, bsize } = statfsSync(HELPER_PATHS.pools)
+  const { bavail, blocks, bsize } = statfsSync(POOLS_PATH)
   return Math.max(0, Math.floor((bavail * bsize - reserveBytes(blocks * bsize)) / MIB) * MIB)
 }
 

@@ -5,8 +5,8 @@
 
 import { readdirSync } from 'node:fs'
 import { readOrEmpty } from '../../../runtime/read.ts'
+import { type ProgramOptions, type StartedProgram, start } from '../../helpers/inside/programs.ts'
 import { PoolError } from '../errors.ts'
-import { type ProgramOptions, type StartedProgram, start } from './programs.ts'
 
 const STALL_MS = 60_000
 /** The counters are read this often within the limit. */

@@ -3,9 +3,10 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { constants, createZstdCompress, createZstdDecompress } from 'node:zlib'
 import { abortable } from '../../../runtime/wait.ts'
+import type { HelperError } from '../../helpers/errors.ts'
+import { flush, logFailure, run, start } from '../../helpers/inside/programs.ts'
+import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
-import type { HelperCall } from '../protocol.ts'
-import { flush, logFailure, run, start } from './programs.ts'
 import { deleteSubvolumesIn, describeSubvolume, isSubvolume } from './subvolumes.ts'
 
 const chunkSize = 256 * 1024
@@ -96,6 +97,6 @@ async function unpack(
   })
 }
 
-function asBadIncrement(error: PoolError): PoolError {
-  return error.code === 'POOL_FAILED' ? new PoolError('POOL_BAD_INCREMENT', error.message) : error
+function asBadIncrement(error: HelperError): Error {
+  return error.code === 'HELPER_FAILED' ? new PoolError('POOL_BAD_INCREMENT', error.message) : error
 }

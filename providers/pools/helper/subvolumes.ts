@@ -1,7 +1,7 @@
 import { lstat, readdir, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { run } from '../../helpers/inside/programs.ts'
 import { PoolError } from '../errors.ts'
-import { run } from './programs.ts'
 
 export const BTRFS_MAGIC = 0x9123683e
 /** The inode number of the top folder of every subvolume. */

@@ -3,8 +3,8 @@ import type Docker from 'dockerode'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { createFromEmptyImage } from '../../guard/containers.ts'
-import { EMPTY_IMAGE } from '../../guard/definition.ts'
-import { hostPrograms } from '../../guard/host-programs.ts'
+import { EMPTY_IMAGE } from '../../helpers/definition.ts'
+import { hostPrograms } from '../../helpers/host-programs.ts'
 import { ProjectError } from '../errors.ts'
 
 const LIMIT_SECONDS = 600

@@ -3,9 +3,8 @@ import { lstat, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { mountRows } from '../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
-import { resolveOnHost } from '../../pools/helper/host-paths.ts'
-import { HELPER_PATHS } from '../../pools/invocation.ts'
-import { isWithin } from '../../pools/protocol.ts'
+import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
+import { HELPER_PATHS, isWithin } from '../../helpers/mounts.ts'
 import { ResticError } from '../errors.ts'
 
 /** Returns the host's name for a path of the helper. */

@@ -2,10 +2,10 @@
 
 import { mkdir, readdir, readlink, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { resolveOnHost } from '../../pools/helper/host-paths.ts'
+import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
+import { flush, run } from '../../helpers/inside/programs.ts'
+import { isWithin } from '../../helpers/mounts.ts'
 import { openEntry } from '../../pools/helper/pool-paths.ts'
-import { flush, run } from '../../pools/helper/programs.ts'
-import { isWithin } from '../../pools/protocol.ts'
 import { ResticError } from '../errors.ts'
 import {
   isOwnLink,

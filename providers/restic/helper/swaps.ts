@@ -2,7 +2,7 @@
 
 import { chmod, chown, mkdir, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { run } from '../../pools/helper/programs.ts'
+import { run } from '../../helpers/inside/programs.ts'
 import { ResticError } from '../errors.ts'
 import type { PathSwap } from '../repository.ts'
 import { createFolder, hostPathOf, resolveMounted, statIfThere, syncFolder } from './host-files.ts'

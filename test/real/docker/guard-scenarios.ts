@@ -10,7 +10,7 @@ import { DeadlineFolder } from '../../../providers/guard/deadlines.ts'
 import { GUARD_LABELS } from '../../../providers/guard/definition.ts'
 import { DEADLINES_FILE, LEASE_LABEL } from '../../../providers/guard/files.ts'
 import { Guard } from '../../../providers/guard/guard.ts'
-import { ownProgram } from '../../../providers/guard/program.ts'
+import { ownProgram } from '../../../providers/helpers/program.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
@@ -72,7 +72,7 @@ t.test('the guard on a real Docker engine', { timeout: 240_000 }, async (t) => {
 
   /** One run of an agent whose executable has this revision. */
   const agent = async (revision: string): Promise<Guard> => {
-    const program = () => ({ ...ownProgram(ROOT), revision })
+    const program = () => ({ ...ownProgram(ROOT, 'providers/guard'), revision })
     const options = { node: 'n1', folder, socket, withRunOnce: true, ownContainer: '', program }
     const containers = new GuardContainers(options, { engine, source })
     const deadlines = new DeadlineFolder(folder, systemClock)

@@ -4,7 +4,7 @@ import type { DockerSource } from '../../../../providers/docker/source.ts'
 import { GuardContainers } from '../../../../providers/guard/containers.ts'
 import { DeadlineFolder } from '../../../../providers/guard/deadlines.ts'
 import { Guard } from '../../../../providers/guard/guard.ts'
-import { ownProgram } from '../../../../providers/guard/program.ts'
+import { ownProgram } from '../../../../providers/helpers/program.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -26,7 +26,14 @@ export function setUpGuard(
   const { node, client, clock, log, readiness } = host
   const folder = join(host.config().dataDir, 'guard', 'shared')
   const containers = new GuardContainers(
-    { node, folder, socket, ownContainer, withRunOnce: runOnce, program: ownProgram },
+    {
+      node,
+      folder,
+      socket,
+      ownContainer,
+      withRunOnce: runOnce,
+      program: () => ownProgram(undefined, 'providers/guard'),
+    },
     { engine, source },
   )
   const guard = new Guard({

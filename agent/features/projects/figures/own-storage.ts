@@ -1,5 +1,5 @@
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
-import { hostProgramsProblem } from '../../../../providers/guard/host-programs.ts'
+import { hostProgramsProblem } from '../../../../providers/helpers/host-programs.ts'
 import { pathOfPlace } from '../../../../providers/pools/engine-view.ts'
 import { mountPointOf, mountPoints, roomAt } from '../../../../providers/projects/data/file-systems.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'

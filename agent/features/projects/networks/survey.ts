@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
 import { isLike, parseLike } from '../../../../consensus/records/json.ts'
-import { hostProgramsProblem } from '../../../../providers/guard/host-programs.ts'
+import { hostProgramsProblem } from '../../../../providers/helpers/host-programs.ts'
 import { ALLOCATIONS_EXAMPLE, routesToAvoid } from '../../../../providers/networks/allocations.ts'
 import { EngineNetworks } from '../../../../providers/networks/engine-networks.ts'
 import { ipv4Routes } from '../../../../providers/reach/host-bridges.ts'

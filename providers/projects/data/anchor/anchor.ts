@@ -13,8 +13,8 @@ import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { DockerEngine } from '../../../docker/engine/docker-engine.ts'
 import { refusalIn, unlessStatus } from '../../../docker/engine/refusals.ts'
 import { createFromEmptyImage } from '../../../guard/containers.ts'
-import { EMPTY_IMAGE } from '../../../guard/definition.ts'
-import { hostPrograms } from '../../../guard/host-programs.ts'
+import { EMPTY_IMAGE } from '../../../helpers/definition.ts'
+import { hostPrograms } from '../../../helpers/host-programs.ts'
 
 /** The label of an anchor. Its value is the name of the node. */
 export const ANCHOR_LABEL = 'io.constellation.anchor'

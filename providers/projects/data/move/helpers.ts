@@ -5,16 +5,15 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { abortable } from '../../../../runtime/wait.ts'
-import { ownProgram } from '../../../guard/program.ts'
-import { PoolError } from '../../../pools/errors.ts'
-import { connectHelper, exchange } from '../../../pools/exchange.ts'
-import { HELPER_PATHS } from '../../../pools/invocation.ts'
+import { HelperError } from '../../../helpers/errors.ts'
+import { connectHelper, exchange } from '../../../helpers/exchange.ts'
+import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
+import { ownProgram } from '../../../helpers/program.ts'
 import {
   RootContainers,
   type RootContainersCollaborators,
   type RootContainersOptions,
 } from '../../../restic/containers.ts'
-import { mountOf } from '../../../restic/definition.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataLocations } from '../places.ts'
 import type { InfoClient } from '../storage.ts'
@@ -90,7 +89,7 @@ export class MoveHelpers {
     try {
       return yield* exchange(socket, { method, args }, signal, input)
     } catch (error) {
-      if (error instanceof PoolError) fail(error)
+      if (error instanceof HelperError) fail(error)
       throw error
     }
   }
@@ -156,7 +155,7 @@ export class MoveHelpers {
       this.#options.sources,
       'providers/projects/data/move/helper',
       'providers/projects/data/tar.ts',
-      'providers/pools',
+      'providers/helpers',
     )
     const path = await mkdtemp(join(this.#containers.socketsFolder, 'move-'))
     const data = Object.entries(places).map(([key, place]) =>

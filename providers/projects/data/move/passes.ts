@@ -1,6 +1,6 @@
 import { ByteReader } from '../../../../runtime/byte-reader.ts'
 import { collecting } from '../../../../runtime/garbage.ts'
-import { resultOf } from '../../../pools/exchange.ts'
+import { resultOf } from '../../../helpers/exchange.ts'
 import type { HelperOrder, MoveHelpers } from './helpers.ts'
 import type { SourceClient } from './source-client.ts'
 import { HelperFailure, type Wire } from './wire.ts'

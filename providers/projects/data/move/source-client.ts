@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { addAbortSignal } from 'node:stream'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
-import { upload } from '../../../pools/exchange.ts'
+import { upload } from '../../../helpers/exchange.ts'
 import type { MoveAttempt } from './steps.ts'
 import { type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 

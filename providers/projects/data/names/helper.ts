@@ -1,11 +1,10 @@
-import { hostProgramsProblem } from '../../../guard/host-programs.ts'
-import { HELPER_PATHS } from '../../../pools/invocation.ts'
+import { hostProgramsProblem } from '../../../helpers/host-programs.ts'
+import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
 import {
   RootContainers,
   type RootContainersCollaborators,
   type RootContainersOptions,
 } from '../../../restic/containers.ts'
-import { mountOf } from '../../../restic/definition.ts'
 import type { BackupHelperTasks } from '../../../restic/main.ts'
 
 type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap'

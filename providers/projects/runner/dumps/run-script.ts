@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import type { Writable } from 'node:stream'
+import { byLine } from '../../../../runtime/by-line.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { abortable } from '../../../../runtime/wait.ts'
 import { execIn } from '../../../docker/engine/process.ts'
 import { copyOutput } from '../../../docker/engine/process-output.ts'
-import { byLine } from '../../../restic/lines.ts'
 import { ProjectError } from '../../errors.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { SerialQueue } from '../../../../../runtime/serial-queue.ts'
-import { serveCalls } from '../../../../pools/helper/server.ts'
+import { serveCalls } from '../../../../helpers/inside/server.ts'
 import { PLACES_PATH } from './invocation.ts'
 import { Tree } from './tree.ts'
 

@@ -9,7 +9,7 @@ import { createHash, hash, randomUUID } from 'node:crypto'
 import { type BigIntStats, lstatSync, readdirSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { run } from '../../../../pools/helper/programs.ts'
+import { run } from '../../../../helpers/inside/programs.ts'
 import { entriesOf } from '../../tar.ts'
 import { pack } from './tar-program.ts'
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { messageOf } from '../../../runtime/errors.ts'
-import { PoolError } from '../errors.ts'
+import { HelperError } from '../errors.ts'
 
 const COMPLAINT_LENGTH_MAX = 600
 
@@ -43,7 +43,7 @@ export function start(
       if (code !== null && [0, ...tolerated].includes(code)) return resolve(code)
       const why = complaint.trim().replace(/\s*\n\s*/g, '; ') || `it ended with ${code ?? signal}`
       const isFull = complaint.includes('No space left on device')
-      reject(new PoolError(isFull ? 'POOL_NO_ROOM' : 'POOL_FAILED', `${program} failed: ${why}`))
+      reject(new HelperError(isFull ? 'HELPER_NO_ROOM' : 'HELPER_FAILED', `${program} failed: ${why}`))
     })
   })
   // Callers read the output first.
@@ -51,7 +51,7 @@ export function start(
   return { pid: child.pid, stdin: child.stdin, stdout: child.stdout, ended }
 }
 
-/** Runs a program of the host, and returns its output. @throws PoolError */
+/** Runs a program of the host, and returns its output. @throws HelperError */
 export async function run(command: readonly string[], options: ProgramOptions = {}): Promise<string> {
   const { stdin, stdout, ended } = start(command, options)
   stdin.end()

@@ -1,8 +1,7 @@
 import { readlink } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
-import { PoolError } from '../errors.ts'
-import { HELPER_PATHS } from '../invocation.ts'
-import { isWithin } from '../protocol.ts'
+import { HelperError } from '../errors.ts'
+import { HELPER_PATHS, isWithin } from '../mounts.ts'
 import { run } from './programs.ts'
 
 const LINKS_MAX = 40
@@ -12,7 +11,7 @@ const LINKS_MAX = 40
  * @param untrusted a folder, as this function returns it, in which a container may have created links; those are refused
  */
 export async function resolveOnHost(path: string, untrusted?: string): Promise<string> {
-  if (!isAbsolute(path)) throw new PoolError('POOL_FAILED', `"${path}" is not an absolute path`)
+  if (!isAbsolute(path)) throw new HelperError('HELPER_FAILED', `"${path}" is not an absolute path`)
   const names = path.split('/')
   let resolved = '/'
   for (let links = 0; names.length > 0; ) {
@@ -23,7 +22,7 @@ export async function resolveOnHost(path: string, untrusted?: string): Promise<s
       continue
     }
     if (++links > LINKS_MAX || (untrusted !== undefined && isWithin(HELPER_PATHS.host + next, untrusted)))
-      throw new PoolError('POOL_FAILED', `"${next}" is a link that cannot be followed safely; remove it`)
+      throw new HelperError('HELPER_FAILED', `"${next}" is a link that cannot be followed safely; remove it`)
     if (isAbsolute(target)) resolved = '/'
     names.unshift(...target.split('/'))
   }
@@ -39,6 +38,6 @@ export async function diskUsage(
   // du ends with 1 if a file vanishes meanwhile.
   const output = await run(['du', '-skc', ...paths], { signal, tolerated: [1] })
   const total = /(\d+)\ttotal\n$/.exec(output)?.[1]
-  if (total === undefined) throw new PoolError('POOL_FAILED', 'du has not printed the size of the data')
+  if (total === undefined) throw new HelperError('HELPER_FAILED', 'du has not printed the size of the data')
   return 1024 * Number(total)
 }

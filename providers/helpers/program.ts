@@ -2,29 +2,31 @@ import { realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { isSea } from 'node:sea'
 
-/** The running program, as far as a container needs it to run the guard. */
-export interface GuardProgram {
+/** The files of the agent's own program, and the command that runs it in a helper. */
+export interface HelperProgram {
   readonly command: readonly string[]
   /** The executable, and the folder of the sources if it is plain Node. */
   readonly paths: readonly string[]
   /** The shared libraries and their loader, under the names by which they were found. */
   readonly libraries: readonly string[]
-  /** Changes with an upgrade. */
+  /** Identifies the executable, so it changes with each upgrade. */
   readonly revision: string
 }
 
 /**
- * @param sources the root of the repository; by default above `agent/main.ts`, with which Node was started
- * @param folder the sources that the container runs, with their `main.ts`
- * @param imported the other folders that those sources import, besides `runtime`
+ * Returns what a helper must mount and run to execute the agent's own program. The parameters matter only for an agent that runs
+ * from source, because the executable contains the programs of all helpers.
+ * @param sources the root of the repository; by default the folder above `agent/main.ts`, with which Node was started
+ * @param folder the folder with the helper's `main.ts`
+ * @param imported the other files and folders that the helper imports, besides `runtime`
  */
 export function ownProgram(
-  sources?: string,
-  folder = 'providers/guard',
+  sources: string | undefined,
+  folder: string,
   ...imported: string[]
-): GuardProgram {
+): HelperProgram {
   const { execPath, report } = process
-  // Otherwise the report looks up the name of each peer.
+  // The report would otherwise look up the DNS name of each peer of an open socket.
   Object.assign(report, { excludeNetwork: true })
   const { sharedObjects } = report.getReport() as { sharedObjects: string[] }
   const libraries = sharedObjects.filter((path) => /^\/.*\.so(\.[\d.]+)?$/.test(path)).sort()

@@ -6,14 +6,14 @@ import type Docker from 'dockerode'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { ownContainerId } from '../docker/engine/own-container.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
-import type { GuardProgram } from './program.ts'
+import type { HelperProgram } from './program.ts'
 
 export const HOST_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const PROGRAM_FOLDERS = ['/usr', '/bin', '/sbin', '/lib', '/lib64']
 const INSPECT_MS = 30_000
 
 /** Returns the mounts and variables for the host's programs, and for these further files. */
-export function hostPrograms({ paths, libraries }: Pick<GuardProgram, 'paths' | 'libraries'>): {
+export function hostPrograms({ paths, libraries }: Pick<HelperProgram, 'paths' | 'libraries'>): {
   readonly mounts: readonly Docker.MountSettings[]
   readonly env: readonly string[]
 } {

@@ -1,10 +1,9 @@
 import { existsSync } from 'node:fs'
 import type Docker from 'dockerode'
 import { ATTACHED } from '../docker/engine/process.ts'
-import { EMPTY_IMAGE } from '../guard/definition.ts'
-import { hostPrograms } from '../guard/host-programs.ts'
-import type { GuardProgram } from '../guard/program.ts'
-import type { HostPlace } from '../pools/pool.ts'
+import { EMPTY_IMAGE } from './definition.ts'
+import { hostPrograms } from './host-programs.ts'
+import type { HelperProgram } from './program.ts'
 
 /** A program of the host that runs as root in a container of its own. */
 export interface RootCommand {
@@ -24,7 +23,7 @@ export interface RootCommand {
   readonly hostname?: string
   /** The command is long and nobody waits for it, so it leaves the CPU to the applications. */
   readonly isBackground?: boolean
-  readonly program?: GuardProgram
+  readonly program?: HelperProgram
 }
 
 /** Its value is the node that has started the container. */
@@ -45,12 +44,6 @@ const REPORT_USAGE = `report_usage() {
 } >&2 2>/dev/null`
 /** The engine supplies resolv.conf and hosts. ssh refuses to run for a user without a name. */
 const HOST_SETTINGS = ['passwd', 'group', 'ssl/certs', 'pki/tls/certs', 'pki/ca-trust', 'ca-certificates']
-
-export function mountOf(place: HostPlace, Target: string, ReadOnly = false): Docker.MountSettings {
-  if ('path' in place) return { Type: 'bind', Source: place.path, Target, ReadOnly }
-  const VolumeOptions = { NoCopy: true } as NonNullable<Docker.MountSettings['VolumeOptions']>
-  return { Type: 'volume', Source: place.volume, Target, ReadOnly, VolumeOptions }
-}
 
 /** Returns what the container expects first on its standard input. One more line, or the end of the input, stops the command. */
 export function inputOf({ env = {} }: RootCommand): string {

@@ -4,7 +4,7 @@ import { Socket } from 'node:net'
 import { messageOf } from '../../runtime/errors.ts'
 import { FRAMES, FramedSocket } from '../../runtime/framed-socket.ts'
 import { fieldsOf } from '../../runtime/json.ts'
-import { PoolError, type PoolErrorCode } from './errors.ts'
+import { HelperError } from './errors.ts'
 import { type HelperRequest, SOCKET_NAME } from './protocol.ts'
 
 const STALL_MS = 30_000
@@ -24,7 +24,7 @@ export async function connectHelper(folder: string): Promise<Socket | null> {
 
 /**
  * Makes one call to the helper and closes the socket. Yields the output of the call, and returns its result.
- * @throws PoolError; what `input` throws; the reason of the signal
+ * @throws HelperError; what `input` throws; the reason of the signal
  */
 export async function* exchange(
   socket: Socket,
@@ -35,7 +35,7 @@ export async function* exchange(
   const framed = new FramedSocket(
     socket,
     STALL_MS,
-    ({ code, message }) => new PoolError(code as PoolErrorCode, String(message)),
+    ({ code, message }) => new HelperError(String(code), String(message)),
   )
   const inputFailure = new AbortController()
   const ended = AbortSignal.any([signal, inputFailure.signal])
@@ -56,8 +56,8 @@ export async function* exchange(
     }
   } catch (cause) {
     ended.throwIfAborted()
-    if (cause instanceof PoolError) throw cause
-    throw new PoolError('POOL_AWAY', `the helper container does not answer: ${messageOf(cause)}`, {
+    if (cause instanceof HelperError) throw cause
+    throw new HelperError('HELPER_AWAY', `the helper container does not answer: ${messageOf(cause)}`, {
       cause,
     })
   } finally {

@@ -1,10 +1,9 @@
 import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { messageOf } from '../../../runtime/errors.ts'
+import { CodedError, messageOf } from '../../../runtime/errors.ts'
 import { FRAMES, FramedSocket } from '../../../runtime/framed-socket.ts'
-import { PoolError, type PoolErrorCode } from '../errors.ts'
-import { HELPER_PATHS } from '../invocation.ts'
+import { HELPER_PATHS } from '../mounts.ts'
 import { HEARTBEAT_MS, type HelperCall, type HelperRequest, SOCKET_NAME } from '../protocol.ts'
 
 /** A frozen agent must not keep a snapshot busy for ever. */
@@ -12,9 +11,9 @@ const STALL_MS = 300_000
 
 type Answer = (request: HelperRequest, call: HelperCall) => Promise<unknown>
 
-function codeOf(error: unknown): PoolErrorCode {
-  if (error instanceof PoolError) return error.code
-  return (error as NodeJS.ErrnoException).code === 'ENOSPC' ? 'POOL_NO_ROOM' : 'POOL_FAILED'
+function codeOf(error: unknown): string {
+  if (error instanceof CodedError) return error.code
+  return (error as NodeJS.ErrnoException).code === 'ENOSPC' ? 'HELPER_NO_ROOM' : 'HELPER_FAILED'
 }
 
 async function serve(socket: Socket, answer: Answer): Promise<void> {
