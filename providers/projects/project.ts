@@ -58,6 +58,7 @@
  * Above them, `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
  */
 
+import type { RolloutAbort } from './diagnosis.ts'
 import type { AutoUpdate } from './model/auto-update.ts'
 import type { TargetAccess } from './model/backup-policy.ts'
 import type { StoredBackup } from './model/backup-tags.ts'
@@ -178,8 +179,10 @@ export interface Rollout {
   readonly step: 'preparing' | 'updating' | 'waiting' | 'rolling-back'
   /** When the step began, in milliseconds since 1970. It is only displayed: timeouts use the scheduler's `Stopwatch`. */
   readonly sinceMs: number
-  /** Why it rolls back. */
+  /** Why the rollout was aborted, for people; null unless it rolls back. */
   readonly reason: string | null
+  /** The same as fields. */
+  readonly abort?: RolloutAbort
   /** The hosts that were told to update in this step, including those that are still updating. */
   readonly updated?: readonly string[]
   /** `switched`: the new version receives the requests, and the old version is kept. `promoted`: the old version is being removed. */
@@ -267,8 +270,8 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
   readonly ignoresLoadErrors?: true
 }
 
-/** How a rollout or a move has ended. */
-export interface ChangeOutcome {
+/** How a rollout or a move has ended. An aborted rollout also has the fields of `RolloutAbort`. */
+export interface ChangeOutcome extends Partial<RolloutAbort> {
   /** The number of the version, or the id of the move. */
   readonly of: number | string
   /** Of the move of a pool. */
@@ -276,6 +279,14 @@ export interface ChangeOutcome {
   readonly result: 'done' | 'failed' | 'given-up'
   /** One line for people. */
   readonly text: string
+  /** The part of `text` that says why a rollout or the restore of a backup was aborted. */
+  readonly reason?: string
+  /** The part of `text` that says what runs after a rollout: "on n1, n2" after a success, or "version 2 runs again". */
+  readonly aftermath?: string
+  /** The rollout was aborted while the hosts prepared, so no container of its version has started. */
+  readonly wasPreparing?: true
+  /** The restored backup lacks files that a user has excluded, so the replaced data may have their only copy. */
+  readonly hasExclusions?: true
   readonly atMs: number
   /** A later deploy has asked for what runs, so this failure needs no more attention. */
   readonly isWithdrawn?: true

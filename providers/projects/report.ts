@@ -1,3 +1,4 @@
+import type { CopyDiagnosis } from './diagnosis.ts'
 import type { DataPlace } from './project.ts'
 import type { DataEpoch } from './standby.ts'
 import type { DataItem } from './version.ts'
@@ -18,6 +19,10 @@ export interface CopyReport {
   readonly state: 'working' | 'ready' | 'sick' | 'failed' | 'no-data'
   /** What it does or what is wrong, in one line without secrets. */
   readonly text: string
+  /** What is wrong with a `failed` or `sick` copy. A `working` copy has `beginning` until it has something to tell about its task. */
+  readonly code?: CopyDiagnosis['code'] | 'beginning'
+  /** The service at fault, if there is one. */
+  readonly service?: string
   /** While it is `working`: the services whose new containers it has awaited for some seconds. */
   readonly awaited?: readonly string[]
   /** While a group is `working`: how far those of its services are for which other hosts may wait. A job is `ready` once it has completed. */

@@ -12,6 +12,7 @@ import { type BackupPolicy, POLICY_EXAMPLE } from './model/backup-policy.ts'
 import { dataOfGroup, isSplit } from './model/groups.ts'
 import type { JobHistory } from './model/job-history.ts'
 import type { GroupData } from './model/split.ts'
+import { upgradeBackupResults, upgradeProject, upgradeReport } from './old-records.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
@@ -46,6 +47,13 @@ interface StoreCollaborators {
   readonly keys: { readonly backedUp: string; readonly transient: string }
   readonly secrets: SealedValues
   readonly log: Logger
+}
+
+interface RecordKind<T> {
+  /** Returns the names of the sealed values that a record refers to. */
+  readonly namesIn?: (record: T) => readonly string[]
+  /** Adds the fields that an earlier release did not write. */
+  readonly upgrade?: (record: T) => T
 }
 
 /** A record as a decision has seen it, and what that makes of it: the same object for no change, and null to delete it. */
@@ -151,7 +159,11 @@ export class ProjectStore {
       tags: `${keys.transient}tags/`,
       formerGroups: `${keys.backedUp}former-groups/`,
     }
-    const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
+    const records = <T>(prefix: string, example: object, { namesIn, upgrade }: RecordKind<T> = {}) => {
+      const decode = ({ value }: KvEntry): T | null => {
+        const record = parseLike(example, value) as T | null
+        return record && upgrade ? upgrade(record) : record
+      }
       const onChange = (names: ReadonlySet<string>): void => {
         for (const name of names) {
           const record = map.values.get(name)
@@ -159,22 +171,28 @@ export class ProjectStore {
         }
         this.#listeners.notify()
       }
-      const map: RecordMap<T> = new RecordMap(
-        { prefix, decode: ({ value }: KvEntry) => parseLike(example, value) as T | null },
-        { client, log, onChange },
-      )
+      const map: RecordMap<T> = new RecordMap({ prefix, decode }, { client, log, onChange })
       return map
     }
-    this.projects = records(this.prefixes.projects, PROJECT_EXAMPLE, sealedNamesOf)
-    this.secrets = records<SecretRecord>(this.prefixes.secrets, { revision: '' }, ({ revision }) => [
-      SEALED.secret + revision,
-    ])
-    this.reports = records(this.prefixes.reports, { project: '', node: '', generation: 0, state: '' })
+    this.projects = records(this.prefixes.projects, PROJECT_EXAMPLE, {
+      namesIn: sealedNamesOf,
+      upgrade: upgradeProject,
+    })
+    this.secrets = records<SecretRecord>(
+      this.prefixes.secrets,
+      { revision: '' },
+      { namesIn: ({ revision }) => [SEALED.secret + revision] },
+    )
+    this.reports = records(
+      this.prefixes.reports,
+      { project: '', node: '', generation: 0, state: '' },
+      { upgrade: upgradeReport<CopyReport> },
+    )
     this.moves = records(this.prefixes.moves, { id: '', state: '' })
     this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
-    this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, sealedPasswordsOf)
+    this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, { namesIn: sealedPasswordsOf })
     this.tags = records(this.prefixes.tags, { askedMs: 0, failures: 0 })
-    this.jobs = records(this.prefixes.jobs, { tasks: {} })
+    this.jobs = records(this.prefixes.jobs, { tasks: {} }, { upgrade: upgradeBackupResults })
     this.runs = records(this.prefixes.runs, { nextMs: 0, entries: [{ result: '' }] })
     this.formerGroups = records(this.prefixes.formerGroups, { name: '', project: '', keys: [''] })
     collaborators.secrets.onChange((names) => {

@@ -171,6 +171,8 @@ export interface Version {
   readonly by: string
   /** Such as `deploy`, `rollback to 3` or `the secret db_password changed`. */
   readonly cause: string
+  /** The scheduler has created this version because the value of a secret had changed. */
+  readonly isForSecrets?: true
 }
 
 /** Words the key of a data item for users. Only the key of an unnamed volume changes. */

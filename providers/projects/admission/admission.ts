@@ -8,6 +8,7 @@
  * - The versions that run when the command is set or changed are exempt on this host, with the content that they have then.
  * - A refusal is kept in memory for one version. So the scheduler's retries do not run the command, and a new deploy does.
  */
+
 import type { Logger } from 'pino'
 import { backoffMs } from '../../../runtime/backoff.ts'
 import type { Timers } from '../../../runtime/clock.ts'
@@ -15,6 +16,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { Semaphore } from '../../../runtime/semaphore.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { abortable } from '../../../runtime/wait.ts'
+import { CopyFailure } from '../diagnosis.ts'
 import { NotYet, ProjectError } from '../errors.ts'
 import type { EngineImages } from '../images/engine-images.ts'
 import type { LocalImage } from '../images/local-image.ts'
@@ -142,6 +144,7 @@ export class Admission implements ImageAdmission {
     const login =
       loginsOf(version).find(({ registry }) => registry === parseName(wanted.name)?.registry) ?? null
     const key = keyOf(idOf(version), image)
+    let isRefused = false
     try {
       const subject = await subjectOf(engine, wanted, image, login, signal)
       const result = await askCommand(this.#options, subject, login, signal)
@@ -149,6 +152,7 @@ export class Admission implements ImageAdmission {
         throw this.#remember(key, new NotYet('the admission command was interrupted'))
       if (result.failure !== null) {
         log.warn({ image: subject.name, output: result.lines }, 'the admission command has refused an image')
+        isRefused = result.hasJudged
         throw new Error(reasonFor(subject, result))
       }
       if ((await engine.inspect(wanted.image.reference, signal))?.id !== image.id)
@@ -159,7 +163,9 @@ export class Admission implements ImageAdmission {
       if (isTransient(error)) throw error
       throw this.#remember(
         key,
-        new ProjectError('PRJ_FAILED', notAdmittedText(wanted.name, messageOf(error))),
+        new CopyFailure(notAdmittedText(wanted.name, messageOf(error)), {
+          code: isRefused ? 'image-refused' : 'admission-failed',
+        }),
       )
     }
     await admitted.add([[keyOf(claimedName(wanted), image), image.id]])

@@ -9,7 +9,6 @@ import { abortable, deadline } from '../../../runtime/wait.ts'
 import { dockerConfigOf } from '../images/logins.ts'
 import { digestOf } from '../runner/folders.ts'
 import type { RegistryLogin } from '../version.ts'
-import { EXITED_WITH } from '../wording.ts'
 import type { Subject } from './subject.ts'
 
 /** How the admission command of this host is run. */
@@ -28,6 +27,8 @@ export interface CommandOptions {
 export interface CommandResult {
   /** Completes "the command …"; null if the image is admitted. */
   readonly failure: string | null
+  /** The command has exited by itself. After a timeout, a signal or a failed start, it has not judged the image. */
+  readonly hasJudged: boolean
   /** It was ended by SIGTERM, which systemd sends to all processes of the unit when the agent stops. */
   readonly wasInterrupted: boolean
   /** The end of its output, without the login and without control characters. */
@@ -99,7 +100,9 @@ async function run(
       resolve(`cannot be started (${error.message}); check projects.admission.command`),
     )
     child.once('close', (code, killer) =>
-      resolve(code === 0 ? null : killer === null ? `${EXITED_WITH} ${code}` : `has ended with ${killer}`),
+      resolve(
+        code === 0 ? null : killer === null ? `has ended with exit code ${code}` : `has ended with ${killer}`,
+      ),
     )
   })
   let output = ''
@@ -114,6 +117,7 @@ async function run(
     () => new Error(`has not ended within ${formatGoDuration(timeoutMs)} (projects.admission.timeout)`),
   )
   const failure = await abortable(ended, AbortSignal.any([signal, limit.signal])).catch(messageOf)
+  const hasJudged = child.pid !== undefined && child.exitCode !== null && !limit.signal.aborted
   limit.cancel()
   if (child.exitCode === null && child.signalCode === null) killGroup()
   for (const stream of child.stdio) stream?.destroy()
@@ -121,5 +125,5 @@ async function run(
   const lines = stripVTControlCharacters(output)
     .split(/[\r\n]/)
     .map((line) => line.replace(/[\p{C}\s]+/gu, ' ').trim())
-  return { failure, wasInterrupted: child.signalCode === 'SIGTERM', lines: lines.filter(Boolean) }
+  return { failure, hasJudged, wasInterrupted: child.signalCode === 'SIGTERM', lines: lines.filter(Boolean) }
 }

@@ -16,7 +16,7 @@ import { failureOf } from '../../schedules/job-runner.ts'
 import { backupsIn, type StoredBackup } from '../model/backup-tags.ts'
 import { type Cluster, isLost, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
-import { backupIdIn, withAddress } from '../wording.ts'
+import { withAddress } from '../wording.ts'
 import { repositoryAccessOf } from './access.ts'
 import type { BackupHost } from './backup-host.ts'
 import { type BackupTask, upHostsOf } from './tasks.ts'
@@ -82,7 +82,8 @@ export async function checkTargets(
           statusOf(cluster, peer) === 'gone' ? 'RESTIC_MISSING' : 'RESTIC_AWAY',
           whyDown(cluster, peer) ?? '',
         )
-      return backupsIn(await host.restic.open(repositoryAccessOf(host.store, name, target)).snapshots(signal))
+      const repository = host.restic.open(repositoryAccessOf(host.store, name, target))
+      return backupsIn(await repository.snapshots(signal).catch(rethrowAsVanished))
     }
     const reading = read()
     for (const task of same) {
@@ -98,7 +99,7 @@ export async function checkTargets(
 
 /** A later backup may have replaced the last known one meanwhile. */
 function outcomeOf({ saved, copy, group, target }: CheckTask, backups: readonly StoredBackup[]): TaskOutcome {
-  const id = backupIdIn(saved.text)
+  const id = saved.facts?.backupId
   const own = backups.filter((each) => each.copy === copy && each.group === group)
   if (own.some((each) => each.id === id || each.atMs > saved.endedMs))
     return { isOk: true, text: `${target.address} has the last backup` }
@@ -109,13 +110,16 @@ function outcomeOf({ saved, copy, group, target }: CheckTask, backups: readonly 
   }
 }
 
+/** The target has had a backup, so the usual advice for a missing repository, to check the address, would mislead. */
+function rethrowAsVanished(error: unknown): never {
+  const isMissing = error instanceof ResticError && error.code === 'RESTIC_MISSING'
+  throw isMissing ? new ResticError('RESTIC_MISSING', 'its repository has vanished') : error
+}
+
 function failedBy(error: unknown, address: string): TaskOutcome {
   const code = error instanceof ResticError ? error.code : 'RESTIC_FAILED'
   const isLasting = ['RESTIC_MISSING', 'RESTIC_WRONG_PASSWORD', 'RESTIC_DAMAGED'].includes(code)
-  const text = failureOf(error).text.replace(
-    /it has no repository of this name;.*/,
-    'its repository has vanished',
-  )
+  const { text } = failureOf(error)
   return {
     isOk: false,
     text: withAddress({ address, text }),

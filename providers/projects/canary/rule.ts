@@ -26,6 +26,8 @@ export interface CanaryVerdict {
   readonly result: 'worse' | 'held' | 'open' | 'passed'
   /** One line with the figures. */
   readonly text: string
+  /** The service that is `worse`. */
+  readonly service?: string
 }
 
 interface Share {
@@ -54,7 +56,7 @@ export function verdictOf(comparison: Comparison, watchedMs: number, stepMs: num
   const [worst] = [errors, ...(watchedMs >= Math.min(stepMs, WARM_UP_MS) ? delays : [])]
     .filter(({ matters }) => matters)
     .sort((a, b) => evidenceOf(b) - evidenceOf(a))
-  if (worst !== undefined && evidenceOf(worst) >= EVIDENCE_MIN) return is('worse', worst.text)
+  if (worst !== undefined && evidenceOf(worst) >= EVIDENCE_MIN) return { ...is('worse', worst.text), service }
   if (time === 'early') return is('open', canary.requests === 0 ? 'has had no request yet' : errors.text)
   if (Math.min(canary.requests, stable.requests) < REQUESTS_MIN)
     return is(

@@ -74,6 +74,7 @@ export class CanaryStep {
     const result = PRECEDENCE.find((each) => verdicts.some((verdict) => verdict.result === each)) ?? 'held'
     if (hindrance !== null && result !== 'worse') return { result: 'held', text: hindrance }
     return {
+      ...verdicts.find((each) => each.result === result),
       result,
       text: abridged(
         verdicts.filter((each) => each.result === result).map(({ text }) => text),
@@ -104,7 +105,7 @@ function hindranceOf(
     : 'no service with an HTTP route runs in both versions, so there is nothing to compare; promote it or roll it back'
 }
 
-function withVerdict(record: Project, { result, text }: CanaryVerdict, cluster: Cluster): Project {
+function withVerdict(record: Project, { result, text, service }: CanaryVerdict, cluster: Cluster): Project {
   const [{ rollout }, { nowMs }] = [record, cluster]
   if (rollout === null) return record
   const { passed = 0, heldSinceMs = nowMs } = rollout.canary ?? {}
@@ -113,7 +114,8 @@ function withVerdict(record: Project, { result, text }: CanaryVerdict, cluster: 
     ...record,
     rollout: { ...rollout, canary, sinceMs },
   })
-  if (result === 'worse') return abortRollout(record, rollout, figures, nowMs)
+  if (result === 'worse')
+    return abortRollout(record, rollout, figures, nowMs, { code: 'failure', ...(service && { service }) })
   if (result !== 'passed') return noting({ passed, text, ...(result === 'held' && { heldSinceMs }) })
   return passed < (stepsOf(rollout.strategy)?.later.length ?? 0)
     ? noting({ passed: passed + 1, text: figures }, nowMs)

@@ -5,8 +5,7 @@ import { copiesOf, versionOf } from '../record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
 import { upstreamOf } from '../schedule/dependencies.ts'
 import { whyMayRunTwice } from '../schedule/regrouping.ts'
-import { abortRollout, advanceRollout, isOverdue } from '../schedule/rollout.ts'
-import { GIVEN_UP } from '../wording.ts'
+import { abortRollout, advanceRollout, INTERRUPTED, isOverdue } from '../schedule/rollout.ts'
 
 /** Returns the scheduler's view for a record, with that record's timers. */
 export type ViewOfGroup = (record: Project) => SchedulerView
@@ -45,7 +44,8 @@ export function withFailureShared(groups: readonly Project[], nowMs: number): re
     const failed =
       rollout && rollout.step !== 'rolling-back' && groups.find((each) => hasFailed(each, rollout.to))
     if (!failed) return record
-    const next = abortRollout(record, rollout, failed.rollout?.reason ?? GIVEN_UP, nowMs)
+    const { reason, abort } = failed.rollout?.reason ? failed.rollout : INTERRUPTED
+    const next = abortRollout(record, rollout, reason ?? '', nowMs, abort)
     const outcome = failed.outcomes.findLast(({ of }) => of === rollout.to)
     return next.rollout === null && outcome ? { ...next, outcomes: next.outcomes.with(-1, outcome) } : next
   })

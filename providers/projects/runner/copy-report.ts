@@ -26,6 +26,8 @@ export function reportOf(
     project: name,
     node,
     generation: assignment.generation,
+    // Trouble without a code would be taken for the report of an earlier release.
+    ...((condition.state === 'failed' || condition.state === 'sick') && { code: 'failure' }),
     ...condition,
     ...facts,
     ...waits,

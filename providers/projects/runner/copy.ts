@@ -3,9 +3,11 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
+import { CopyFailure } from '../diagnosis.ts'
 import { ProjectError } from '../errors.ts'
 import type { DatabaseDump, ServerFiles } from '../model/backup-policy.ts'
 import type { RunEnd } from '../model/job-history.ts'
+import { upgradeReport } from '../old-records.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
@@ -29,6 +31,7 @@ import { numbersIn, perform, taskOf } from './task.ts'
 import { dropPlain } from './update/cleanup.ts'
 import { failsUpdate } from './update/late-crash.ts'
 
+const BEGINNING: CopyCondition = { state: 'working', code: 'beginning', text: 'preparing' }
 const RETRY = { firstMs: 500, maxMs: 15_000 }
 
 /** The copy of one project on this host. It carries out the host's assignment and provides the report. */
@@ -48,7 +51,7 @@ export class Copy {
   /** This run of the agent has compared the containers with the task. */
   #isChecked = false
   #failures = 0
-  #doing = 'preparing'
+  #doing = BEGINNING
   /** Why the last attempt failed, if it will be retried. */
   #lastFailure: CopyCondition | null = null
   /** The last crash that has failed an update, in this task. */
@@ -86,7 +89,7 @@ export class Copy {
     const busyWith = (): string | null =>
       this.#isChecked || options.saved.now.failed?.task === this.#task
         ? null
-        : (this.#lastFailure?.text ?? this.#doing)
+        : (this.#lastFailure ?? this.#doing).text
     this.#interruptions = new Interruptions({
       context: this.#context,
       supervisor: this.#supervisor,
@@ -136,7 +139,7 @@ export class Copy {
       this.#task = task
       this.#isChecked = false
       this.#failures = 0
-      this.#doing = 'preparing'
+      this.#doing = BEGINNING
       this.#context.extendedLimitMs = null
       this.#context.progress.clear()
       this.#context.headway = {}
@@ -333,10 +336,15 @@ export class Copy {
 
   #condition(): CopyCondition | null {
     const { reached, failed } = this.#context.saved.now
-    if (failed?.task === this.#task) return { state: 'failed', text: failed.text }
+    if (failed?.task === this.#task)
+      return upgradeReport({ state: 'failed', text: failed.text, ...failed.diagnosis })
     if (this.#crashed !== null && failsUpdate(this.#context, this.#crashed))
-      return { state: 'sick', text: `"${this.#crashed.service}" ${endOf(this.#crashed)}` }
-    if (reached !== this.#task) return this.#lastFailure ?? { state: 'working', text: this.#doing }
+      return {
+        state: 'sick',
+        service: this.#crashed.service,
+        text: `"${this.#crashed.service}" ${endOf(this.#crashed)}`,
+      }
+    if (reached !== this.#task) return this.#lastFailure ?? this.#doing
     if (this.#interruptions.condition !== null) return this.#interruptions.condition
     return (this.#lastFailure?.state === 'working' ? null : this.#lastFailure) ?? this.#supervisor.condition
   }
@@ -374,7 +382,7 @@ export class Copy {
     this.#fencing.wake()
     const tell = (text: string): void => {
       if (signal.aborted) return
-      this.#doing = text
+      this.#doing = { state: 'working', text }
       // This attempt is making progress, so the reason why the previous attempt had to wait is stale.
       if (this.#lastFailure?.state === 'working') this.#lastFailure = null
       this.#onChange()
@@ -402,15 +410,16 @@ export class Copy {
     } = this.#context
     const isOurs = error instanceof ProjectError || error instanceof NoData
     const text = isOurs ? error.message : versions.redact(messageOf(error))
+    const diagnosis = error instanceof CopyFailure ? error.diagnosis : ({ code: 'failure' } as const)
     if (text !== this.#lastFailure?.text)
       log[isTransient(error) ? 'debug' : 'warn']({ project: name }, `the project "${name}": ${text}`)
     if (error instanceof NoData) this.#lastFailure = { state: 'no-data', text }
     else if (isTransient(error) || assignment === undefined) this.#lastFailure = { state: 'working', text }
-    else if (isRepair) this.#lastFailure = { state: 'sick', text }
+    else if (isRepair) this.#lastFailure = { state: 'sick', text, ...diagnosis }
     // The scheduler never retries a leaving copy, and in a single project the successor waits for it, so the host retries by itself.
     else if (assignment.role === 'leaving' && assignment.version === null)
-      this.#lastFailure = { state: 'failed', text }
-    else await saved.change({ failed: { task, text } })
+      this.#lastFailure = { state: 'failed', text, ...diagnosis }
+    else await saved.change({ failed: { task, text, diagnosis } })
     return backoffMs(RETRY, this.#failures++)
   }
 }

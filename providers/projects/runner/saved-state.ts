@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import { KeptFile } from '../../../runtime/kept-file.ts'
+import type { CopyDiagnosis } from '../diagnosis.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import type { Share } from './collaborators.ts'
@@ -48,7 +49,7 @@ export interface CopyState extends Pick<CopyReport, 'running' | 'data' | 'places
   readonly containers: Readonly<Record<string, TrackedContainer>>
   /** The id (`taskOf`) of the task that was last completed. */
   readonly reached: string | null
-  readonly failed: { readonly task: string; readonly text: string } | null
+  readonly failed: { readonly task: string; readonly text: string; readonly diagnosis?: CopyDiagnosis } | null
   readonly prepared: readonly number[]
   /** The `inputs` of each service, by version. They are kept because another release of Compose may print another model. */
   readonly inputs: Readonly<Record<string, Readonly<Record<string, string>>>>

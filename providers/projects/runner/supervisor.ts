@@ -6,7 +6,6 @@ import { stopMs } from '../../docker/stops.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { waitingText } from '../schedule/dependencies.ts'
-import { crashLoopText } from '../wording.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { CopyContext } from './copy-context.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
@@ -14,7 +13,7 @@ import { isTransient, NoData } from './errors.ts'
 import type { TrackedContainer } from './saved-state.ts'
 
 /** What a report says about a copy. */
-export type CopyCondition = Pick<CopyReport, 'state' | 'text'>
+export type CopyCondition = Pick<CopyReport, 'state' | 'text' | 'code' | 'service'>
 
 interface SupervisorListeners {
   /** `condition` may have changed. */
@@ -242,18 +241,21 @@ export class Supervisor {
     history.troubledSinceMs ??= timers.now()
     if (history.refusal !== null) return history.refusal
     const troubledMs = timers.now() - history.troubledSinceMs
-    if (isLooping) return { state: 'sick', text: crashLoopText(container.service) }
+    const { service } = container
+    if (isLooping)
+      return { state: 'sick', code: 'crash-loop', service, text: `"${service}" keeps ending; see its log` }
     if (troubledMs < PATIENCE_MS) return WELL
     if (context.tracked(container)?.isStopped) {
       const ways = `\`docker start ${container.name}\` or \`constellation projects start ${context.name}\``
       return {
         state: 'sick',
-        text: `"${container.service}" was stopped through Docker, and stays so until ${ways}`,
+        service,
+        text: `"${service}" was stopped through Docker, and stays so until ${ways}`,
       }
     }
     const isStarting = !history.wasWell && !isFinished && container.health?.status !== 'unhealthy'
     const state = isStarting && troubledMs < context.limitMsOf(container) ? 'working' : 'sick'
-    return { state, text: `"${container.service}" ${context.versions.redact(trouble ?? '')}` }
+    return { state, service, text: `"${service}" ${context.versions.redact(trouble ?? '')}` }
   }
 
   async #revive(
@@ -297,7 +299,10 @@ export class Supervisor {
       signal.throwIfAborted()
       const text = `"${container.service}" cannot start: ${context.versions.redact(messageOf(error))}`
       const state = isTransient(error) ? 'working' : 'sick'
-      history.refusal = error instanceof NoData ? { state: 'no-data', text: error.message } : { state, text }
+      history.refusal =
+        error instanceof NoData
+          ? { state: 'no-data', text: error.message }
+          : { state, text, service: container.service }
       history.notBeforeMs = timers.now() + restartPauseMs(history.attempts++)
     }
     this.wake()

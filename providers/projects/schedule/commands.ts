@@ -1,13 +1,12 @@
 import type { Assignment, Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
-import { GIVEN_UP } from '../wording.ts'
 import { assign, reissued } from './assigning.ts'
 import { busyWith, placed, requireAllowed, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
 import { abortOperation } from './operations/advance.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
-import { endAbortedRollout } from './rollout.ts'
+import { endAbortedRollout, INTERRUPTED } from './rollout.ts'
 import { requirePoolable } from './standby/wish.ts'
 import { secretChanged } from './versions.ts'
 import { endMove } from './way-back.ts'
@@ -140,7 +139,11 @@ export function removed(
 function interrupted(project: Project, what: string, cluster: Cluster): Project {
   const { rollout } = project
   if (rollout === null || isRemoved(project)) return project
-  const reason = rollout.reason ?? GIVEN_UP
   const ending = what === 'removed' ? without(rollout, 'replacedData') : rollout
-  return endAbortedRollout(project, { ...ending, reason }, `the project was ${what}`, cluster.nowMs)
+  return endAbortedRollout(
+    project,
+    { ...ending, ...(rollout.reason === null && INTERRUPTED) },
+    `the project was ${what}`,
+    cluster.nowMs,
+  )
 }

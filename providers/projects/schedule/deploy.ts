@@ -112,7 +112,7 @@ export function rolledBack(
   if (cancels)
     return rollout.step === 'rolling-back'
       ? project
-      : abortRollout(project, rollout, `${GIVEN_UP} by ${by}`, cluster.nowMs)
+      : abortRollout(project, rollout, `${GIVEN_UP} by ${by}`, cluster.nowMs, { code: 'cancelled' })
   const earlier = project.versions.filter(
     ({ number }) => number < (current ?? 0) && !project.failed?.includes(number),
   )
@@ -194,7 +194,9 @@ export function superseded(project: Project, by: string, cluster: Cluster): Proj
   const { rollout } = project
   return rollout === null
     ? project
-    : abortRollout(project, rollout, `${GIVEN_UP} by ${by} ${FOR_NEWER}`, cluster.nowMs)
+    : abortRollout(project, rollout, `${GIVEN_UP} by ${by} ${FOR_NEWER}`, cluster.nowMs, {
+        code: 'superseded',
+      })
 }
 
 /**

@@ -6,14 +6,13 @@ import { isPooled } from '../pooled.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
 import { copiesOf, newAssignment, withAssignment, withHostReplaced, without } from '../record.ts'
 import { requirePrivatePaths } from '../spec/isolation.ts'
-import { GIVEN_UP } from '../wording.ts'
 import { busyWith, requireAllowed, requireNotRemoved } from './checks.ts'
 import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
 import { abortOperation } from './operations/advance.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
-import { endAbortedRollout } from './rollout.ts'
+import { endAbortedRollout, INTERRUPTED } from './rollout.ts'
 import { poolReportOf } from './standby/choosing.ts'
 import { withPoolMove } from './standby/switching.ts'
 import { whyUnreadable } from './unreadable.ts'
@@ -198,7 +197,7 @@ function withoutCopying(
       ? project
       : endAbortedRollout(
           project,
-          { ...without(rollout, 'replacedData'), reason: GIVEN_UP },
+          { ...without(rollout, 'replacedData'), ...INTERRUPTED },
           `it moves to ${to}`,
           cluster.nowMs,
         )

@@ -1,8 +1,10 @@
+import { isGivenUp, type RolloutAbort } from '../diagnosis.ts'
 import { modeOf } from '../mode.ts'
 import { isPooled } from '../pooled.ts'
 import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
-import { isGivenUp, NOTHING_CHANGED, unsuccessfulText } from '../wording.ts'
+import type { CopyReport } from '../report.ts'
+import { GIVEN_UP, NOTHING_CHANGED, rolloutText } from '../wording.ts'
 import {
   type Cluster,
   currentReport,
@@ -32,6 +34,10 @@ const STARTING_SLACK_MS = 300_000
  */
 const PREPARING_OLD_MS_MAX = 60_000
 const PREPARING_STANDBY_MS_MAX = 300_000
+const FAILURE: RolloutAbort = { code: 'failure' }
+
+/** The fields of a rollout that a command such as `stop` or `restore` ends, because the command cannot wait for it. */
+export const INTERRUPTED = { reason: GIVEN_UP, abort: { code: 'interrupted' } } as const
 
 /** Takes a rollout one step further, if the reports allow that. */
 export function advanceRollout(project: Project, cluster: SchedulerView): Project {
@@ -54,9 +60,15 @@ export function advanceRollout(project: Project, cluster: SchedulerView): Projec
  * Aborts a rollout after a failure or at a user's request, by entering the step `rolling-back`. A rollout that is still preparing has
  * changed no container, so it ends at once.
  */
-export function abortRollout(project: Project, rollout: Rollout, reason: string, nowMs: number): Project {
+export function abortRollout(
+  project: Project,
+  rollout: Rollout,
+  reason: string,
+  nowMs: number,
+  abort: RolloutAbort = FAILURE,
+): Project {
   if (rollout.step === 'preparing')
-    return endAbortedRollout(project, { ...rollout, reason }, NOTHING_CHANGED, nowMs)
+    return endAbortedRollout(project, { ...rollout, reason, abort }, null, nowMs)
   return {
     ...project,
     rollout: {
@@ -64,23 +76,53 @@ export function abortRollout(project: Project, rollout: Rollout, reason: string,
       step: 'rolling-back',
       sinceMs: nowMs,
       reason,
+      abort,
       ...(rollout.regrouping && { regrouping: 'stopping' }),
     },
   }
 }
 
+/** Aborts a rollout because of the trouble that a host has reported, and keeps the host's diagnosis. */
+function abortForReport(
+  project: Project,
+  rollout: Rollout,
+  { node, text, code, service }: Pick<CopyReport, 'node' | 'text' | 'code' | 'service'>,
+  nowMs: number,
+): Project {
+  const abort = {
+    ...FAILURE,
+    ...(code && code !== 'beginning' && { code }),
+    node,
+    ...(service && { service }),
+  }
+  return abortRollout(project, rollout, `${node}: ${text}`, nowMs, abort)
+}
+
 /**
  * Removes an aborted rollout from the record and adds its outcome: `given-up` if a user aborted it, otherwise `failed`.
- * @param rest ends the text of the outcome, and says what runs now
+ * @param aftermath says what runs now; null if the rollout was still preparing, and nothing has changed
  */
-export function endAbortedRollout(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
+export function endAbortedRollout(
+  project: Project,
+  rollout: Rollout,
+  aftermath: string | null,
+  nowMs: number,
+): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
   const next = isFreeAgain && !isPooled(project) ? homedAt(project, []) : project
   const placement = (!modeOf(next).hasLocalData && rollout.placementBefore) || next.placement
+  const { abort = FAILURE } = rollout
+  const parts = {
+    result: isGivenUp(abort) ? 'given-up' : 'failed',
+    reason: rollout.reason ?? '',
+    aftermath: aftermath ?? NOTHING_CHANGED,
+  } as const
   const outcome: ChangeOutcome = {
     of: rollout.to,
-    result: isGivenUp(rollout.reason) ? 'given-up' : 'failed',
-    text: unsuccessfulText(rollout.to, rollout.reason, rest),
+    ...parts,
+    ...abort,
+    ...(aftermath === null && { wasPreparing: true }),
+    text: rolloutText(rollout.to, parts),
     atMs: nowMs,
   }
   // A project that was stopped before the deploy goes back to being stopped.
@@ -118,7 +160,7 @@ function prepare(
   for (const copy of pending) {
     const report = currentReport(project, copy, cluster)
     if (report?.state === 'failed' || report?.state === 'no-data')
-      return abortRollout(project, rollout, `${copy.node}: ${report.text}`, cluster.nowMs)
+      return abortForReport(project, rollout, report, cluster.nowMs)
     if (cluster.lasted(`preparing ${copy.node} ${rollout.to}`) >= PREPARING_MS_MAX)
       return abortRollout(project, rollout, `${copy.node} has not prepared it within an hour`, cluster.nowMs)
   }
@@ -175,10 +217,9 @@ function update(
   const begun = copies.filter(({ node }) => phase === 'switched' || updated.includes(node))
   for (const copy of begun) {
     const trouble = isOverdue(project, copy, cluster)
-      ? 'it does not answer'
-      : troubleOf(project, copy, cluster)?.text
-    if (trouble !== undefined)
-      return abortRollout(project, rollout, `${copy.node}: ${trouble}`, cluster.nowMs)
+      ? { node: copy.node, text: 'it does not answer' }
+      : troubleOf(project, copy, cluster)
+    if (trouble !== null) return abortForReport(project, rollout, trouble, cluster.nowMs)
   }
   const next = copies
     .filter((copy) => !begun.includes(copy))
@@ -197,14 +238,15 @@ function update(
 function done(project: Project, rollout: Rollout, copies: readonly Assignment[], cluster: Cluster): Project {
   const downMs = Math.max(0, ...copies.map((copy) => currentReport(project, copy, cluster)?.downMs ?? 0))
   const absent = copiesOf(project).filter((copy) => !copies.includes(copy))
-  const text = [
-    `version ${rollout.to} runs on ${namesOf(copies)}`,
+  const aftermath = [
+    `on ${namesOf(copies)}`,
     ...(downMs > 0 && rollout.from !== null
       ? [`it stopped first, and was down for ${(downMs / 1000).toFixed(1)} s`]
       : []),
     ...(absent.length > 0 ? [`${namesOf(absent)} will follow when back`] : []),
     ...(rollout.canary?.isAccepted && project.partOf === undefined ? [rollout.canary.text] : []),
   ].join('; ')
+  const text = rolloutText(rollout.to, { result: 'done', aftermath })
   const next = rollout.homes === 'released' ? homedAt(project, []) : project
   return withOutcome(
     {
@@ -213,7 +255,7 @@ function done(project: Project, rollout: Rollout, copies: readonly Assignment[],
       placement: rollout.placementAfter ?? next.placement,
       rollout: null,
     },
-    { of: rollout.to, result: 'done', text, atMs: cluster.nowMs },
+    { of: rollout.to, result: 'done', text, aftermath, atMs: cluster.nowMs },
   )
 }
 

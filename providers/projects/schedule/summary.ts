@@ -20,6 +20,10 @@ export interface CopySummary {
   readonly role: 'copy' | 'spare' | 'leaving'
   readonly state: CopyReport['state'] | 'unreachable'
   readonly text: string
+  /** Every host passes through this status at each step of a change, so it is worth telling only if it lasts. */
+  readonly isPassing?: boolean
+  /** The service that `text` blames, if there is one. */
+  readonly service?: string | undefined
   readonly assignment: Assignment
   /** The host's latest report, which may be about an earlier assignment. */
   readonly report: CopyReport | null
@@ -108,7 +112,7 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
   const down = whyDown(cluster, node)
   if (down !== null) return { ...base, state: 'unreachable', text: down }
   const answer = currentReport(project, assignment, cluster)
-  if (answer === null) return { ...base, state: 'working', text: 'has not answered yet' }
+  if (answer === null) return { ...base, state: 'working', text: 'has not answered yet', isPassing: true }
   const isWaiting = answer.state === 'working' && project.rollout === null && assignment.prepare.length > 0
   const lack = isWaiting ? whyUnreadable(project, project.current, cluster) : null
   if (lack !== null) return { ...base, state: 'failed', text: lack }
@@ -129,7 +133,9 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
     role === 'spare' ? 'has the files and images ready' : isComing ? 'waits for its turn' : 'runs nothing'
   const { version, beside } = assignment
   const runs = `runs version ${version}${beside === null ? '' : `, and version ${beside.version} beside it`}`
-  return { ...base, state: answer.state, text: isIdle ? idle : answer.text || runs }
+  const { state, text, code, service } = answer
+  if (isIdle) return { ...base, state, text: idle, isPassing: role !== 'spare' }
+  return { ...base, state, text: text || runs, service, isPassing: code === 'beginning' }
 }
 
 function activity(

@@ -55,7 +55,7 @@ export function secretChanged(project: Project, cluster: Cluster, isStarting = f
   const changed = Object.keys(secrets).filter((name) => secrets[name] !== current.secrets[name])
   const cause = secretCause(changed)
   const by = cluster.secrets.get(changed[0] ?? '')?.by ?? current.by
-  return withRollout(project, { ...content, by, cause }, ROLLING, cluster)
+  return withRollout(project, { ...content, by, cause, isForSecrets: true }, ROLLING, cluster)
 }
 
 /** Returns the current revision of each secret that a version uses. A deleted secret keeps the version's revision. */

@@ -1,10 +1,11 @@
 /* What a record notes so that a failed start can be undone, and how a return is reported. `operations/returning.ts` takes its steps. */
 
+import { isGivenUp } from '../diagnosis.ts'
 import { kindOfMove } from '../operation.ts'
 import { dataHolderOf, isPooled } from '../pooled.ts'
 import type { ChangeOutcome, FailedStart, Move, Project, Rollout } from '../project.ts'
 import { withOutcome } from '../record.ts'
-import { unsuccessfulText } from '../wording.ts'
+import { rolloutText } from '../wording.ts'
 import { type Cluster, statusOf } from './cluster.ts'
 
 /**
@@ -43,10 +44,23 @@ export function endMove(
   result: ChangeOutcome['result'],
   text: string,
   atMs: number,
+  fields: Pick<ChangeOutcome, 'reason'> = {},
 ): Project {
+  const hasExclusions = move.step === 'starting' && move.backup?.hasExclusions
   const kind = kindOfMove(move)
   const next = move.undoes ? withReturnEnded(project, move, move.undoes, result, text) : project
-  return withOutcome({ ...next, move: null }, { of: move.id, ...(kind && { kind }), result, text, atMs })
+  return withOutcome(
+    { ...next, move: null },
+    {
+      of: move.id,
+      ...(kind && { kind }),
+      result,
+      text,
+      atMs,
+      ...fields,
+      ...(hasExclusions && { hasExclusions }),
+    },
+  )
 }
 
 function withReturnEnded(
@@ -67,7 +81,12 @@ function withReturnEnded(
     result === 'done' ? text : isUndone ? `it has gone back, but ${text}` : `it could not go back: ${text}`
   const outcomes = project.outcomes.map((each) =>
     each.of === undone.of
-      ? { ...each, text: `${undone.text}; ${rest}${way}`, ...(isUndone && { isUndone }) }
+      ? {
+          ...each,
+          text: `${undone.text}; ${rest}${way}`,
+          ...(each.aftermath && { aftermath: rest + way }),
+          ...(isUndone && { isUndone }),
+        }
       : each,
   )
   return { ...project, outcomes, ...(mustStop && { wanted: 'stopped' }) }
@@ -95,22 +114,26 @@ export function returnedText(project: Project, { from, to, undoes }: Move, runs:
  */
 export function withDataReturning(ended: Project, rollout: Rollout, nowMs: number): Project {
   const { move, current } = ended
-  const { to: of, replacedData: snapshot, reason } = rollout
+  const { to: of, replacedData: snapshot, reason, abort } = rollout
   if (snapshot === undefined || current === null) return ended
   // A takeover is under way, and the current version must not start on the restored data after it.
   if (move !== null && move.step !== 'starting') return { ...ended, wanted: 'stopped' }
   const idle = move ? endMove(ended, move, 'given-up', `version ${of} will not start`, nowMs) : ended
-  const textWith = (rest: string): string => unsuccessfulText(of, reason, rest)
+  const text = rolloutText(of, {
+    result: abort && isGivenUp(abort) ? 'given-up' : 'failed',
+    reason: reason ?? '',
+  })
+  const aftermath = 'the data from before are being restored'
   const holder = dataHolderOf(ended)
   return {
     ...idle,
     outcomes: idle.outcomes.map((each) =>
-      each.of === of ? { ...each, text: textWith('the data from before are being restored') } : each,
+      each.of === of ? { ...each, text: `${text}; ${aftermath}`, aftermath } : each,
     ),
     move: {
       ...{ id: returnIdOf(of, nowMs), from: holder, to: holder, step: 'preparing', sinceMs: nowMs },
       ...{ kind: 'restore', snapshot },
-      undoes: { of, text: textWith('').slice(0, -'; '.length), replaced: { version: current } },
+      undoes: { of, text, replaced: { version: current } },
     },
   }
 }

@@ -1,11 +1,10 @@
 import type { TagCheck } from '../model/auto-update.ts'
 import { byProject } from '../model/groups.ts'
 import { type ImageName, parseName, repositoryOf } from '../model/image-names.ts'
-import type { Project } from '../project.ts'
+import type { ChangeOutcome, Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
 import { isolationOf } from '../spec/isolation.ts'
 import type { Version } from '../version.ts'
-import { isUntriedText } from '../wording.ts'
 
 /** The records of one project, the main one first. */
 export type ProjectGroups = readonly [Project, ...Project[]]
@@ -73,5 +72,12 @@ export function isSkippedDigest(groups: readonly Project[], name: string, digest
 
 /** Returns the outcome of a version whose end says nothing about its images, as after a failed pull; otherwise null. */
 export function whyUntried({ outcomes }: Project, version: number | undefined): string | null {
-  return outcomes.find(({ of, text }) => of === version && isUntriedText(text))?.text ?? null
+  return outcomes.find((each) => each.of === version && isUntried(each))?.text ?? null
+}
+
+/** Tells whether a rollout has failed before any container started, or was cut short by a stop or a deploy. */
+function isUntried({ result, code, wasPreparing }: ChangeOutcome): boolean {
+  // An image that the admission command has refused counts as tried, because each further attempt would cost a backup.
+  if (result === 'failed') return wasPreparing === true && code !== 'image-refused'
+  return code === 'interrupted' || code === 'superseded'
 }

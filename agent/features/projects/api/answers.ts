@@ -77,6 +77,10 @@ const RecordDetail = Type.Object({
         Type.Number({ description: 'How long its last update left a service without a container' }),
       ),
       since: nullable(Time),
+      service: Type.Optional(Type.String({ description: 'The service that `text` blames' })),
+      isPassing: Type.Optional(
+        Type.Boolean({ description: 'Every host has this status briefly during a change' }),
+      ),
       awaited: Type.Optional(
         Type.Array(Type.String(), {
           description: 'The services whose new containers are slow to get healthy',
@@ -163,6 +167,16 @@ const RecordDetail = Type.Object({
       of: Type.Union([Type.Integer(), Type.String()], { description: 'A version, or the id of a move' }),
       result: Type.Enum(['done', 'failed', 'given-up']),
       text: Type.String(),
+      code: Type.Optional(
+        Type.String({
+          description:
+            'Why a rollout was aborted: failure, crash-loop, image-refused, admission-failed, cancelled, superseded or interrupted',
+        }),
+      ),
+      node: Type.Optional(Type.String({ description: 'The host on which the rollout has failed' })),
+      service: Type.Optional(Type.String({ description: 'The service that has failed there' })),
+      reason: Type.Optional(Type.String({ description: 'The part of `text` that says why it was aborted' })),
+      aftermath: Type.Optional(Type.String({ description: 'The part of `text` that says what runs now' })),
       at: Time,
     }),
     { description: 'Oldest first' },
@@ -234,6 +248,7 @@ export const ProjectDetail = Type.Object({
       at: Time,
       by: Type.String(),
       cause: Type.String(),
+      isForSecrets: Type.Optional(Type.Boolean({ description: 'A changed secret has caused this version' })),
       isCurrent: Type.Boolean(),
       images: Type.Record(Type.String(), Type.String(), { description: 'What each name was pinned to' }),
       secrets: Names,

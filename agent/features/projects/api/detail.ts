@@ -1,7 +1,7 @@
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
-import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
+import type { ChangeOutcome, DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/record.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
@@ -108,15 +108,16 @@ export function projectDetail(
       ...(schedule && { schedule: schedule.cron }),
     })),
     data: dataOf(project, cluster),
-    history: versions.map(({ number, at, by, cause, images, secrets }) => ({
+    history: versions.map(({ number, at, by, cause, isForSecrets, images, secrets }) => ({
       ...{ number, at, by, cause },
+      ...(isForSecrets && { isForSecrets }),
       isCurrent: number === current,
       images: Object.fromEntries(
         Object.entries(images).map(([name, { digest, reference }]) => [name, digest ?? reference]),
       ),
       secrets: Object.keys(secrets),
     })),
-    outcomes: project.outcomes.map(({ of, result, text, atMs }) => ({ of, result, text, at: time(atMs) })),
+    outcomes: project.outcomes.map(outcomeOf),
   }
 }
 
@@ -141,7 +142,16 @@ export function placeName(place: DataPlace): string {
   return 'volume' in place ? place.volume : place.path
 }
 
-function copyOf({ node, role, state, text, assignment, report }: CopySummary): Copy {
+function copyOf({
+  node,
+  role,
+  state,
+  text,
+  service,
+  isPassing = false,
+  assignment,
+  report,
+}: CopySummary): Copy {
   const { version, beside, isGuarded, sinceMs } = assignment
   const { running = null, downMs = null } = report ?? {}
   const awaited = state === 'working' && report?.awaited && { awaited: [...report.awaited] }
@@ -156,6 +166,8 @@ function copyOf({ node, role, state, text, assignment, report }: CopySummary): C
     isGuarded,
     downMs,
     since: time(sinceMs),
+    isPassing,
+    ...(service && { service }),
     ...awaited,
   }
 }
@@ -196,4 +208,19 @@ function dataOf(project: Project, cluster: Cluster): ProjectDetail['data'] {
       }),
     }))
     .sort((a, b) => compareText(a.key, b.key))
+}
+
+function outcomeOf(outcome: ChangeOutcome): ProjectDetail['outcomes'][number] {
+  const { of, result, text, atMs, code, node, service, reason, aftermath } = outcome
+  return {
+    of,
+    result,
+    text,
+    at: time(atMs),
+    ...(code && { code }),
+    ...(node && { node }),
+    ...(service && { service }),
+    ...(reason && { reason }),
+    ...(aftermath && { aftermath }),
+  }
 }

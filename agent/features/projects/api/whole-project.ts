@@ -9,6 +9,7 @@ import {
 } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { explanationOf, rolloutText } from '../../../../providers/projects/wording.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { GroupDetail, ProjectDetail, ProjectSummary } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
@@ -142,9 +143,9 @@ function joinedOutcomes(groups: readonly GroupDetail[]): ProjectDetail['outcomes
     .flatMap((same) => {
       const first = same[0]?.outcome
       if (first?.result !== 'done' || typeof first.of !== 'number' || same.length === 1) return first ?? []
-      const start = `version ${first.of} runs `
-      const parts = same.map(({ label, outcome }) => `${label} ${outcome.text.replace(start, '')}`)
-      return { ...first, text: `${start}with ${parts.join('; ')}` }
+      const parts = same.map(({ label, outcome }) => `${label} ${explanationOf(outcome)}`)
+      const joined = { ...first, aftermath: `with ${parts.join('; ')}` }
+      return { ...joined, text: rolloutText(first.of, joined) }
     })
     .sort((a, b) => compareText(a.at, b.at))
 }

@@ -6,6 +6,7 @@ import { groupsOf, projectOf } from '../../../../providers/projects/model/groups
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import { removed } from '../../../../providers/projects/schedule/commands.ts'
+import { abortedRestoreText } from '../../../../providers/projects/wording.ts'
 import { type TaskOutcome, taskStateOf } from '../../../../providers/schedules/job.ts'
 import { failureOf, type RunContext } from '../../../../providers/schedules/job-runner.ts'
 import { shorten } from '../../../../runtime/text.ts'
@@ -18,8 +19,6 @@ const LOOK_MS = 500
 const REMOVAL_MS = 120_000
 const NAME_CHARS_KEPT = 48
 const REASON_CHARS = 700
-/** This end of the outcome of a restore means nothing for a copy. */
-const UNCHANGED = /; no data have changed$/
 
 /** Restores the newest backup of each task as an isolated project, waits until that is healthy, and removes it. Never rejects. */
 export async function verify(
@@ -126,9 +125,11 @@ async function awaitRestore(
       const report = store.reportsOf(name).get(move.to)
       // The copy gets its first version at the switch, after all dumps were loaded.
       const isUnhealthy = now.current !== null && report !== undefined && report.state !== 'no-data'
+      // The whole text would add that no data have changed, which goes without saying in a verification.
+      const failure = outcome.reason === undefined ? outcome.text : abortedRestoreText(outcome)
       const isExplained = isUnhealthy && ['failed', 'sick'].includes(report.state)
       return {
-        text: shorten(isExplained ? report.text : outcome.text.replace(UNCHANGED, ''), REASON_CHARS),
+        text: shorten(isExplained ? report.text : failure, REASON_CHARS),
         isUnhealthy,
       }
     }

@@ -1,7 +1,13 @@
+import {
+  upgradeCopyStatus,
+  upgradeOutcome,
+  upgradeVersion,
+} from '../../../../providers/projects/old-records.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import type { ApiClient, ApiRequest, ApiResponse } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import { noLeaderForChange, saysNoLeader } from '../../../cli/no-leader.ts'
+import type { ProjectDetail } from '../api/answers.ts'
 
 export const PROJECTS_PATH = '/api/v1/projects'
 export const SECRETS_PATH = '/api/v1/secrets'
@@ -49,4 +55,18 @@ export function hostRefusalOf(api: ApiClient, response: Pick<ApiResponse, 'statu
       'the cluster has no leader to confirm your token, so nothing was done; use sudo without a token on a host of the cluster',
     )
   return refusalOf(api, response)
+}
+
+/** Adds the fields that the answer of an agent up to 0.7.0 lacks. */
+export function upgradeDetail(project: ProjectDetail): ProjectDetail {
+  const { copies, history, outcomes, groups } = project
+  return {
+    ...project,
+    copies: copies.map(upgradeCopyStatus),
+    history: history.map(upgradeVersion),
+    outcomes: outcomes.map(upgradeOutcome),
+    ...(groups && {
+      groups: groups.map((each) => ({ ...each, copies: each.copies.map(upgradeCopyStatus) })),
+    }),
+  }
 }

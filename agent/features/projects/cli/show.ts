@@ -1,5 +1,5 @@
 import { dataName } from '../../../../providers/projects/version.ts'
-import { withoutVersion } from '../../../../providers/projects/wording.ts'
+import { explanationOf } from '../../../../providers/projects/wording.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
@@ -8,7 +8,7 @@ import { printPossiblyStale } from '../../../cli/no-leader.ts'
 import { cell, localTime, renderTable, section } from '../../../cli/table.ts'
 import type { ProjectDetail, ProjectList, ProjectSummary, RecordDetail } from '../api/answers.ts'
 import { backupStatusLines } from './backups/status.ts'
-import { call, PROJECTS_PATH, pathOf } from './calls.ts'
+import { call, PROJECTS_PATH, pathOf, upgradeDetail } from './calls.ts'
 import { serviceMapRows } from './service-map.ts'
 import { placementText, shortDigests } from './words.ts'
 
@@ -22,7 +22,7 @@ export function runList(io: CliIo, name: string | undefined, options: ClientOpti
 /** `projects history`. */
 export function runHistory(io: CliIo, name: string, options: ClientOptions): Promise<void> {
   const part = ({ history, outcomes, rollout }: ProjectDetail) => ({ history, outcomes, rollout })
-  return show(io, options, pathOf(name), historyLines, part)
+  return show(io, options, pathOf(name), (project) => historyLines(upgradeDetail(project)), part)
 }
 
 /** Prints an answer: its `part` with `--json`, else the lines that `render` makes of it. */
@@ -172,7 +172,10 @@ function followsLines({ follows }: ProjectDetail): readonly string[] {
 function historyLines({ history, outcomes, rollout }: ProjectDetail): readonly string[] {
   const rows = history.map(({ number, at, by, cause, isCurrent }) => {
     const outcome = outcomes.findLast(({ of }) => of === number)
-    const ended = outcome?.result === 'done' ? 'replaced' : outcome && withoutVersion(outcome.text)
+    const ended =
+      outcome?.result === 'done'
+        ? 'replaced'
+        : outcome && `${outcome.result === 'failed' ? 'failed: ' : ''}${explanationOf(outcome)}`
     const result = rollout?.to === number ? rollout.step : isCurrent ? 'current' : ended
     return [String(number), localTime(at), by, cause, cell(result)]
   })

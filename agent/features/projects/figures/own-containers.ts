@@ -6,7 +6,6 @@ import { type SampledContainer, UsageMeter } from '../../../../providers/project
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
-import { crashLoopText } from '../../../../providers/projects/wording.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { containerFindings } from './rules.ts'
@@ -81,8 +80,8 @@ export class ContainerFigures {
     for (const { id, record, subject } of containers) {
       if (!this.incidents.of(id)?.crashesMs.length) continue
       // `project-copy-sick` reports these crashes, so they are no second finding, neither now nor after the recovery.
-      if (this.#store.reportsOf(record).get(this.#host.node)?.text.includes(crashLoopText(subject.name)))
-        this.incidents.forgetCrashes(id)
+      const report = this.#store.reportsOf(record).get(this.#host.node)
+      if (report?.code === 'crash-loop' && report.service === subject.name) this.incidents.forgetCrashes(id)
     }
     return containers
   }

@@ -11,7 +11,7 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { misdatedAt, snapshotAt, snapshotsIn } from '../../../../providers/projects/snapshots.ts'
-import { backupIdIn, withAddress } from '../../../../providers/projects/wording.ts'
+import { withAddress } from '../../../../providers/projects/wording.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { taskStateOf } from '../../../../providers/schedules/job.ts'
 import type { ProjectsContext } from '../api/context.ts'
@@ -100,7 +100,7 @@ async function backupAt(
     )
     .flatMap(({ key }) => taskStateOf(records.job, key).lastOk ?? [])
     .sort((a, b) => b.startedMs - a.startedMs)
-  const id = last && last.endedMs <= atMs && backupIdIn(last.text)
+  const id = last && last.endedMs <= atMs && last.facts?.backupId
   if (last && id) return { backup: { id, atMs: last.startedMs } }
   const { backups, problems } = await context.backups.list(name, undefined, signal)
   const wrong = misdatedIn(backups, cluster.nowMs)

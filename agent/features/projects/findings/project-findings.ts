@@ -10,11 +10,11 @@ import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/ch
 import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision } from './rules/following.ts'
-import { aboutGroup, failingDependency } from './rules/groups.ts'
+import { failingDependency } from './rules/groups.ts'
 import { separatedData } from './rules/sharing.ts'
 import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
-import { withNames } from './rules/with-names.ts'
+import { withGroupAddress, withNames } from './rules/with-names.ts'
 
 type Rule = (facts: ProjectFacts) => readonly Finding[]
 
@@ -36,7 +36,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
   const dependency = shouldRun && hasFiles ? failingDependency(facts) : []
   const isSymptom = ({ code }: Finding): boolean => dependency.length > 0 && code === 'project-copy-sick'
   const ofGroup = (...rules: readonly Rule[]): readonly Finding[] =>
-    rules.flatMap((rule) => rule(facts)).map((each) => aboutGroup(each, project))
+    rules.flatMap((rule) => rule(facts)).map((each) => withGroupAddress(each, project))
   // Files, versions and rollouts are the same in all groups, so only the main one tells of them.
   const ofProject = (rule: Rule): readonly Finding[] => (project.partOf === undefined ? rule(facts) : [])
   return [

@@ -5,7 +5,6 @@ import { refused } from '../../../../providers/projects/schedule/placement-chang
 import { needsBackup } from '../../../../providers/projects/updates/decisions.ts'
 import type { ProjectGroups } from '../../../../providers/projects/updates/images.ts'
 import { isWindowOpen } from '../../../../providers/projects/updates/window.ts'
-import { backupIdIn } from '../../../../providers/projects/wording.ts'
 import { type JobState, NEW_JOB, taskStateOf } from '../../../../providers/schedules/job.ts'
 import type { UpdatesContext } from './checking.ts'
 
@@ -45,8 +44,8 @@ export async function backUpForUpdate(
   const needed = tasks.filter(({ group = name }) => needy.includes(group))
   return [...Map.groupBy(needed, ({ group, copy }) => `${group}/${copy}`).values()].map((same) => {
     const results = same.flatMap(({ key }) => taskStateOf(jobOf(), key).last ?? [])
-    const id = backupIdIn(results.find(({ isOk }) => isOk)?.text ?? '')
-    if (id === null) throw refused(`the backup has failed: ${results[0]?.text ?? 'it has not run'}`)
+    const id = results.find(({ isOk }) => isOk)?.facts?.backupId
+    if (id === undefined) throw refused(`the backup has failed: ${results[0]?.text ?? 'it has not run'}`)
     return { group: same[0]?.group ?? name, id }
   })
 }

@@ -13,7 +13,7 @@ import {
   watchedImages,
   watchedProjects,
 } from '../../../../providers/projects/updates/images.ts'
-import { failureIn, isNotAdmittedText } from '../../../../providers/projects/wording.ts'
+import { explanationOf } from '../../../../providers/projects/wording.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { finding, PROJECT_CODES } from '../findings/codes.ts'
@@ -59,6 +59,7 @@ function failedUpdate(groups: ProjectGroups, cluster: Cluster): readonly Finding
     state === 'down' ||
     state === 'degraded' ||
     (state !== 'running' && groups.some(({ setbacks }) => setbacks))
+  const isNotAdmitted = outcome.code === 'image-refused' || outcome.code === 'admission-failed'
   const commands = restoreCommands(groups, attempt).map((words) => `\`sudo constellation projects ${words}\``)
   const restore = ` If the new image has changed the data, deploy an image that can read them, which loses nothing. Or run ${commands.join(' and ')}: the project then lacks all writes since shortly before the update of ${new Date(attempt.atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC, and the replaced data are kept.${attempt.backups?.length ? ' That backup may expire after a day.' : ''}`
   return [
@@ -68,11 +69,12 @@ function failedUpdate(groups: ProjectGroups, cluster: Cluster): readonly Finding
       severity: isBroken ? 'fail' : 'warn',
       ...explained(
         `the automatic update of the project "${name}" failed, and ${isBroken ? `version ${current} is no longer healthy either` : `it is back at version ${current}`}`,
-        failureIn(outcome.text) ?? outcome.text,
+        explanationOf(outcome),
       ),
-      remedy: isNotAdmittedText(outcome.text)
-        ? NOT_ADMITTED_REMEDY
-        : PROJECT_CODES['project-update-failed'].remedy + (commands.length > 0 ? restore : ''),
+      remedy:
+        isNotAdmitted && outcome.wasPreparing
+          ? NOT_ADMITTED_REMEDY
+          : PROJECT_CODES['project-update-failed'].remedy + (commands.length > 0 ? restore : ''),
     }),
   ]
 }

@@ -13,12 +13,11 @@ import { type Cluster, isLost, nodeOf, statusOf } from '../../schedule/cluster.t
 import { begun } from '../../schedule/deploy.ts'
 import { isAmong, ranked, whyDown, whyNot, whyUnfit } from '../../schedule/eligibility.ts'
 import { DEFAULT_PLACEMENT, refused, whyNoHost } from '../../schedule/placement-change.ts'
-import { endAbortedRollout } from '../../schedule/rollout.ts'
+import { endAbortedRollout, INTERRUPTED } from '../../schedule/rollout.ts'
 import { NEW_STANDBY } from '../../schedule/standby/wish.ts'
 import { isSameContent, type VersionContent } from '../../schedule/versions.ts'
 import { wayBackOf } from '../../schedule/way-back.ts'
 import type { Version } from '../../version.ts'
-import { GIVEN_UP } from '../../wording.ts'
 import type { BackupManifest } from '../manifest.ts'
 import { upHostsOf } from '../tasks.ts'
 import { keysLacking } from './coverage.ts'
@@ -160,7 +159,7 @@ function idle(project: Project, cluster: Cluster): Project {
   if (rollout !== null)
     return endAbortedRollout(
       project,
-      { ...without(rollout, 'replacedData'), reason: GIVEN_UP },
+      { ...without(rollout, 'replacedData'), ...INTERRUPTED },
       'a backup is restored',
       cluster.nowMs,
     )

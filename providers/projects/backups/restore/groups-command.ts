@@ -11,10 +11,9 @@ import { copiesOf, isRemoved, versionOf, without, withVersion } from '../../reco
 import { requireAllowed } from '../../schedule/checks.ts'
 import { type Cluster, isLost } from '../../schedule/cluster.ts'
 import { refused } from '../../schedule/placement-change.ts'
-import { endAbortedRollout } from '../../schedule/rollout.ts'
+import { endAbortedRollout, INTERRUPTED } from '../../schedule/rollout.ts'
 import { isSameContent } from '../../schedule/versions.ts'
 import type { Version } from '../../version.ts'
-import { GIVEN_UP } from '../../wording.ts'
 import { type RestoreCommand, restoredFromBackup } from './command.ts'
 
 /** The restore of a project that is split, or was so at the time of the backup. */
@@ -90,7 +89,7 @@ function withoutRollout(groups: readonly Project[], cluster: Cluster): readonly 
     return each.rollout
       ? endAbortedRollout(
           each,
-          { ...without(each.rollout, 'replacedData'), reason: GIVEN_UP },
+          { ...without(each.rollout, 'replacedData'), ...INTERRUPTED },
           'a backup is restored',
           cluster.nowMs,
         )

@@ -159,7 +159,7 @@ export class Uploads {
     )
     passes.pop()
     const problem = await this.#tidy(upload, false)
-    // `backupIdIn` reads this text.
+    // Agents up to 0.7.0 take the id from the beginning of this text.
     const text = `backup ${id} has ${sizeText(bytes)}, of which ${sizeText(Math.min(added, bytes))} were new`
     const warning = [
       ...warnings,
@@ -169,6 +169,7 @@ export class Uploads {
       isOk: true,
       text: warning === '' ? text : `${text}; ${warning}`,
       facts: {
+        backupId: id,
         version: `${facts.version}`,
         ...(fingerprint && { fingerprint }),
         ...(warning && { warning }),

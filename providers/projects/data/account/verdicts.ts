@@ -147,10 +147,8 @@ function whyNeeded(
   const isExcluding = inventories.some(({ exclusions }) =>
     exclusions.some(({ id, nodes }) => id === replacedBy || nodes.includes(node)),
   )
-  // A restore of 0.7.0 has said so only in its result.
-  const wasExcluding = record?.outcomes.some(
-    ({ of, text }) => of === replacedBy && text.includes('excluded files'),
-  )
+  // A restore of 0.7.0 has left no note about exclusions on the hosts, so only its outcome tells.
+  const wasExcluding = record?.outcomes.some(({ of, hasExclusions }) => of === replacedBy && hasExclusions)
   if (isExcluding || wasExcluding)
     return 'it may have the only copy of files that the restored backup has excluded'
   const twin =

@@ -15,7 +15,7 @@ import { Versions } from '../plan/versions.ts'
 import { LoadErrors } from './load-errors.ts'
 import { loadModelOf } from './load-model.ts'
 import { serverScriptsOf } from './recipes.ts'
-import { type DumpScript, endOfText, runScript } from './run-script.ts'
+import { type DumpScript, endOfText, runScript, ScriptExitError } from './run-script.ts'
 
 /** A dump to load into data that no project uses yet. */
 export interface DumpLoad {
@@ -189,7 +189,7 @@ export class DumpLoads {
 
 /** The same dump would meet the same error again, so the restore does not download it for another attempt. */
 function withWayOut(error: unknown): unknown {
-  return error instanceof ProjectError && error.message.includes(' has ended with exit code ')
+  return error instanceof ScriptExitError
     ? new ProjectError('PRJ_REFUSED', `${error.message}. A restore with --ignore-load-errors loads the rest`)
     : error
 }

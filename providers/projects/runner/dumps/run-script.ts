@@ -46,9 +46,9 @@ export async function runScript(
   const marker = randomBytes(16).toString('hex')
   let [stderr, held] = [Buffer.alloc(0), Buffer.alloc(0)]
   let [hasOutput, hasMoved, isFed] = [false, false, false]
-  const failure = (what: string): ProjectError => {
+  const failure = (what: string, Failure = ProjectError): ProjectError => {
     const reason = endOfText(mask(stderr.toString()))
-    return new ProjectError('PRJ_FAILED', `${title} ${what}${reason && `: ${reason}`}`)
+    return new Failure('PRJ_FAILED', `${title} ${what}${reason && `: ${reason}`}`)
   }
   const process = await execIn(
     engine,
@@ -95,7 +95,8 @@ export async function runScript(
     )
     const code = await abortable(process.exitCode(), signal)
     if (code === 126 || code === 127) throw failure('needs `sh` and its programs in the image')
-    if (code !== 0 && (onComplaint === undefined || !isFed)) throw failure(`has ended with exit code ${code}`)
+    if (code !== 0 && (onComplaint === undefined || !isFed))
+      throw failure(`has ended with exit code ${code}`, ScriptExitError)
     await abortable(fed, signal)
     if (!isFed) throw failure('has ended before it had read all its input')
     if (code === 0 && held.toString() !== marker) throw failure('was cut off')
@@ -118,3 +119,6 @@ export function endOfText(text: string): string {
 function send(socket: Writable, bytes: Buffer): Promise<boolean> {
   return new Promise((resolve) => socket.write(bytes, (error) => resolve(!error)))
 }
+
+/** A script has ended by itself with an exit code other than 0, as opposed to one that could not start, hung or was cut off. */
+export class ScriptExitError extends ProjectError {}

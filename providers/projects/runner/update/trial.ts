@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { abortable, waitFor } from '../../../../runtime/wait.ts'
-import { NotYet, ProjectError } from '../../errors.ts'
+import { serviceFailure } from '../../diagnosis.ts'
+import { NotYet } from '../../errors.ts'
 import { LABELS } from '../../project.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
@@ -75,8 +76,7 @@ async function awaitVerdict(
   let servingMs: number | null = null
   for (let attempts = 0; ; ) {
     const container = await context.containers.inspect(id, signal)
-    if (container === null)
-      throw new ProjectError('PRJ_FAILED', `"${service.name}" was removed while it started`)
+    if (container === null) throw serviceFailure(service.name, 'was removed while it started')
     const nowMs = timers.now()
     const problem = traffic.problemOf(id)
     const verdict = verdictOn(container, service, {
@@ -142,7 +142,7 @@ export async function awaitKept(
       const trouble = troubleOf(container, isFinished, traffic.problemOf(id))
       if (trouble === null) break
       if (isFinished || crashesOf(id) > RESTARTS_MAX || timers.now() - beganMs > context.limitMsOf(container))
-        throw new ProjectError('PRJ_FAILED', `"${container.service}" ${context.versions.redact(trouble)}`)
+        throw serviceFailure(container.service, context.versions.redact(trouble))
     }
   }
 }
@@ -164,5 +164,5 @@ async function failure(
   } catch (err) {
     context.with.log.debug({ err }, 'cannot keep the log of a container that has failed')
   }
-  return new ProjectError('PRJ_FAILED', `"${service}" ${context.versions.redact(text)}`)
+  return serviceFailure(service, context.versions.redact(text))
 }

@@ -5,7 +5,6 @@ import t, { type Test } from 'tap'
 import { Admission } from '../../../../providers/projects/admission/admission.ts'
 import { type LocalImage, readImage } from '../../../../providers/projects/images/local-image.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
-import { isUntriedText, NOTHING_CHANGED, unsuccessfulText } from '../../../../providers/projects/wording.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { isRunning } from '../../../../runtime/is-running.ts'
 import { until } from '../../../until.ts'
@@ -88,7 +87,6 @@ t.test('a refusal shows the last lines, and holds until a new version or a growi
     text,
     'the image "registry.test/app:1" is not admitted: the admission command has ended with exit code 3: 199997 | 199998 | 199999 | 200000 | bad',
   )
-  t.notOk(isUntriedText(unsuccessfulText(1, `n1: ${text}`, NOTHING_CHANGED)), 'an automatic update skips it')
   for (const [minutes, number, runs] of [
     [9, 1, 1],
     [9, 2, 2],
@@ -146,12 +144,15 @@ t.test('a command that hangs or is missing refuses, and leaves no process', asyn
   t.match(await answer(admission, 2), /cannot be started .*ENOENT/)
 })
 
-t.test('an update counts as tried only if the command has given an answer', async (t) => {
-  const isTried = async ({ start }) =>
-    !isUntriedText(unsuccessfulText(1, await answer(await start(), 1), NOTHING_CHANGED))
-  t.ok(await isTried(hostWith(t, 'exit 1')))
-  for (const script of ['exec sleep 60', 'kill -9 $$'])
-    t.notOk(await isTried(hostWith(t, script, 1000)), script)
+t.test('an image counts as refused only if the command has given an answer', async (t) => {
+  const codeOf = async ({ start }) =>
+    (await start()).require(version(1), signal).catch(({ diagnosis }) => diagnosis.code)
+  t.equal(await codeOf(hostWith(t, 'exit 1')), 'image-refused')
+  for (const script of ['exec sleep 60', 'echo has ended with exit code 1; kill -9 $$'])
+    t.equal(await codeOf(hostWith(t, script, 1000)), 'admission-failed', script)
+  const missing = hostWith(t, '')
+  rmSync(missing.program)
+  t.equal(await codeOf(missing), 'admission-failed')
 })
 
 for (const isReplaced of [false, true])

@@ -74,7 +74,7 @@ function setUp(fields = {}) {
     ...{ model, policy, store, repository, clock, cluster, end },
     backUp(fingerprint = 'f') {
       const id = `0000000${repository.snapshots.length}`
-      end('backup', { isOk: true, text: `backup ${id} has 1 kB`, facts: { version: '1', fingerprint } })
+      end('backup', { isOk: true, text: 'it is saved', facts: { backupId: id, version: '1', fingerprint } })
       const tags = tagsOf({ id, version: 1, method: 'stop', copy: '', bytes: 1 })
       repository.snapshots.push({ id, atMs: cluster().nowMs, host: 'shop', tags })
     },

@@ -1,4 +1,3 @@
-import { isFailureText } from '../../../../../providers/projects/wording.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
@@ -8,7 +7,7 @@ import { plainText } from '../words.ts'
 import type { ChangeVerdict } from './goals.ts'
 
 /** The end of watching. */
-export interface WatchResult extends Pick<ChangeVerdict, 'result' | 'text'> {
+export interface WatchResult extends Pick<ChangeVerdict, 'result' | 'text' | 'statesFailure'> {
   /** Null once it is removed. */
   readonly project: ProjectDetail | null
   /** What the container that failed has written last. */
@@ -36,7 +35,7 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
   return [
     ...lastLines.slice(0, 1).map(({ service, node }) => `The last lines of "${service}" on ${node}:`),
     ...lastLines.map((line) => `  ${plainText(line.text)}`),
-    isFailureText(text) ? text.replace('v', 'V') : `Failed: ${text}`,
+    watched.statesFailure ? text.charAt(0).toUpperCase() + text.slice(1) : `Failed: ${text}`,
     ...dataAdvice(first, project),
   ]
 }
@@ -54,11 +53,11 @@ function dataAdvice(
   ]
 }
 
-/** The last lines of the service that a verdict blames, from one container: on the host that it names, if that has any. */
+/** Returns the last lines of one container of the service that a verdict blames, preferably from the blamed host. */
 export async function lastLinesOf(
   api: ApiClient,
   name: string,
-  { suspect, text }: ChangeVerdict,
+  { suspect }: ChangeVerdict,
   signal: AbortSignal,
 ): Promise<readonly LogLine[]> {
   if (suspect === undefined) return []
@@ -68,15 +67,14 @@ export async function lastLinesOf(
     for await (const item of readLogs(
       api,
       name,
-      { version: String(suspect), tail: '1000', masked: true },
+      { version: String(suspect.version), tail: '1000', masked: true },
       ended,
     ))
       if ('text' in item) lines.push(item)
   } catch {
     // The verdict stands without them.
   }
-  const words = new Set(text.split(/[\s"':;,()]+/))
-  const named = lines.filter(({ service }) => words.has(service))
-  const last = named.findLast(({ node }) => words.has(node)) ?? named.at(-1)
+  const named = lines.filter(({ service }) => service === suspect.service)
+  const last = named.findLast(({ node }) => node === suspect.node) ?? named.at(-1)
   return lines.filter(({ container }) => container === last?.container).slice(-LAST_LINES)
 }

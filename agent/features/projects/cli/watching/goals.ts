@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import { isSecretCause } from '../../../../../providers/projects/wording.ts'
 import type { ProjectDetail, RecordDetail } from '../../api/answers.ts'
 
 /** How a change has ended for the one who watches it. */
@@ -8,8 +7,10 @@ export interface ChangeVerdict {
   readonly result: 'done' | 'waiting' | 'failed' | 'open'
   /** One line for people. */
   readonly text: string
-  /** The version whose last lines may say why it failed. */
-  readonly suspect?: number
+  /** The container whose last lines may say why the change has failed. */
+  readonly suspect?: { readonly version: number; readonly service: string; readonly node: string | undefined }
+  /** `text` itself says that a version has failed, so it needs no "Failed:" in front. */
+  readonly statesFailure?: true
   /** It counts only if it lasts: the scheduler may be about to act, or a host about to return. */
   readonly isDoubtful?: true
 }
@@ -43,8 +44,14 @@ export function versionGoal(version: number, wanted: 'done' | 'given-up'): Watch
     const outcome = outcomes.findLast(({ of }) => of === version)
     if (outcome !== undefined) {
       const isDone = wanted === 'done' ? outcome.result === 'done' : outcome.result !== 'done'
-      const suspect = !isDone && outcome.result === 'failed' ? { suspect: version } : {}
-      return { result: isDone ? 'done' : 'failed', text: outcome.text, ...suspect }
+      const { text, service, node } = outcome
+      if (isDone || outcome.result !== 'failed') return { result: isDone ? 'done' : 'failed', text }
+      return {
+        result: 'failed',
+        text,
+        statesFailure: true,
+        ...(service && { suspect: { version, service, node } }),
+      }
     }
     if (summary.version === version) return { result: 'done', text: `${summary.name} has version ${version}` }
     const newer = history.findLast(({ number }) => number > version)
@@ -73,7 +80,7 @@ export function secretGoal(newest: number): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const { history, rollout, summary } = project
-    const next = history.find(({ number, cause }) => number > newest && isSecretCause(cause))
+    const next = history.find(({ number, isForSecrets }) => number > newest && isForSecrets)
     if (next !== undefined) return versionGoal(next.number, 'done')(project)
     if (rollout?.step === 'waiting')
       return {
@@ -151,8 +158,8 @@ function hindrance({
   const own = copies.filter(({ role }) => role !== 'spare')
   const troubled = own.find(({ state }) => state === 'failed' || state === 'no-data' || state === 'sick')
   if (troubled !== undefined) {
-    const { node, text, state, version } = troubled
-    const suspect = version === null || state === 'no-data' ? {} : { suspect: version }
+    const { node, text, state, version, service } = troubled
+    const suspect = version !== null && service && { suspect: { version, service, node } }
     // A group may be sick only because another one has just restarted.
     const doubt = groups && state === 'sick' && ({ isDoubtful: true } as const)
     return { result: 'failed', text: `${node}: ${text}`, ...suspect, ...doubt }

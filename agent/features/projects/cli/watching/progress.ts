@@ -5,9 +5,10 @@ import { shortDigests } from '../words.ts'
 
 /** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
 export const COUNTING_MS = 5_000
-/** Each host passes through these at every step, so they are news only when they last. */
-const PASSING = new Set(['has not answered yet', 'preparing', 'runs nothing', 'waits for its turn'])
+/** A status that every host passes through at each step is news only after this long. */
 const PASSING_MS = 10_000
+
+type HostText = Pick<RecordDetail['copies'][number], 'node' | 'text' | 'isPassing'>
 
 /** Turns the states of a project into lines about what has changed. */
 export class ProgressPrinter {
@@ -32,7 +33,9 @@ export class ProgressPrinter {
       ...(this.#isNews('', step, nowMs) ? [step] : []),
       ...groups.flatMap((group) =>
         hostTexts(group)
-          .filter(({ node, text }) => this.#isNews(`${node} ${group.label}`, text, nowMs))
+          .filter(({ node, text, isPassing }) =>
+            this.#isNews(`${node} ${group.label}`, text, nowMs, isPassing),
+          )
           .map(
             ({ node, text }) =>
               `  ${node.padEnd(this.#width)}  ${group.label.padEnd(labelWidth && labelWidth + 2)}${shortDigests(text)}`,
@@ -41,9 +44,9 @@ export class ProgressPrinter {
     ]
   }
 
-  #isNews(about: string, text: string, nowMs: number): boolean {
+  #isNews(about: string, text: string, nowMs: number, isPassing = false): boolean {
     const last = this.#told.get(about)
-    if (!PASSING.has(text)) this.#passingSinceMs.delete(about)
+    if (!isPassing) this.#passingSinceMs.delete(about)
     else if (nowMs - this.#passingSinceMs.getOrInsert(about, nowMs) < PASSING_MS) return false
     if (text === '' || text === last?.text) return false
     const isCounting = last !== undefined && text.replace(/[\d.]+/g, '') === last.text.replace(/[\d.]+/g, '')
@@ -53,12 +56,11 @@ export class ProgressPrinter {
   }
 }
 
-function hostTexts({ copies, move, standby }: RecordDetail): readonly Record<'node' | 'text', string>[] {
+function hostTexts({ copies, move, standby }: RecordDetail): readonly HostText[] {
   const isPlainMove = (move?.kind ?? move?.backup) === undefined
   const isCopying = move?.step === 'copying' || (move?.step === 'preparing' && move.text !== '')
-  const hosts = copies
+  const hosts: HostText[] = copies
     .filter(({ role, state }) => role !== 'spare' || state === 'failed')
-    .map(({ node, text }) => ({ node, text }))
     .filter(({ node }) => !isCopying || node !== move.to)
     // What the old copies lack is the reason for a restore, and no news about it.
     .filter(() => move?.backup === undefined || move.step !== 'preparing')

@@ -6,7 +6,7 @@ import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { ProjectDetail, ProjectList } from '../../api/answers.ts'
-import { call, PROJECTS_PATH, pathOf, refusalOf } from '../calls.ts'
+import { call, PROJECTS_PATH, pathOf, refusalOf, upgradeDetail } from '../calls.ts'
 import { endLines, lastLinesOf, type WatchResult } from './ending.ts'
 import type { ChangeVerdict, WatchGoal } from './goals.ts'
 import { ProgressPrinter } from './progress.ts'
@@ -56,7 +56,7 @@ export async function watchChange(
     return
   }
   await untilSignal(async ({ signal }) => {
-    const watched = await watchAndTell(io, api, project, goal, options, signal)
+    const { statesFailure: _, ...watched } = await watchAndTell(io, api, project, goal, options, signal)
     if (options.json === true) io.writeJson({ ...more, ...watched })
   })
 }
@@ -119,7 +119,7 @@ export async function watch(
       absence = answer
       undecidedMs = nowMs
     } else {
-      project = answer
+      project = answer && upgradeDetail(answer)
       heardMs = nowMs
       absence = ''
       if (project !== null) tell(progress.news(project, nowMs))
@@ -127,8 +127,21 @@ export async function watch(
       const verdict = goal(project)
       if (verdict === null) undecidedMs = nowMs
       else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= doubtMs) {
-        const { result, text } = await withRoutesTried(api, verdict, project, tell, signal, patience)
-        return { result, text, project, lastLines: await lastLinesOf(api, name, verdict, signal) }
+        const { result, text, statesFailure } = await withRoutesTried(
+          api,
+          verdict,
+          project,
+          tell,
+          signal,
+          patience,
+        )
+        return {
+          result,
+          text,
+          ...(statesFailure && { statesFailure }),
+          project,
+          lastLines: await lastLinesOf(api, name, verdict, signal),
+        }
       }
     }
     // Most changes end within seconds, and then each pause counts.

@@ -12,11 +12,12 @@ import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
-import { AUTO_UPDATE, failureIn } from '../../../../../providers/projects/wording.ts'
+import { AUTO_UPDATE, explanationOf } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding, PROJECT_CODES } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'
+import { titleOf } from './with-names.ts'
 
 const DAY_MS = 86_400_000
 /** For a step that waits for nothing but hosts and registries. */
@@ -49,10 +50,7 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
       node: null,
       subject: `${name}:${newest}`,
       severity: current === null ? 'fail' : 'warn',
-      ...explained(
-        `version ${newest} of the project "${name}" failed, and ${rest}`,
-        failureIn(outcome.text) ?? outcome.text,
-      ),
+      ...explained(`version ${newest} of the project "${name}" failed, and ${rest}`, explanationOf(outcome)),
       remedy:
         current === null
           ? `${remedy} Or run \`sudo constellation projects remove NAME\`.`
@@ -65,7 +63,7 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
 export function stuckRemoval({ project, cluster }: ProjectFacts): readonly Finding[] {
   const node = isRemoved(project) && awaitedByRemoval(project, cluster).find((each) => isLost(cluster, each))
   if (!node) return []
-  const seen = `the removal of the project "${project.name}" waits: ${whyDown(cluster, node)}`
+  const seen = `the removal of ${titleOf(project)} waits: ${whyDown(cluster, node)}`
   const remedy = `Bring ${node} back, with its engine. If it is gone for good, run \`sudo constellation forget ${argument(node, 'NODE')}\`.`
   return [finding('project-stuck', { node: null, subject: project.name, seen, remedy })]
 }
@@ -81,7 +79,7 @@ export function stuckMove(facts: ProjectFacts): readonly Finding[] {
   const isFlowing = report?.id === move.id && (report.state === 'copying' || report.state === 'comparing')
   const isStarting = move.step === 'starting'
   if (isFlowing || ms < (isStarting ? startingMs(project) : STEP_MS)) return []
-  const what = `${move.kind ? POOL_MOVES[move.kind].name : 'the move'} of the project "${name}" ${move.from === move.to ? 'on' : 'to'} ${move.to} has been ${move.step} for ${lasting(ms)}`
+  const what = `${move.kind ? POOL_MOVES[move.kind].name : 'the move'} of ${titleOf(project)} ${move.from === move.to ? 'on' : 'to'} ${move.to} has been ${move.step} for ${lasting(ms)}`
   return [stuck(facts, what, isStarting ? null : `move NAME ${argument(move.from, 'FROM')}`)]
 }
 

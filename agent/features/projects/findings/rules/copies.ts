@@ -1,5 +1,6 @@
 import { type ModeKind, modeOf } from '../../../../../providers/projects/mode.ts'
 import { isPooled } from '../../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../../providers/projects/project.ts'
 import { withHostReplaced } from '../../../../../providers/projects/record.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
@@ -12,6 +13,7 @@ import { argument, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'
+import { titleOf } from './with-names.ts'
 
 const AGENT_ALONE = 'If only its agent is down, the containers still run, and a published port still serves. '
 const POOLED_NO_DATA =
@@ -55,7 +57,7 @@ export function awayHosts({ project, summary, cluster }: ProjectFacts): readonly
         node: isCordoned ? node : null,
         subject: `${name}:${node}`,
         severity: summary.ready === 0 ? 'fail' : 'warn',
-        seen: `${howItIs(name, summary)}: ${whyDown(cluster, node)}; it ${tie}, so nothing starts elsewhere`,
+        seen: `${howItIs(project, summary)}: ${whyDown(cluster, node)}; it ${tie}, so nothing starts elsewhere`,
         remedy: `Bring ${node} back, and the project goes on by itself. ${project.placement.isOnce ? '' : AGENT_ALONE}${way}`,
       })
     })
@@ -73,7 +75,7 @@ export function missingCopies({ project, summary, cluster }: ProjectFacts): read
     const { node, role } = unfenced
     const move = `move NAME ${argument(other ?? 'OTHER', 'OTHER')} --empty`
     const command = role === 'copy' ? `projects ${move}` : `forget ${argument(node, 'NODE')}`
-    const seen = `${howItIs(name, summary)}: ${whyDown(cluster, node)}, and may still run it without the guard`
+    const seen = `${howItIs(project, summary)}: ${whyDown(cluster, node)}, and may still run it without the guard`
     const remedy = `Bring ${node} back. If it is off for good, run \`sudo constellation ${command}\`.`
     return [finding('project-copies-missing', { ...about, seen, remedy })]
   }
@@ -83,7 +85,7 @@ export function missingCopies({ project, summary, cluster }: ProjectFacts): read
     .filter((node) => isAmong(placement.on, node) && node.platform !== null)
     .flatMap((node) => whyDown(cluster, node.name) ?? (node.isCordoned ? `${node.name} is cordoned` : []))
   const why = [...new Set([...lost.flatMap(({ node }) => whyDown(cluster, node) ?? []), ...obstacles])]
-  const seen = `${howItIs(name, summary)}, and no host can take ${summary.ready === 0 ? 'it' : 'another'}${why.length > 0 ? ` (${listed(why)})` : ''}`
+  const seen = `${howItIs(project, summary)}, and no host can take ${summary.ready === 0 ? 'it' : 'another'}${why.length > 0 ? ` (${listed(why)})` : ''}`
   // Other reasons name images, and the ports of other projects.
   const detail = whyNoHost(project, cluster)
   const isSaid = why.length > 0 && (detail === why.join(', ') || isEveryHostEligible(project, cluster))
@@ -105,7 +107,7 @@ export function troubledCopies({ project, summary }: ProjectFacts): readonly Fin
         ...about,
         ...(isPooled(project) && { remedy: POOLED_NO_DATA }),
         ...explained(
-          `the project "${name}" does not start on ${node}, because its data are missing or outdated`,
+          `${titleOf(project)} does not start on ${node}, because its data are missing or outdated`,
           text,
         ),
       })
@@ -113,7 +115,7 @@ export function troubledCopies({ project, summary }: ProjectFacts): readonly Fin
     return finding('project-copy-sick', {
       ...about,
       severity: role === 'copy' && summary.ready === 0 ? 'fail' : 'warn',
-      ...explained(`the project "${name}" ${ailmentOf(copy)}`, text),
+      ...explained(`${titleOf(project)} ${ailmentOf(copy)}`, text),
     })
   })
 }
@@ -123,6 +125,6 @@ function ailmentOf({ node, role, state }: CopySummary): string {
   return state === 'sick' ? `is not healthy on ${node}` : `could not start on ${node}`
 }
 
-function howItIs(name: string, { ready, wanted }: ProjectStatus): string {
-  return `the project "${name}" ${ready === 0 ? 'is down' : `has ${ready} of ${wanted} copies`}`
+function howItIs(project: Project, { ready, wanted }: ProjectStatus): string {
+  return `${titleOf(project)} ${ready === 0 ? 'is down' : `has ${ready} of ${wanted} copies`}`
 }

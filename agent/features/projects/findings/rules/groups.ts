@@ -44,20 +44,6 @@ export function failingDependency(facts: ProjectFacts): readonly Finding[] {
   ]
 }
 
-/** Rewrites a finding about a record so that it names the group as users do, also in the commands that take one. */
-export function aboutGroup(found: Finding, record: Project): Finding {
-  if (!isSplit(record)) return found
-  const address = addressOf(record)
-  const renamed = (text: string): string =>
-    text.replace(`the project "${record.name}"`, `the group "${address}"`)
-  return {
-    ...found,
-    seen: renamed(found.seen),
-    ...(found.summary && { summary: renamed(found.summary) }),
-    remedy: found.remedy.replace(/(?<=projects (move|scale|takeover|snapshots|restore) )NAME/g, address),
-  }
-}
-
 /** A `depends_on` names the service. Without one, the group may still rely on another, as by a host name in its variables. */
 function lackOf({
   project,

@@ -4,6 +4,7 @@ import { abridged } from '../../../../../runtime/text.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'
+import { titleOf } from './with-names.ts'
 
 /** Reports the data that a project shared with others until a restore or a takeover gave it a copy of its own. */
 export function separatedData({ project, cluster }: ProjectFacts): readonly Finding[] {
@@ -16,7 +17,7 @@ export function separatedData({ project, cluster }: ProjectFacts): readonly Find
       node: null,
       subject: project.name,
       ...explained(
-        `the project "${project.name}" no longer shares its data with ${abridged(others, 3)}`,
+        `${titleOf(project)} no longer shares its data with ${abridged(others, 3)}`,
         `they shared ${abridged([...places], 3)}`,
       ),
     }),

@@ -19,6 +19,7 @@ import { argument } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'
+import { titleOf } from './with-names.ts'
 
 const TAKEOVER_TOLD_MS = 600_000
 
@@ -28,7 +29,7 @@ export function waitingTakeover({ project, cluster }: ProjectFacts): readonly Fi
   if (!isPooled(project) || status?.state !== 'waiting' || !isLost(cluster, status.holder)) return []
   const { holder, node } = status
   const about = { node: ifCordoned(cluster, holder), subject: project.name }
-  const down = `the project "${project.name}" is down: ${whyDown(cluster, holder)}`
+  const down = `${titleOf(project)} is down: ${whyDown(cluster, holder)}`
   const unfit = whyUnfitStandby(project, node, cluster)
   if (statusOf(cluster, node ?? '') === 'up' && poolReportOf(project, node, cluster)?.newestEpoch)
     return [
@@ -54,23 +55,23 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   const subject = project.name
   const unfit = statusOf(cluster, node ?? '') === 'up' ? whyUnfitStandby(project, node, cluster) : null
   if (unfit !== null) {
-    const what = `the project "${subject}" would not survive the loss of ${holder}`
+    const what = `${titleOf(project)} would not survive the loss of ${holder}`
     const summary = `${what}, because its standby ${node} cannot start it`
     return [finding('project-standby-unfit', { node, subject, ...explained(what, unfit), summary })]
   }
   const last = project.outcomes.findLast(({ kind }) => kind !== undefined)
   if (last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS) {
-    const seen = `${holder} has taken over the project "${subject}" with its standby copy`
+    const seen = `${holder} has taken over ${titleOf(project)} with its standby copy`
     return [finding('project-taken-over', { node: null, subject, seen })]
   }
   if (state === 'filling') return []
   if (node === null || statusOf(cluster, node) !== 'up') {
-    const seen = `the project "${subject}" would not survive the loss of ${holder}: ${text}`
+    const seen = `${titleOf(project)} would not survive the loss of ${holder}: ${text}`
     return [finding('project-standby-missing', { node: node && ifCordoned(cluster, node), subject, seen })]
   }
   if (isTroubled(facts, node) || poolReportOf(project, holder, cluster)?.problem) return []
   const isCurrent = (poolReportOf(project, node, cluster)?.currentEpoch ?? null) !== null
-  const what = `${node} ${isCurrent ? 'is not ready to take over' : 'has no current copy of'} the project "${subject}"`
+  const what = `${node} ${isCurrent ? 'is not ready to take over' : 'has no current copy of'} ${titleOf(project)}`
   return [finding('project-standby-lagging', { node, subject, ...explained(what, text) })]
 }
 
@@ -88,7 +89,7 @@ export function standbyInSameZone({ project, cluster }: ProjectFacts): readonly 
     finding('project-standby-same-zone', {
       node: null,
       subject: project.name,
-      seen: `the project "${project.name}" would not survive the loss of the zone "${zone}", which has both its host ${holder} and its standby ${node}`,
+      seen: `${titleOf(project)} would not survive the loss of the zone "${zone}", which has both its host ${holder} and its standby ${node}`,
       remedy: `Deploy it again with \`--standby-on ${argument(other, 'OTHER')}\`, which copies its data to another zone. To keep the present standby, name that instead.`,
     }),
   ]
@@ -108,7 +109,7 @@ function* findingsIn(
   facts: ProjectFacts,
 ): Iterable<Finding> {
   const isHolder = node === dataHolderOf(facts.project)
-  const pool = `the pool of the project "${subject}" on ${node}`
+  const pool = `the pool of ${titleOf(facts.project)} on ${node}`
   if (isTight) yield finding('project-pool-tight', { node, subject, seen: `${pool} has no room to grow` })
   if (isHolder && problem !== null && !isTroubled(facts, node))
     yield finding('project-pool-failing', { node, subject, ...explained(`${pool} fails`, problem) })
@@ -118,7 +119,7 @@ function* findingsIn(
     yield finding('project-unsent-writes', {
       node,
       subject: `${subject}:${snapshot}`,
-      seen: `${node} keeps writes of the project "${subject}" that it had not sent before a takeover`,
+      seen: `${node} keeps writes of ${titleOf(facts.project)} that it had not sent before a takeover`,
       remedy: `\`constellation projects snapshots NAME\` shows the folder in which you can read the files. To replace the present data with them, run ${move}\`sudo constellation projects restore NAME --snapshot ${id}\`. When you no longer need them, run \`sudo constellation projects snapshots NAME --delete ${id}\`.`,
     })
   }

@@ -4,6 +4,7 @@ import { isPooled, withoutStandby } from '../../../pooled.ts'
 import type { Assignment, Home, Move, Project, RestoredBackup } from '../../../project.ts'
 import { withHostReplaced, without } from '../../../record.ts'
 import type { MoveReport } from '../../../report.ts'
+import { abortedRestoreText } from '../../../wording.ts'
 import { type Cluster, isLost } from '../../cluster.ts'
 import { withCopy } from '../../placing.ts'
 import { endMove } from '../../way-back.ts'
@@ -59,10 +60,10 @@ function neededHosts(operation: Operation): readonly string[] {
 /** Ends a restore before its switch, and takes back the version and the pool that it has added. */
 function withRestoreAborted(project: Project, move: Move, { result, reason }: Abort, nowMs: number): Project {
   const { version } = backupOf(move)
-  const text = `the restore ${result === 'failed' ? 'failed' : 'was given up'}: ${reason}; no data have changed`
+  const text = `${abortedRestoreText({ result, reason })}; no data have changed`
   const others = project.versions.filter(({ number }) => number !== version || number === project.current)
   const versions = others.length > 0 ? { versions: others } : { failed: [version] }
-  const next = endMove({ ...project, ...versions }, move, result, text, nowMs)
+  const next = endMove({ ...project, ...versions }, move, result, text, nowMs, { reason })
   return move.kind !== undefined && !isPooled(next) ? withoutStandby(next) : next
 }
 

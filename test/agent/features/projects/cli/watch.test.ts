@@ -238,7 +238,7 @@ t.test('a line that only counts comes every five seconds', async (t) => {
 })
 
 t.test('what every host says in passing is told only when it lasts', async (t) => {
-  const silent = shop({ copies: [copy('n1', 'working', 'has not answered yet')] })
+  const silent = shop({ copies: [{ ...copy('n1', 'working', 'has not answered yet'), isPassing: true }] })
   const progress = new ProgressPrinter(shop())
   t.same(
     [0, 9000, 10_000, 20_000].map((ms) => progress.news(silent, ms)),

@@ -50,7 +50,8 @@ export async function updatesSite(t: Test) {
     const begun = withRunBegun(job, { id: 'r', node: 'n1', tasks, startedMs: 0, text: '' })
     const outcome = {
       isOk: !script.backupFails,
-      text: script.backupFails ? 'it is full' : 'backup 0a1b has 1 MB',
+      text: script.backupFails ? 'it is full' : 'it is saved',
+      ...(!script.backupFails && { facts: { backupId: '0a1b' } }),
     }
     await write(
       `${store.prefixes.jobs}backup/shop`,

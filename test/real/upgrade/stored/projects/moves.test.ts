@@ -83,6 +83,10 @@ function finish(store: ProjectStore, moment: MoveMoment, { answers }: StoredMove
   return rounds
 }
 
+function byKey(records: readonly { name?: string; project?: string; node?: string }[]): object {
+  return Object.fromEntries(records.map((each) => [each.name ?? `${each.project}/${each.node}`, each]))
+}
+
 /** What must not depend on the release that has ended a move. */
 function resultOf({ name, wanted, current, homes, standby, assignments, outcomes, move, rollout }: Project) {
   return {
@@ -121,7 +125,7 @@ for (const [name, stored] of Object.entries(MOVES)) {
         pools: [...store.pools.values.values()],
       }
       for (const [kind, records] of Object.entries(read))
-        t.strictSame(new Set(records), new Set(moment[kind]), `${moment.step}: the ${kind} are read whole`)
+        t.hasStrict(byKey(records), byKey(moment[kind]), `${moment.step}: the ${kind} are read whole`)
       t.strictSame(Object.fromEntries(store.moves.values), moment.moves)
       const rounds = finish(store, moment, stored)
       t.strictSame(rounds.at(-1)?.map(resultOf), stored.end.map(resultOf), `it goes on from ${moment.step}`)

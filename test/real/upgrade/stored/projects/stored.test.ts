@@ -25,8 +25,12 @@ t.test(`each kind of record of ${PROJECTS_COMMIT} is read whole`, async (t) => {
   const store = await storeWith(records)
   for (const [kind, prefix] of Object.entries(KEYS)) {
     t.not(store[kind].values.size, 0, `there are ${kind}`)
-    t.strictSame(Object.fromEntries(store[kind].values), below(records, prefix), kind)
+    // Reading adds the fields that this release did not write.
+    t.hasStrict(Object.fromEntries(store[kind].values), below(records, prefix), kind)
   }
+  t.equal(store.projects.values.get('moved').outcomes[0].aftermath, 'on n1')
+  const { lastOk } = store.jobs.values.get('backup/restored').tasks['backup/f7284ddb/']
+  t.equal(lastOk.facts.backupId, '781dd2f4')
 })
 
 t.test('each kind of its marks is read whole', async (t) => {

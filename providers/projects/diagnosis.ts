@@ -1,0 +1,46 @@
+/* Why a copy or a rollout has failed, as fields. Code decides by these, and the sentence beside them is only for people. */
+
+import { ProjectError } from './errors.ts'
+
+/** What is wrong with a copy. */
+export interface CopyDiagnosis {
+  /**
+   * - `image-refused`: the host's admission command has judged an image and refused it.
+   * - `admission-failed`: the admission command has given no verdict, for example because it has timed out.
+   * - `crash-loop`: a container ends soon after each start.
+   * - `failure`: anything else.
+   */
+  readonly code: 'image-refused' | 'admission-failed' | 'crash-loop' | 'failure'
+  /** The service at fault, if there is one. */
+  readonly service?: string
+}
+
+/** The ways in which a user ends a rollout: by `rollback`, by a newer deploy, or by a command such as `stop` that cannot wait for it. */
+const BY_USER = ['cancelled', 'superseded', 'interrupted'] as const
+
+/** Why a rollout was aborted. */
+export interface RolloutAbort extends Pick<CopyDiagnosis, 'service'> {
+  readonly code: CopyDiagnosis['code'] | (typeof BY_USER)[number]
+  /** The host whose copy has failed, if there is one. */
+  readonly node?: string
+}
+
+/** Tells whether a user has ended a rollout, as opposed to a failure. */
+export function isGivenUp({ code }: RolloutAbort): boolean {
+  return BY_USER.some((each) => each === code)
+}
+
+/** A failure on a host whose diagnosis goes into the host's report. */
+export class CopyFailure extends ProjectError {
+  readonly diagnosis: CopyDiagnosis
+
+  constructor(message: string, diagnosis: CopyDiagnosis) {
+    super('PRJ_FAILED', message)
+    this.diagnosis = diagnosis
+  }
+}
+
+/** Returns the error for a failure of one service. @param what completes a sentence that begins with the name of the service */
+export function serviceFailure(service: string, what: string): CopyFailure {
+  return new CopyFailure(`"${service}" ${what}`, { code: 'failure', service })
+}

@@ -1,0 +1,110 @@
+/*
+ * Reads what releases up to 0.7.0 have written: records, reports and answers that state some facts only in a sentence.
+ *
+ * Each function adds the fields that this release writes beside the sentence, and leaves alone a value that has them. They are applied
+ * where a value is decoded, so no other code of projects looks into a sentence. The patterns describe what those releases wrote, and
+ * must not follow a change of today's wording.
+ */
+
+import type { JobState, TaskResult } from '../schedules/job.ts'
+import type { CopyDiagnosis, RolloutAbort } from './diagnosis.ts'
+import type { ChangeOutcome, Project } from './project.ts'
+import type { CopyReport } from './report.ts'
+import type { Version } from './version.ts'
+
+const PASSING = ['has not answered yet', 'preparing', 'runs nothing', 'waits for its turn']
+
+/** Completes the rollout, the versions and the outcomes in the record of a project. */
+export function upgradeProject(project: Project): Project {
+  const { rollout, versions, outcomes } = project
+  return {
+    ...project,
+    versions: versions.map(upgradeVersion),
+    ...(outcomes && { outcomes: outcomes.map(upgradeOutcome) }),
+    ...(rollout?.reason && !rollout.abort && { rollout: { ...rollout, abort: abortIn(rollout.reason) } }),
+  }
+}
+
+/** Marks a version that was created because a secret had changed. */
+export function upgradeVersion<T extends Pick<Version, 'cause'>>(version: T): T {
+  return /^the secrets? .* changed$/.test(version.cause) ? { ...version, isForSecrets: true } : version
+}
+
+/** Completes the outcome of a rollout or of a restore. */
+export function upgradeOutcome<T extends Pick<ChangeOutcome, 'of' | 'text' | 'reason' | 'aftermath'>>(
+  outcome: T,
+): T {
+  const { of, text, reason, aftermath } = outcome
+  if (reason !== undefined || aftermath !== undefined) return outcome
+  return { ...outcome, ...(typeof of === 'number' ? rolloutFieldsIn(text) : restoreFieldsIn(text)) }
+}
+
+/** Completes a host's report about its copy. */
+export function upgradeReport<T extends Pick<CopyReport, 'state' | 'text' | 'code'>>(report: T): T {
+  const { state, text, code } = report
+  if (code !== undefined) return report
+  if (state === 'working' && text === 'preparing') return { ...report, code: 'beginning' }
+  return state === 'failed' || state === 'sick' ? { ...report, ...diagnosisIn(text) } : report
+}
+
+/** Completes the status of a copy in the answer of an older agent. */
+export function upgradeCopyStatus<T extends { readonly text: string; readonly isPassing?: boolean }>(
+  copy: T,
+): T {
+  if (copy.isPassing !== undefined) return copy
+  const { service } = diagnosisIn(copy.text)
+  return { ...copy, isPassing: PASSING.includes(copy.text), ...(service && { service }) }
+}
+
+/** Adds `facts.backupId` to the results of successful backups. */
+export function upgradeBackupResults(state: JobState): JobState {
+  const tasks = Object.entries(state.tasks).map(([key, task]) => [
+    key,
+    { ...task, last: withBackupId(task.last), lastOk: withBackupId(task.lastOk) },
+  ])
+  return { ...state, tasks: Object.fromEntries(tasks) }
+}
+
+function withBackupId(result: TaskResult | null): TaskResult | null {
+  if (!result?.isOk || result.facts?.backupId !== undefined) return result
+  const [, backupId] = /^backup (\w+) has /.exec(result.text) ?? []
+  return backupId === undefined ? result : { ...result, facts: { ...result.facts, backupId } }
+}
+
+function rolloutFieldsIn(text: string): Partial<ChangeOutcome> {
+  const [, hosts] = /^version \d+ runs (.*)$/s.exec(text) ?? []
+  if (hosts !== undefined) return { aftermath: hosts }
+  const [, reason, aftermath] =
+    /^version \d+ (?:failed:|was) (.*?)(?:; (version \d+ cannot start: .*|[^;]*))?$/s.exec(text) ?? []
+  if (reason === undefined) return {}
+  return {
+    ...abortIn(reason),
+    reason,
+    ...(aftermath && { aftermath }),
+    ...(aftermath === 'nothing has changed' && { wasPreparing: true }),
+  }
+}
+
+function restoreFieldsIn(text: string): Partial<ChangeOutcome> {
+  const [, reason] = /^the restore (?:failed|was given up): (.*); no data have changed$/s.exec(text) ?? []
+  if (reason !== undefined) return { reason }
+  return /excluded files/.test(text) ? { hasExclusions: true } : {}
+}
+
+function abortIn(reason: string): RolloutAbort {
+  if (reason === 'given up') return { code: 'interrupted' }
+  if (reason.startsWith('given up'))
+    return { code: reason.endsWith('for a newer one') ? 'superseded' : 'cancelled' }
+  const [, node, said = reason] = /^(?:([^\s:]+):|at \S+ %,) (.*)$/s.exec(reason) ?? []
+  return { ...diagnosisIn(said), ...(node && { node }) }
+}
+
+function diagnosisIn(text: string): CopyDiagnosis {
+  if (/^the image "[^"]*" is not admitted: /.test(text))
+    return { code: text.includes('has ended with exit code') ? 'image-refused' : 'admission-failed' }
+  const [, service, rest] = /^"([^"]+)" (.*)$/s.exec(text) ?? []
+  return {
+    code: rest === 'keeps ending; see its log' ? 'crash-loop' : 'failure',
+    ...(service && { service }),
+  }
+}
