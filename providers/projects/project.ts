@@ -32,6 +32,7 @@
  *    With `--canary` or `--keep-old`, the rollout then stays in the step `waiting` until a user promotes it or rolls it back.
  *    With `--step`, the figures of Traefik decide that (`canary/step.ts`).
  * 5. The version becomes `current`. If a host reports a failure instead, the step `rolling-back` assigns the old version again.
+ * 6. For another minute the version is on probation: a crash still leads to the step `rolling-back` (`groups/probation.ts`).
  *
  * When a node dies during a rollout
  * - The Raft leader: nothing commits until a new leader is elected. The scheduler is a separate role; it pauses and then continues.
@@ -189,6 +190,8 @@ export interface Rollout {
   readonly phase?: 'switched' | 'promoted'
   /** Absent until a canary with steps is first judged. */
   readonly canary?: CanaryProgress
+  /** A user has asked for an earlier version, so a later crash must not bring back the version that this rollout replaces. */
+  readonly isRollback?: true
   /** The project was stopped, so the old version does not start, and a failure leaves it stopped. */
   readonly wasStopped?: true
   /** Of `rollback --with-data`: the snapshot with the data that it has replaced. They come back if the rollout does not succeed. */
@@ -207,6 +210,12 @@ export interface Rollout {
   readonly regrouping?: 'stopping' | 'stopped'
   /** Of a group: the jobs that have completed, and the host that runs the others. */
   readonly jobs?: { readonly node: string | null; readonly completed: readonly string[] }
+}
+
+/** A rollout that has succeeded at `sinceMs`, and that a crash can still turn back. */
+export interface Probation extends Pick<Rollout, 'from' | 'to' | 'sinceMs' | 'homes' | 'placementBefore'> {
+  /** The placement at the end of the rollout. The old version may not tolerate one that a user sets later. */
+  readonly placement: Placement
 }
 
 /** The stored form of an operation. `operationOf` in `operation.ts` tells its kind. */
@@ -339,6 +348,7 @@ export interface Project {
   readonly assignments: readonly Assignment[]
   readonly homes: readonly Home[]
   readonly rollout: Rollout | null
+  readonly probation?: Probation
   readonly move: Move | null
   /** The results of the latest rollouts and moves, oldest first. */
   readonly outcomes: readonly ChangeOutcome[]

@@ -33,6 +33,11 @@ export interface CopyReport {
   readonly isStartedBeside?: true
   /** With `isStartedBeside`: those containers have all become healthy. */
   readonly isProven?: true
+  /**
+   * While a version is on probation: how its first container has crashed, or null. The field is absent if the host cannot tell whether
+   * the version is to blame, as after a reboot.
+   */
+  readonly probation?: { readonly version: number; readonly crash: string | null }
   /** The version that all its services run; null if none does. */
   readonly running: number | null
   /** The versions whose files and images it has ready, whatever `state` says about what runs. */

@@ -98,6 +98,8 @@ export interface ServiceShape {
   readonly memoryBytes?: number
   /** Its `deploy.update_config.parallelism`: how many copies are updated at a time, or 0 for no limit. */
   readonly parallelism?: number
+  /** Its `deploy.update_config.failure_action` forbids a rollback for a crash after the update. */
+  readonly skipsProbation?: true
 }
 
 /** What the files of a project say, without anything secret. */

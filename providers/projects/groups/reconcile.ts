@@ -8,15 +8,17 @@ import { removed } from '../schedule/commands.ts'
 import { reconcile } from '../schedule/reconcile.ts'
 import { secretChanged } from '../schedule/versions.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
+import { judgeProbation } from './probation.ts'
 import { advanceRestoreOfGroups } from './restoring.ts'
 import { advanceReturnOfGroups } from './returning.ts'
 import { advanceTogether, type ViewOfGroup, withFailureShared, withJobs } from './rollout.ts'
 
 /** As `reconcile`, for all records of one project, the main one first. The results have the same order. */
 export function reconcileGroups(
-  groups: readonly Project[],
+  records: readonly Project[],
   viewOf: ViewOfGroup,
 ): readonly (Project | null)[] {
+  const groups = judgeProbation(records, viewOf)
   const restored = advanceRestoreOfGroups(groups, viewOf)
   if (restored !== groups) return restored
   const returned = advanceReturnOfGroups(groups, viewOf)

@@ -29,7 +29,7 @@ import { removeNetworks } from './networks/networks.ts'
 import { type CopyCondition, Supervisor } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
 import { dropPlain } from './update/cleanup.ts'
-import { failsUpdate } from './update/late-crash.ts'
+import { failsUpdate, ProbationWatch } from './update/late-crash.ts'
 
 const BEGINNING: CopyCondition = { state: 'working', code: 'beginning', text: 'preparing' }
 const RETRY = { firstMs: 500, maxMs: 15_000 }
@@ -46,6 +46,7 @@ export class Copy {
   readonly #supervisor: Supervisor
   readonly #fencing: Loop
   readonly #fitness: FitnessChecks
+  readonly #probation: ProbationWatch
   #task: string
   #attempt = new AbortController()
   /** This run of the agent has compared the containers with the task. */
@@ -72,7 +73,18 @@ export class Copy {
     this.#task = taskOf(this.#context)
     const failed = (err: unknown): void => log.warn({ err }, `cannot run the project "${this.#context.name}"`)
     this.#loop = new Loop({ retryMs: RETRY.maxMs }, { timers, step: (signal) => this.#step(signal), failed })
+    this.#probation = new ProbationWatch(this.#context)
+    const onExit = (container: ProjectContainer): void => {
+      this.#probation.exited(container)
+      onChange()
+    }
+    const onStop = (): void => {
+      const wasReported = this.#probation.report !== undefined
+      this.#probation.end()
+      if (wasReported) onChange()
+    }
     const onLoss = (ids: readonly string[]): void => {
+      onStop()
       const { saved } = this.#context
       if (saved.now.isUnrecorded) saved.forget(ids).then(onChange, failed)
       else if (this.#isChecked) {
@@ -85,7 +97,7 @@ export class Copy {
       this.#crashed = container
       onChange()
     }
-    this.#supervisor = new Supervisor(this.#context, { onChange, onLoss, onCrash })
+    this.#supervisor = new Supervisor(this.#context, { onChange, onLoss, onCrash, onExit, onStop })
     const busyWith = (): string | null =>
       this.#isChecked || options.saved.now.failed?.task === this.#task
         ? null
@@ -331,7 +343,8 @@ export class Copy {
     const condition = this.#condition()
     const report = condition && reportOf(this.#context, { node: this.#node, task: this.#task, condition })
     const fitness = this.#fitness.report
-    return report && { ...report, ...(fitness && { fitness }) }
+    const probation = this.#probation.report
+    return report && { ...report, ...(fitness && { fitness }), ...(probation && { probation }) }
   }
 
   #condition(): CopyCondition | null {
@@ -396,6 +409,7 @@ export class Copy {
     this.#failures = 0
     this.#isChecked = true
     if (isRepair) return
+    this.#probation.taskCompleted()
     this.#supervisor.condition = { state: 'ready', text: '' }
     await saved.change({ reached: task })
   }

@@ -22,6 +22,10 @@ interface SupervisorListeners {
   readonly onLoss: (ids: readonly string[]) => void
   /** A container has exited with an error, and will be restarted. */
   readonly onCrash: (container: ProjectContainer) => void
+  /** A container has exited with any code, and nobody is known to have stopped it. */
+  readonly onExit: (container: ProjectContainer) => void
+  /** The agent, a user or the engine stops containers, or may have stopped them. */
+  readonly onStop: () => void
 }
 
 /** The recent history of one container. Times are monotonic milliseconds. */
@@ -109,6 +113,7 @@ export class Supervisor {
    * or the lease was lost.
    */
   forgetRuns(): void {
+    this.#listeners.onStop()
     this.#histories.clear()
     this.wake()
   }
@@ -153,6 +158,7 @@ export class Supervisor {
   async #interrupt(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     const { saved } = this.#context
     signal.throwIfAborted()
+    this.#listeners.onStop()
     for (const { id } of containers) this.#histories.delete(id)
     const interruptedUntilMs = containers.reduce((sum, each) => sum + stopMs(each), Date.now())
     await saved.track(containers, { isStopped: false, isFinished: false, interruptedUntilMs })
@@ -275,6 +281,7 @@ export class Supervisor {
     if ((await this.#staysStopped(container, tracked, signal)) || !context.tracked(container)?.isKept) return
     if (history.upSinceMs !== null) {
       history.upSinceMs = null
+      this.#listeners.onExit(container)
       if (!history.asksForRestart && !restarts(container, tracked.restart, history.attempts))
         return context.saved.track([container], { isFinished: true })
       history.notBeforeMs = endedMs + restartPauseMs(history.attempts++)
@@ -330,7 +337,10 @@ export class Supervisor {
     const isStored = isStopped && run !== null && run === stoppedIn
     history.isStopConfirmed = isStored || (await context.containers.wasStoppedByOthers(container, signal))
     const isNews = history.isStopConfirmed ? !isStored : isStopped
-    if (history.isStopConfirmed) Object.assign(history, { upSinceMs: null, attempts: 0 })
+    if (history.isStopConfirmed) {
+      Object.assign(history, { upSinceMs: null, attempts: 0 })
+      this.#listeners.onStop()
+    }
     // An update may have removed the container meanwhile.
     if (isNews && context.tracked(container)?.isKept)
       await context.saved.track([container], { isStopped: history.isStopConfirmed, stoppedIn: run })

@@ -41,7 +41,11 @@ export function eventsBetween(before: Project | null, after: Project | null): re
   if (isMain && before !== null && before.wanted !== after.wanted && !after.release)
     events.push(changed(WANTED[after.wanted]))
   for (const { of, kind, result, text } of after.outcomes) {
-    if (before?.outcomes.some((each) => each.of === of) || (!isMain && typeof of === 'number')) continue
+    if (
+      before?.outcomes.some((each) => each.of === of && each.result === result) ||
+      (!isMain && typeof of === 'number')
+    )
+      continue
     const what =
       typeof of === 'number' ? 'a rollout' : kind && result === 'done' ? POOL_MOVES[kind].name : 'a move'
     events.push({
@@ -50,7 +54,13 @@ export function eventsBetween(before: Project | null, after: Project | null): re
     })
   }
   if (isMain && rollout !== null && rollout.to !== before?.rollout?.to)
-    events.push(changed(`rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`))
+    events.push(
+      changed(
+        rollout.to === before?.current
+          ? `rolls back version ${rollout.to}: ${rollout.reason}`
+          : `rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`,
+      ),
+    )
   if (isMain && rollout?.canary?.passed && rollout.canary.passed !== before?.rollout?.canary?.passed)
     events.push(
       changed(

@@ -135,7 +135,7 @@ export function rolledBack(
   const cause = `rollback to ${version.number}`
   const next = withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster)
   requirePoolable(next)
-  return checked(next, cluster)
+  return checked({ ...next, rollout: next.rollout && { ...next.rollout, isRollback: true } }, cluster)
 }
 
 /**

@@ -251,12 +251,37 @@ function done(project: Project, rollout: Rollout, copies: readonly Assignment[],
   return withOutcome(
     {
       ...without(next, 'setbacks'),
+      ...probationAfter(project, rollout, cluster.nowMs),
       current: rollout.to,
       placement: rollout.placementAfter ?? next.placement,
       rollout: null,
     },
     { of: rollout.to, result: 'done', text, aftermath, atMs: cluster.nowMs },
   )
+}
+
+/**
+ * Returns the field `probation` for a rollout that has succeeded. There is none if the old version was not running or not wanted, or if
+ * the end of the rollout lets copies run where or as often as the old version must not.
+ */
+function probationAfter(
+  { placement, partOf }: Project,
+  rollout: Rollout,
+  sinceMs: number,
+): Pick<Project, 'probation'> {
+  const { from, to, homes, placementBefore } = rollout
+  if ((from === null && partOf === undefined) || rollout.wasStopped || rollout.isRollback) return {}
+  if (homes === 'released' || rollout.placementAfter || rollout.regrouping) return {}
+  return {
+    probation: {
+      from,
+      to,
+      sinceMs,
+      placement,
+      ...(homes && { homes }),
+      ...(placementBefore && { placementBefore }),
+    },
+  }
 }
 
 /** Ends an aborted rollout once every host that is not lost has gone back to the old version, or has failed to. */

@@ -15,7 +15,7 @@ import { printable, quoted, type Remarks } from './remark.ts'
 import { checkScheduled, schedulesOf } from './schedules.ts'
 import { grantsWithOwner } from './secrets.ts'
 import type { Shipped } from './shipped.ts'
-import { parallelismIn } from './update-config.ts'
+import { parallelismIn, skipsProbation } from './update-config.ts'
 import type { Volume } from './volumes.ts'
 
 /** Why two containers of a service cannot run on one host, and what would let them. */
@@ -81,6 +81,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       ...owners,
       ...(memoryBytes > 0 && { memoryBytes }),
       ...(parallelism !== undefined && { parallelism }),
+      ...(skipsProbation(service, remarks) && { skipsProbation: true as const }),
     }
   })
 }

@@ -2,12 +2,15 @@ import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
 import type { LoadedService } from './load.ts'
 import { quoted, type Remarks } from './remark.ts'
 
-/** Returns the `deploy.update_config.parallelism` of a service, if it has one. Refuses a bad value, and notes the keys beside it. */
+/** Returns the `deploy.update_config.parallelism` of a service, if it has one. Refuses a bad value, and notes unused keys. */
 export function parallelismIn({ tree }: LoadedService, remarks: Remarks): number | undefined {
   const entries = entriesOf(fieldOf(tree, 'deploy') ?? tree, 'update_config')
-  const other = entries.entries().find(([key]) => key !== 'parallelism')
+  const other = entries.entries().find(([key]) => key !== 'parallelism' && key !== 'failure_action')
   if (other !== undefined)
-    remarks.note(other[1].where, 'deploy.update_config has no effect, except for its parallelism')
+    remarks.note(
+      other[1].where,
+      'deploy.update_config has no effect, except for its parallelism and failure_action',
+    )
   const field = entries.get('parallelism')
   if (field === undefined) return undefined
   if (/^\d{1,9}$/.test(scalarText(field))) return Number(scalarText(field))
@@ -17,4 +20,18 @@ export function parallelismIn({ tree }: LoadedService, remarks: Remarks): number
     'write a whole number, or 0 for no limit',
   )
   return undefined
+}
+
+/** Tells whether `deploy.update_config.failure_action` of a service asks to keep a failing version, and notes how far that holds. */
+export function skipsProbation({ tree }: LoadedService, remarks: Remarks): boolean {
+  const field = entriesOf(fieldOf(tree, 'deploy') ?? tree, 'update_config').get('failure_action')
+  if (field === undefined || scalarText(field) === 'rollback') return false
+  const isKept = ['continue', 'pause'].includes(scalarText(field))
+  remarks.note(
+    field.where,
+    isKept
+      ? 'with this failure_action a crash after the update causes no rollback, but a failure during the update does'
+      : 'failure_action has no effect unless it is continue, pause or rollback',
+  )
+  return isKept
 }

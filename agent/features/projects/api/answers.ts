@@ -162,6 +162,7 @@ const RecordDetail = Type.Object({
   ),
   standby: Type.Optional(StandbyDetail),
   backups: Type.Optional(BackupStatus),
+  isOnProbation: Type.Optional(flag('The update has just ended, and a crash can still roll it back')),
   outcomes: Type.Array(
     Type.Object({
       of: Type.Union([Type.Integer(), Type.String()], { description: 'A version, or the id of a move' }),

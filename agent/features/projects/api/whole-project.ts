@@ -1,4 +1,5 @@
 import { routingOf } from '../../../../providers/projects/domains/claims.ts'
+import { isOnProbation } from '../../../../providers/projects/groups/probation.ts'
 import { presentGroups, summaryOfGroups } from '../../../../providers/projects/groups/summary.ts'
 import {
   byProject,
@@ -54,6 +55,7 @@ export async function wholeDetail(
     ...(autoUpdate && { autoUpdate }),
     ...(domains && { domains }),
     ...(project.release && { release: { node: project.release.node, folder: project.release.folder } }),
+    ...(isOnProbation([project, ...others], cluster) && { isOnProbation: true }),
     urls: await context.urlsOf(projectOf(project)),
     mayBeStale,
   }

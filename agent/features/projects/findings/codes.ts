@@ -223,7 +223,7 @@ export const PROJECT_CODES = {
     check: 'projects',
     severity: 'warn',
     meaning:
-      'The newest version of a project did not get healthy, and was rolled back. This is told until the next version or a deploy of the files that run, and for a day at most, unless a changed secret is still not in use. It is a failure if no version has ever run.',
+      'The newest version of a project did not get healthy or crashed within a minute of its update, and was rolled back. This is told until the next version or a deploy of the files that run, and for a day at most, unless a changed secret is still not in use. It is a failure if no version has ever run.',
     remedy: 'Read why in `constellation projects history NAME`, correct that, and deploy again.',
   },
   'project-behind-source': {

@@ -4,6 +4,7 @@ import type { CopyReport } from '../../../../providers/projects/report.ts'
 import { STEADY_MS } from '../../../../providers/projects/runner/decisions.ts'
 import { SEALED } from '../../../../providers/projects/store.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
+import { crashed, watchOver } from './model-probation.ts'
 
 /** `restarting`: only its agent is away, and has said so. `cut`: it runs on without a network. `off`: it has no power. `astray`: gossip reaches it, and the leader does not. */
 export type Condition = 'up' | 'restarting' | 'cut' | 'off' | 'astray'
@@ -34,6 +35,10 @@ export class ModelHost {
   running: number | null = null
   starts = 0
   report: CopyReport | null = null
+  readonly watch = watchOver(
+    () => this.#project as Project,
+    () => this.#assignment,
+  )
   #project: Project | null = null
   #assignment: Assignment | undefined
   #dueMs = 0
@@ -84,8 +89,14 @@ export class ModelHost {
 
   /** Its containers end, by a power cut or by the guard. It starts them again from `dueMs` on, if it may. */
   kill(dueMs: number): void {
+    this.watch.end()
     this.running = null
     this.#again(dueMs)
+  }
+
+  /** Its container exits with an error, and is restarted at once. */
+  crash(): void {
+    if (this.running !== null) this.watch.exited(crashed(this.running))
   }
 
   work(nowMs: number, holdsLease: boolean): void {
@@ -95,6 +106,7 @@ export class ModelHost {
     const isSick = this.fault === 'sick'
     this.report = {
       ...this.report,
+      probation: this.watch.report,
       state: isSick ? 'sick' : 'ready',
       text: isSick ? 'web is unhealthy' : 'runs',
     }
@@ -147,6 +159,7 @@ export class ModelHost {
       return this.#say('failed', 'web did not get healthy', prepared)
     if (this.running !== version) this.starts++
     this.running = version
+    this.watch.taskCompleted()
     return this.#say('ready', 'runs', prepared)
   }
 

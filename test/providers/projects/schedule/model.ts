@@ -1,11 +1,11 @@
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { restoredFromBackup } from '../../../../providers/projects/backups/restore/command.ts'
+import { reconcileGroups } from '../../../../providers/projects/groups/reconcile.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import type { CopyReport, MoveReport } from '../../../../providers/projects/report.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../providers/projects/schedule/presence.ts'
-import { reconcile } from '../../../../providers/projects/schedule/reconcile.ts'
 import { Stopwatch } from '../../../../providers/projects/schedule/stopwatch.ts'
 import { type ProjectStatus, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'
@@ -215,7 +215,8 @@ export class Model {
       const cpu = new Map(
         this.load === null ? [] : running.map(({ name }) => [name, (this.load ?? 0) / running.length]),
       )
-      const next = reconcile(this.project, { ...this.cluster, lasted: this.#stopwatch.lap(this.nowMs), cpu })
+      const view = { ...this.cluster, lasted: this.#stopwatch.lap(this.nowMs), cpu }
+      const [next] = reconcileGroups([this.project], () => view)
       if (next !== this.project) this.#store(next).writes++
     }
     this.observe()

@@ -138,6 +138,10 @@ export class Simulation {
           this.#pick(STRATEGIES),
         ),
       rollback: () => model.command((project, cluster) => rolledBack(project, { by: 'ann' }, cluster)),
+      'crash after an update, not only on': () => {
+        this.#deploy('good')
+        for (const each of model.pass(20).hosts) each.crash()
+      },
       promote: () => model.command(promoted),
       'stop or start': () => model.command(this.#pick([stopped, started, started])),
       scale: () =>

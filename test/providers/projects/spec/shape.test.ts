@@ -202,3 +202,15 @@ t.test('the parallelism of an update', async (t) => {
   t.match(await read('0'), { services: [{ parallelism: 0 }] })
   for (const bad of ['-1', '1.5', 'half', '[2]']) await t.rejects(read(bad), /is not a number of copies/, bad)
 })
+
+t.test('failure_action exempts a service from the probation', async (t) => {
+  for (const [action, skips] of Object.entries({
+    continue: true,
+    pause: true,
+    rollback: undefined,
+    typo: undefined,
+  })) {
+    const { services } = await accepted(web([`deploy: { update_config: { failure_action: ${action} } }`]))
+    t.equal(services[0]?.skipsProbation, skips, action)
+  }
+})

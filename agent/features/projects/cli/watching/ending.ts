@@ -23,7 +23,12 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
   const { name } = first.summary
   const urls =
     (first.rollout ?? first.move?.backup) && project?.summary.wanted === 'running' ? project.urls : []
-  if (result === 'done') return [`Done${tookMs < 1000 ? '' : ` in ${lasting(tookMs)}`}: ${text}`, ...urls]
+  const probation =
+    first.rollout && project?.isOnProbation
+      ? ['A crash within the next minute can still roll this version back.']
+      : []
+  if (result === 'done')
+    return [...probation, `Done${tookMs < 1000 ? '' : ` in ${lasting(tookMs)}`}: ${text}`, ...urls]
   if (result === 'open') return [`Not done: ${text}`]
   if (result === 'waiting')
     return [

@@ -3,6 +3,7 @@ import { versionOf } from '../../../../../providers/projects/record.ts'
 import type { CopyReport } from '../../../../../providers/projects/report.ts'
 import { unmetDependencies } from '../../../../../providers/projects/schedule/dependencies.ts'
 import type { DataItem, ServiceShape, Version } from '../../../../../providers/projects/version.ts'
+import { crashed, watchOver } from '../model-probation.ts'
 import type { GroupsModel } from './model.ts'
 
 /**
@@ -16,6 +17,10 @@ export class ModelCopy {
   readonly running = new Set<string>()
   version: number | null = null
   state: CopyReport['state'] = 'working'
+  readonly watch = watchOver(
+    () => this.record,
+    () => this.assignment,
+  )
   readonly #model: GroupsModel
   readonly #jobsDone = new Set<string>()
   #progress: Record<string, 'ready'> = {}
@@ -46,6 +51,7 @@ export class ModelCopy {
       prepared: this.#prepared,
       data: itemsOf(versionOf(record, this.#prepared.at(-1) ?? null)),
       places: this.#places,
+      probation: this.watch.report,
       ...(state === 'working' && { progress: this.#progress }),
     }
   }
@@ -58,8 +64,14 @@ export class ModelCopy {
 
   /** Its containers end, by a power cut or by the guard. */
   kill(): void {
+    this.watch.end()
     this.running.clear()
     this.#again()
+  }
+
+  /** Its service `web`, if it has that, exits with an error and is restarted at once. */
+  crash(): void {
+    if (this.running.has('web')) this.watch.exited(crashed(this.version))
   }
 
   /** Takes one step of its task. */
@@ -85,6 +97,7 @@ export class ModelCopy {
     this.version = version?.number ?? null
     this.state =
       this.#prepared.length < prepare.length || has(beside?.version, 'unhealthy') ? 'failed' : 'ready'
+    if (this.state === 'ready') this.watch.taskCompleted()
   }
 
   #again(): void {

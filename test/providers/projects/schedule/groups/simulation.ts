@@ -98,6 +98,7 @@ export class GroupsSimulation {
       await model.pass(this.#pick([0, 1, 3, 5, 8, 12, 20]))
       if (this.#random() < 0.3) this.#fail()
       await model.pass(this.#pick([0, 0, 5, 40]))
+      if (event % 2 === 0) for (const copy of model.copies) copy.crash()
       if (this.#random() < 0.4) this.#repair()
     }
     return model
@@ -195,6 +196,7 @@ export class GroupsSimulation {
     await model.deploy(composeOf(extras, { web: 'last' }))
     await model.settle()
     await model.pass(60)
+    await model.until(() => model.record().probation === undefined, 10)
     const { writes } = model
     await model.pass(60)
     assert(model.writes === writes, 'it does not come to rest')

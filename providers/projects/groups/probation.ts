@@ -1,0 +1,121 @@
+/*
+ * The minute after an update. The rollout has ended, so no command waits, but each record keeps a `Probation`. If a host reports a crash
+ * (`runner/update/late-crash.ts`), the scheduler reopens that rollout in the step `rolling-back`. From there on it is an ordinary
+ * failed update: the data stay as they are, and the old version returns without a rollout, so without a probation of its own.
+ */
+
+import { isDeepStrictEqual } from 'node:util'
+import { modeOf } from '../mode.ts'
+import { projectOf } from '../model/groups.ts'
+import type { Project } from '../project.ts'
+import { copiesOf, isRemoved, liveVersions, versionOf, without } from '../record.ts'
+import type { CopyReport } from '../report.ts'
+import { assign } from '../schedule/assigning.ts'
+import { type Cluster, statusOf } from '../schedule/cluster.ts'
+import { abortRollout } from '../schedule/rollout.ts'
+import { whyUnreadable } from '../schedule/unreadable.ts'
+import { ROLLING } from '../schedule/versions.ts'
+import type { ViewOfGroup } from './rollout.ts'
+
+const PROBATION_MS = 60_000
+/** A new scheduler starts the minute again, and one of an earlier release never ends it, so the wall clock bounds it too. */
+const PROBATION_MS_MAX = 300_000
+/** An application often crashes before anybody knows that its database was stopped or has lost its host. */
+const CONFIRMATION_MS = 5_000
+
+/** Ends the probation of a project, or begins its rollback. Returns `records` itself if neither is due. */
+export function judgeProbation(records: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+  const first = records.find(({ probation }) => probation !== undefined)
+  if (first === undefined) return records
+  const cluster = viewOf(first)
+  if (isOnProbation(records, cluster)) {
+    const isOver = cluster.lasted(`probation ${first.current}`) >= PROBATION_MS
+    const crash = crashIn(
+      records.filter((each) => !isRemoved(each)),
+      cluster,
+    )
+    if (crash !== undefined && cluster.lasted(`crash ${first.current}`) >= CONFIRMATION_MS)
+      return records.map((each) => reopened(each, crash, cluster))
+    if (crash !== undefined || !isOver) return records
+  }
+  return records.map((each) => without(each, 'probation'))
+}
+
+/** Tells whether a crash would now bring back the previous version of the project with these records. */
+export function isOnProbation(records: readonly Project[], cluster: Cluster): boolean {
+  const groups = records.filter((each) => !isRemoved(each))
+  return groups.length > 0 && groups.every((each) => isUntouched(each, cluster) && canGoBack(each, cluster))
+}
+
+/** Any later change of the project ends the probation, because a crash may then be due to that change. */
+function isUntouched(
+  { probation, wanted, rollout, move, outcomes, placement }: Project,
+  { nowMs }: Cluster,
+): boolean {
+  if (probation === undefined || wanted !== 'running' || rollout !== null || move !== null) return false
+  return (
+    outcomes.at(-1)?.of === probation.to &&
+    isDeepStrictEqual(placement, probation.placement) &&
+    nowMs - probation.sinceMs < PROBATION_MS_MAX
+  )
+}
+
+/**
+ * Tells whether the old version could still run. A group that the new version has dropped is being removed.
+ * Data that the new version has dropped, renamed or given another scope may by now be stale where the old version looks for them.
+ */
+function canGoBack(record: Project, cluster: Cluster): boolean {
+  const old = versionOf(record, record.probation?.from ?? null)
+  // The update has added this group, and a rollback removes it.
+  if (old === undefined) return true
+  const { data = [], split } = versionOf(record, record.current)?.shape ?? {}
+  return (
+    old.shape.data.every(({ key, scope }) => data.some((item) => item.key === key && item.scope === scope)) &&
+    (old.shape.split?.groups ?? []).every(({ name }) => split?.groups.some((each) => each.name === name)) &&
+    whyUnreadable(record, old.number, cluster) === null &&
+    !old.shape.routing?.domains.some(({ name }) => isTaken(name, record, cluster))
+  )
+}
+
+/** Tells whether another project has a domain, as when the update has made way for that project. */
+function isTaken(domain: string, record: Project, { projects }: Cluster): boolean {
+  return projects
+    .filter((other) => projectOf(other) !== projectOf(record))
+    .flatMap(liveVersions)
+    .some(({ shape }) => shape.routing?.domains.some(({ name }) => name === domain))
+}
+
+/**
+ * Describes a crash that counts against the version. A copy may need the other groups, and the other copies if they form a cluster with
+ * their data, so all of those must have run undisturbed.
+ */
+function crashIn(groups: readonly Project[], cluster: Cluster): string | undefined {
+  const isDisturbed = (record: Project): boolean =>
+    copiesOf(record).some(({ node }) => probationReport(record, node, cluster) === undefined)
+  for (const record of groups) {
+    if (groups.some((each) => (each !== record || modeOf(each).hasDataPerCopy) && isDisturbed(each))) continue
+    for (const { node } of copiesOf(record)) {
+      const crash = probationReport(record, node, cluster)?.crash
+      if (crash) return `${node}: ${crash} soon after the update`
+    }
+  }
+  return undefined
+}
+
+function probationReport(
+  { name, current }: Project,
+  node: string,
+  cluster: Cluster,
+): CopyReport['probation'] {
+  const report = cluster.reportsOf(name).get(node)?.probation
+  return statusOf(cluster, node) === 'up' && report?.version === current ? report : undefined
+}
+
+function reopened(record: Project, reason: string, cluster: Cluster): Project {
+  if (record.probation === undefined) return record
+  const { placement: _, ...ended } = record.probation
+  const outcomes = record.outcomes.filter(({ of }) => of !== ended.to)
+  const before = { ...without(record, 'probation'), current: ended.from, outcomes }
+  const rollout = { ...ended, strategy: ROLLING, step: 'updating', reason: null } as const
+  return assign(abortRollout(before, rollout, reason, cluster.nowMs), cluster)
+}
