@@ -3,7 +3,7 @@ import type { Timer, Timers } from '../../runtime/clock.ts'
 import type { CheckStatus } from '../catalog/types.ts'
 import type { CheckState } from './check-state.ts'
 import { countdown } from './countdown.ts'
-import type { ProbeJob, ProbeQueue } from './probe-queue.ts'
+import type { ProbeQueue, ProbeTask } from './probe-queue.ts'
 import { type ProbeLimits, type ProbeResult, ProbeTimeoutError, plainText, reason } from './probes/probe.ts'
 import { type Probe, probeTarget } from './probes/prober.ts'
 import { ThresholdCounter } from './thresholds.ts'
@@ -31,7 +31,7 @@ const JITTER = 0.1
 const TIMEOUT_SLICE_MS = 250
 
 /** Runs a check at once and then at every interval. Runs never overlap: the next one waits for the end of the last. */
-export class PolledCheck implements ProbeJob {
+export class PolledCheck implements ProbeTask {
   readonly target: string
   readonly #kind: PolledKind
   readonly #state: CheckState

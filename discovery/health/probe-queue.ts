@@ -11,7 +11,7 @@ export interface ProbeQueueOptions {
 }
 
 /** The probes of one check. */
-export interface ProbeJob {
+export interface ProbeTask {
   /** What is probed. One target gets at most a quarter of the places. */
   readonly target: string
   /** Runs one probe. Never rejects. */
@@ -32,7 +32,7 @@ export class ProbeQueue {
   readonly #slowAfterMs: number
   readonly #quick: Lane
   readonly #slow: Lane
-  readonly #wasSlow = new WeakSet<ProbeJob>()
+  readonly #wasSlow = new WeakSet<ProbeTask>()
 
   constructor(options: ProbeQueueOptions, collaborators: { readonly timers: Timers }) {
     this.#timers = collaborators.timers
@@ -51,62 +51,62 @@ export class ProbeQueue {
     return this.#slow.busy
   }
 
-  /** Number of probes that wait for a place. A job waits at most once, so the number of checks bounds it. */
+  /** Number of probes that wait for a place. A task waits at most once, so the number of checks bounds it. */
   get waiting(): number {
     return this.#quick.waiting.size + this.#slow.waiting.size
   }
 
-  /** Runs the job as soon as there is a place for it. */
-  add(job: ProbeJob): void {
-    const lane = this.#wasSlow.has(job) ? this.#slow : this.#quick
-    lane.waiting.add(job)
+  /** Runs the task as soon as there is a place for it. */
+  add(task: ProbeTask): void {
+    const lane = this.#wasSlow.has(task) ? this.#slow : this.#quick
+    lane.waiting.add(task)
     this.#drain(lane)
   }
 
-  /** Removes a waiting job. The caller has to end one that is running. */
-  remove(job: ProbeJob): void {
-    this.#quick.waiting.delete(job)
-    this.#slow.waiting.delete(job)
+  /** Removes a waiting task. The caller has to end one that is running. */
+  remove(task: ProbeTask): void {
+    this.#quick.waiting.delete(task)
+    this.#slow.waiting.delete(task)
   }
 
   #drain(lane: Lane): void {
-    for (const job of lane.waiting) {
+    for (const task of lane.waiting) {
       if (lane.full) return
-      if (lane.takes(job.target)) {
-        lane.waiting.delete(job)
-        void this.#run(job, lane)
+      if (lane.takes(task.target)) {
+        lane.waiting.delete(task)
+        void this.#run(task, lane)
       }
     }
   }
 
-  async #run(job: ProbeJob, first: Lane): Promise<void> {
+  async #run(task: ProbeTask, first: Lane): Promise<void> {
     let lane = first
-    lane.enter(job.target)
+    lane.enter(task.target)
     let slow = false
     const timer: Timer = this.#timers.after(this.#slowAfterMs, () => {
       slow = true
       // Without a free place there, it stays in the quick lane.
-      if (lane !== this.#quick || !this.#slow.takes(job.target)) return
-      lane.leave(job.target)
+      if (lane !== this.#quick || !this.#slow.takes(task.target)) return
+      lane.leave(task.target)
       lane = this.#slow
-      lane.enter(job.target)
+      lane.enter(task.target)
       this.#drain(this.#quick)
     })
     try {
-      await job.run()
+      await task.run()
     } finally {
       timer.cancel()
-      lane.leave(job.target)
-      if (slow) this.#wasSlow.add(job)
-      else this.#wasSlow.delete(job)
+      lane.leave(task.target)
+      if (slow) this.#wasSlow.add(task)
+      else this.#wasSlow.delete(task)
       this.#drain(lane)
     }
   }
 }
 
-/** The places of one lane, and the jobs that wait for one. */
+/** The places of one lane, and the tasks that wait for one. */
 class Lane {
-  readonly waiting = new Set<ProbeJob>()
+  readonly waiting = new Set<ProbeTask>()
   readonly #max: number
   readonly #targetMax: number
   readonly #byTarget = new Map<string, number>()

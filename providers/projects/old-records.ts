@@ -6,7 +6,7 @@
  * must not follow a change of today's wording.
  */
 
-import type { JobState, TaskResult } from '../schedules/job.ts'
+import type { QueueState, TaskResult } from '../schedules/queue.ts'
 import type { CopyDiagnosis, RolloutAbort } from './diagnosis.ts'
 import type { ChangeOutcome, Project } from './project.ts'
 import type { CopyReport } from './report.ts'
@@ -57,7 +57,7 @@ export function upgradeCopyStatus<T extends { readonly text: string; readonly is
 }
 
 /** Adds `facts.backupId` to the results of successful backups. */
-export function upgradeBackupResults(state: JobState): JobState {
+export function upgradeBackupResults(state: QueueState): QueueState {
   const tasks = Object.entries(state.tasks).map(([key, task]) => [
     key,
     { ...task, last: withBackupId(task.last), lastOk: withBackupId(task.lastOk) },

@@ -6,7 +6,7 @@ import { parseLike } from '../../consensus/records/json.ts'
 import { RecordMap } from '../../consensus/records/record-map.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { onFirstUse } from '../../runtime/on-first-use.ts'
-import type { JobState } from '../schedules/job.ts'
+import type { QueueState } from '../schedules/queue.ts'
 import type { TagCheck } from './model/auto-update.ts'
 import { type BackupPolicy, POLICY_EXAMPLE } from './model/backup-policy.ts'
 import { dataOfGroup, isSplit } from './model/groups.ts'
@@ -112,8 +112,8 @@ export class ProjectStore {
   readonly pools: RecordMap<PoolReport>
   /** By the name of the project. */
   readonly backups: RecordMap<BackupPolicy>
-  /** By the name of the job. */
-  readonly jobs: RecordMap<JobState>
+  /** The state of each queue of backups or checks, by its name. Earlier releases have given its keys the prefix `jobs/`. */
+  readonly queues: RecordMap<QueueState>
   /** The histories of scheduled jobs, by `PROJECT/SERVICE`. A restore keeps them, and so repeats no time. */
   readonly runs: RecordMap<JobHistory>
   /** The data that removed groups have left, by the name of the group. */
@@ -132,7 +132,7 @@ export class ProjectStore {
       | 'moves'
       | 'pools'
       | 'backups'
-      | 'jobs'
+      | 'queues'
       | 'runs'
       | 'formerGroups'
       | 'tags',
@@ -154,7 +154,7 @@ export class ProjectStore {
       moves: `${keys.transient}moves/`,
       pools: `${keys.transient}pools/`,
       backups: `${keys.backedUp}backups/`,
-      jobs: `${keys.transient}jobs/`,
+      queues: `${keys.transient}jobs/`,
       runs: `${keys.transient}runs/`,
       tags: `${keys.transient}tags/`,
       formerGroups: `${keys.backedUp}former-groups/`,
@@ -192,7 +192,7 @@ export class ProjectStore {
     this.pools = records(this.prefixes.pools, { project: '', node: '', pool: '' })
     this.backups = records(this.prefixes.backups, POLICY_EXAMPLE, { namesIn: sealedPasswordsOf })
     this.tags = records(this.prefixes.tags, { askedMs: 0, failures: 0 })
-    this.jobs = records(this.prefixes.jobs, { tasks: {} }, { upgrade: upgradeBackupResults })
+    this.queues = records(this.prefixes.queues, { tasks: {} }, { upgrade: upgradeBackupResults })
     this.runs = records(this.prefixes.runs, { nextMs: 0, entries: [{ result: '' }] })
     this.formerGroups = records(this.prefixes.formerGroups, { name: '', project: '', keys: [''] })
     collaborators.secrets.onChange((names) => {
@@ -331,7 +331,7 @@ export class ProjectStore {
       this.moves,
       this.pools,
       this.backups,
-      this.jobs,
+      this.queues,
       this.runs,
       this.formerGroups,
       this.tags,

@@ -1,5 +1,5 @@
 /**
- * Roles does two jobs for databases, each requested by a label (`wish.ts`):
+ * Roles does two tasks for databases, each requested by a label (`wish.ts`):
  *
  * - `constellation.role`: the agent asks each Redis, MongoDB or PostgreSQL instance of its node for its role, and tags it
  *   `primary` or `replica` in the catalog.

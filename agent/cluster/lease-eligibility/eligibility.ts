@@ -1,7 +1,7 @@
 /*
- * A lease lets one node at a time do a job, such as writing DNS records. `consensus/leases` grants and renews them; this folder
+ * A lease lets one node at a time do a task, such as writing DNS records. `consensus/leases` grants and renews them; this folder
  * decides which node should hold them. The lower the rank of a node (`leaseRank`), the sooner it takes a free lease, so the
- * preferred one gets it. `mayHoldLeases` says whether a node may take or keep one at all. `LeaseYield` stops the jobs of a node
+ * preferred one gets it. `mayHoldLeases` says whether a node may take or keep one at all. `LeaseYield` stops the tasks of a node
  * that has met another cluster. Services that run once in the cluster have a lease each (`agent/features/docker/run-once-leases.ts`).
  */
 
@@ -34,7 +34,7 @@ export function leaseRank(
 
 /**
  * Whether this node may hold leases. A draining node may not. A cordoned one may only if every other living node is cordoned too,
- * because a cordon must not stop a job.
+ * because a cordon must not stop a task.
  * @param among count only others with these ids; default: all
  */
 export function mayHoldLeases(eligibility: EligibilityCollaborators, among?: ReadonlySet<string>): boolean {

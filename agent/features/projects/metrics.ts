@@ -1,13 +1,13 @@
 import type { ClusterNetworks } from '../../../providers/networks/networks.ts'
 import type { BackupTask } from '../../../providers/projects/backups/tasks.ts'
 import type { PoolStatus } from '../../../providers/projects/data/standby/status.ts'
-import { backupJobOf } from '../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../providers/projects/model/backup-policy.ts'
 import type { ChangeOutcome } from '../../../providers/projects/project.ts'
 import { isVerification } from '../../../providers/projects/record.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStatus } from '../../../providers/projects/schedule/summary.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
-import { type JobState, NEW_JOB, overdueMs, taskStateOf } from '../../../providers/schedules/job.ts'
+import { NEW_QUEUE, overdueMs, type QueueState, taskStateOf } from '../../../providers/schedules/queue.ts'
 import { MetricGroup, type Series } from '../../../runtime/metrics.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
@@ -135,11 +135,11 @@ export function setUpPoolMetrics(
 /** Publishes how the backups are doing. Every node shows the same gauges. */
 export function setUpBackupMetrics(
   host: Pick<Host, 'metrics' | 'isAccessOff'>,
-  { backups, jobs }: { readonly [Name in 'backups' | 'jobs']: Pick<ProjectStore[Name], 'values'> },
+  { backups, queues }: { readonly [Name in 'backups' | 'queues']: Pick<ProjectStore[Name], 'values'> },
   clusterOf: () => Cluster,
 ): void {
   const group = new MetricGroup(host.metrics, 'constellation_project_')
-  type Reading = (task: BackupTask, job: JobState, nowMs: number) => number | null
+  type Reading = (task: BackupTask, queue: QueueState, nowMs: number) => number | null
   const add = (name: string, help: string, worstOf: typeof Math.min, readMs: Reading): void =>
     group.readGauges(
       name,
@@ -149,9 +149,9 @@ export function setUpBackupMetrics(
         if (backups.values.size === 0) return []
         const [cluster, series] = [clusterOf(), new Map<string, number>()]
         for (const policy of backups.values.values()) {
-          const job = jobs.values.get(backupJobOf(policy.name)) ?? NEW_JOB
-          for (const task of tasksModule().backupTasksOf(policy, job, cluster)) {
-            const [label, ms] = [host.isAccessOff() ? policy.name : '', readMs(task, job, cluster.nowMs)]
+          const queue = queues.values.get(backupQueueOf(policy.name)) ?? NEW_QUEUE
+          for (const task of tasksModule().backupTasksOf(policy, queue, cluster)) {
+            const [label, ms] = [host.isAccessOff() ? policy.name : '', readMs(task, queue, cluster.nowMs)]
             if (ms !== null) series.set(label, worstOf(ms / 1000, series.get(label) ?? ms / 1000))
           }
         }
@@ -166,14 +166,14 @@ export function setUpBackupMetrics(
       `${noun}_last_success_timestamp_seconds`,
       `Start of the last good ${noun} on the target where that is oldest, Unix time; 0 if a scheduled one has never succeeded.`,
       Math.min,
-      (task, job) =>
-        task.kind === kind ? (taskStateOf(job, task.key).lastOk?.startedMs ?? (task.schedule && 0)) : null,
+      (task, queue) =>
+        task.kind === kind ? (taskStateOf(queue, task.key).lastOk?.startedMs ?? (task.schedule && 0)) : null,
     )
   add(
     'backup_overdue_seconds',
     'How long a scheduled backup or verification is overdue; 0 if none is. The project `_cluster` is the cluster itself.',
     Math.max,
-    (task, job, nowMs) => overdueMs(task, job, nowMs) ?? 0,
+    (task, queue, nowMs) => overdueMs(task, queue, nowMs) ?? 0,
   )
 }
 

@@ -62,7 +62,7 @@ export interface OrderRecordTypes {
   readonly pace: { readonly at: number }
   /**
    * By token: the challenges that a solver may have published, and that must therefore be withdrawn. A solver stores the
-   * published responses separately. `owner` is the id of an order, or the name of another job of the dispatcher.
+   * published responses separately. `owner` is the id of an order, or the name of another task of the dispatcher.
    */
   readonly challenges: Challenge & { readonly type: string; readonly owner: string; readonly at: number }
   /** By finding code: a fault of a solver in spite of which the CA was asked to validate (see `tolerated-faults.ts`). */

@@ -18,8 +18,8 @@ import { type CaSessions, runTrial } from './trial.ts'
 import { withdraw } from './validation.ts'
 import { type OrderingView, orderingViewOf, type PlannedOrder, readFresh } from './view.ts'
 
-/** How many jobs of each kind run at once. Urgent renewals have their own slots, so that other attempts cannot delay them. */
-const JOBS_MAX = { attempt: 4, urgent: 4, trial: 4, withdrawal: 2, renewalInfo: 1 }
+/** How many tasks of each kind run at once. Urgent renewals have their own slots, so that other attempts cannot delay them. */
+const TASKS_MAX = { attempt: 4, urgent: 4, trial: 4, withdrawal: 2, renewalInfo: 1 }
 const BATCH = 32
 const RETRY_MS = 1000
 /** The longest time between two steps. It is bounded because the wall clock may jump, and stale records must be removed. */
@@ -34,23 +34,23 @@ interface DispatcherCollaborators extends LeaseContext {
   readonly watch: (wake: () => void) => readonly (() => void)[]
 }
 
-/** The inputs that all jobs started in one step share. */
+/** The inputs that all tasks started in one step share. */
 interface StepInputs {
   readonly view: OrderingView
   readonly cas: CaSessions
 }
 
 /**
- * Starts the ordering jobs that are due, for as long as this node holds the lease. Each job has an owner, such as the id of an
- * order or `trial/ID`, and two jobs with the same owner never run at the same time.
+ * Starts the ordering tasks that are due, for as long as this node holds the lease. Each task has an owner, such as the id of an
+ * order or `trial/ID`, and two tasks with the same owner never run at the same time.
  */
 export class OrderDispatcher {
   readonly #context: DispatcherCollaborators
   readonly #loop: Loop
-  readonly #jobs = new Map<string, { readonly kind: keyof typeof JOBS_MAX; readonly done: Promise<void> }>()
+  readonly #tasks = new Map<string, { readonly kind: keyof typeof TASKS_MAX; readonly done: Promise<void> }>()
   /**
-   * The owners whose jobs were running when this step began. The step skips them, because it may have read their records before
-   * the job's last write.
+   * The owners whose tasks were running when this step began. The step skips them, because it may have read their records before
+   * the task's last write.
    */
   #busy = new Set<string>()
   #withdrawnAt = new Map<string, number>()
@@ -65,28 +65,28 @@ export class OrderDispatcher {
     )
   }
 
-  /** Dispatches jobs until the signal of the lease aborts, and then waits for all jobs to stop. */
+  /** Dispatches tasks until the signal of the lease aborts, and then waits for all tasks to stop. */
   async run(): Promise<void> {
     const { signal } = this.#context
     this.#loop.start()
     if (!signal.aborted) await once(signal, 'abort')
     await this.#loop.stop()
-    await Promise.all([...this.#jobs.values()].map(({ done }) => done))
+    await Promise.all([...this.#tasks.values()].map(({ done }) => done))
   }
 
   /**
-   * Reads the current state, starts the jobs that are due, and returns the milliseconds until the next step. A due job without a
-   * free slot needs no timer, because each job that ends wakes the loop.
+   * Reads the current state, starts the tasks that are due, and returns the milliseconds until the next step. A due task without a
+   * free slot needs no timer, because each task that ends wakes the loop.
    */
   async #step(): Promise<number> {
     const { signal, clock } = this.#context
-    this.#busy = new Set(this.#jobs.keys())
+    this.#busy = new Set(this.#tasks.keys())
     const book = await readFresh(this.#context, { signal })
     const settings = this.#context.settings()
     const view = settings && (await orderingViewOf(book, settings, this.#context, signal))
     // Start over if the settings changed during the read, so that new names are not ordered from the previous CA.
     if (!isDeepStrictEqual(settings, this.#context.settings())) return 0
-    const times = view === null ? [] : await this.#startJobs(view)
+    const times = view === null ? [] : await this.#startTasks(view)
     const now = clock.wall()
     return [...times, ...this.#startWithdrawals(book, view !== null)].reduce(
       (ms, at) => Math.min(ms, Math.max(at - now, 0)),
@@ -94,8 +94,8 @@ export class OrderDispatcher {
     )
   }
 
-  /** Starts all kinds of due jobs except withdrawals, and returns the times at which further jobs are due. */
-  async #startJobs(view: OrderingView): Promise<readonly number[]> {
+  /** Starts all kinds of due tasks except withdrawals, and returns the times at which further tasks are due. */
+  async #startTasks(view: OrderingView): Promise<readonly number[]> {
     const { settings, wishes, plan, nowMs } = view
     const cas = this.#casOf(settings)
     const inputs = { view, cas }
@@ -184,7 +184,7 @@ export class OrderDispatcher {
     return schedule.map(({ at }) => at)
   }
 
-  /** Withdraws the challenges that no running job uses, such as those of a previous lease holder. Returns when to check again. */
+  /** Withdraws the challenges that no running task uses, such as those of a previous lease holder. Returns when to check again. */
   #startWithdrawals({ challenges, attempts }: OrderRecords, isOrdering: boolean): readonly number[] {
     const { solvers, clock, book } = this.#context
     const now = clock.wall()
@@ -207,7 +207,7 @@ export class OrderDispatcher {
 
   async #tidy(view: OrderingView): Promise<void> {
     const { store, log } = this.#context
-    const isIdle = (id: string): boolean => !this.#busy.has(id) && !this.#jobs.has(id)
+    const isIdle = (id: string): boolean => !this.#busy.has(id) && !this.#tasks.has(id)
     const obsolete = obsoleteOf(view.plan, view).filter(isIdle).slice(0, BATCH)
     const keys = store.pending.filter((id) => isIdle(id) && !view.book.attempts.get(id)?.order)
     const operations = [
@@ -219,23 +219,23 @@ export class OrderDispatcher {
     for (const name of obsolete) log.info({ name }, 'removed a certificate that has expired or is replaced')
   }
 
-  #hasRoom(kind: keyof typeof JOBS_MAX, owner: string): boolean {
-    if (this.#busy.has(owner) || this.#jobs.has(owner)) return false
-    return [...this.#jobs.values()].filter((job) => job.kind === kind).length < JOBS_MAX[kind]
+  #hasRoom(kind: keyof typeof TASKS_MAX, owner: string): boolean {
+    if (this.#busy.has(owner) || this.#tasks.has(owner)) return false
+    return [...this.#tasks.values()].filter((task) => task.kind === kind).length < TASKS_MAX[kind]
   }
 
-  #start(kind: keyof typeof JOBS_MAX, owner: string, job: () => Promise<void>): void {
-    const done = job()
+  #start(kind: keyof typeof TASKS_MAX, owner: string, task: () => Promise<void>): void {
+    const done = task()
       .catch((error) => {
         this.#failed(error)
-        // The failed job may not have changed its records. Without this delay, the next step would restart it immediately.
+        // The failed task may not have changed its records. Without this delay, the next step would restart it immediately.
         return wait(this.#context, RETRY_MS).catch(() => {})
       })
       .finally(() => {
-        this.#jobs.delete(owner)
+        this.#tasks.delete(owner)
         this.#loop.wake()
       })
-    this.#jobs.set(owner, { kind, done })
+    this.#tasks.set(owner, { kind, done })
   }
 
   #casOf(settings: OrderSettings): CaSessions & { readonly digest: string } {

@@ -4,14 +4,14 @@ import { messageOf } from '../../../runtime/errors.ts'
 import type { OrderingCollaborators } from './view.ts'
 
 /**
- * A job has stopped without a result, because the lease was lost or a read or write of the replicated state did not succeed. This
+ * A task has stopped without a result, because the lease was lost or a read or write of the replicated state did not succeed. This
  * is not a failure of the order: the next attempt resumes from the stored records.
  */
 export class OrderingInterrupted extends Error {
   override name = 'OrderingInterrupted'
 }
 
-/** The dependencies of the ordering jobs, valid from when this node acquires the lease until it loses the lease. */
+/** The dependencies of the ordering tasks, valid from when this node acquires the lease until it loses the lease. */
 export interface LeaseContext extends OrderingCollaborators {
   readonly lease: HeldLease
   readonly signal: AbortSignal
@@ -31,7 +31,7 @@ export function interrupt(cause: unknown): never {
   throw new OrderingInterrupted(messageOf(cause), { cause })
 }
 
-/** Rethrows a caught error if the job was interrupted, so that the caller does not record it as a failure of the order. */
+/** Rethrows a caught error if the task was interrupted, so that the caller does not record it as a failure of the order. */
 export function rethrowIfInterrupted({ signal }: LeaseContext, error: unknown): void {
   if (error instanceof OrderingInterrupted || signal.aborted) throw error
 }

@@ -50,7 +50,7 @@ export class Orderer {
       lease,
       signal,
       count: this.#count,
-      // Only the holder's own jobs write the other records, and each wakes the dispatcher when it ends.
+      // Only the holder's own tasks write the other records, and each wakes the dispatcher when it ends.
       watch: (wake) => [
         book.onChange(['asked', 'requests', 'trials'], wake),
         store.onChange(wake),

@@ -22,7 +22,7 @@ const VALIDATE_TRIES_MAX = 3
 interface ValidationOptions {
   /** The name or wildcard to prove. */
   readonly name: string
-  /** The dispatcher's job that owns the challenge records. */
+  /** The dispatcher's task that owns the challenge records. */
   readonly owner: string
   readonly profile: string | null
   /** How long each answer of the CA may take. */

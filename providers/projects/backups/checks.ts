@@ -1,18 +1,18 @@
 /*
- * Checks: twice an hour, and after each backup or failed run, a host looks whether a repository still opens and has the last backup. They are a job of
+ * Checks: twice an hour, and after each backup or failed run, a host looks whether a repository still opens and has the last backup. They are a queue of
  * their own, so that a long backup to one target hides nothing about another.
  */
 
 import { ResticError } from '../../restic/errors.ts'
 import { parseTarget } from '../../restic/target.ts'
 import {
-  type JobState,
-  type JobTask,
+  type QueuedTask,
+  type QueueState,
   type TaskOutcome,
   type TaskResult,
   taskStateOf,
-} from '../../schedules/job.ts'
-import { failureOf } from '../../schedules/job-runner.ts'
+} from '../../schedules/queue.ts'
+import { failureOf } from '../../schedules/task-runner.ts'
 import { backupsIn, type StoredBackup } from '../model/backup-tags.ts'
 import { type Cluster, isLost, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
@@ -22,7 +22,7 @@ import type { BackupHost } from './backup-host.ts'
 import { type BackupTask, upHostsOf } from './tasks.ts'
 
 /** It has the key of the backup task that it is about. */
-export interface CheckTask extends JobTask, Pick<BackupTask, 'target' | 'copy' | 'group'> {
+export interface CheckTask extends QueuedTask, Pick<BackupTask, 'target' | 'copy' | 'group'> {
   readonly kind: 'check'
   /** The result of the last good backup. */
   readonly saved: TaskResult
@@ -31,15 +31,15 @@ export interface CheckTask extends JobTask, Pick<BackupTask, 'target' | 'copy' |
 const CHECK_MS = 30 * 60_000
 const RETRY_MS = 60_000
 
-/** Returns the name of the job that checks the targets of a policy. */
-export function checkJobOf(policy: string): string {
+/** Returns the name of the queue that checks the targets of a policy. */
+export function checkQueueOf(policy: string): string {
   return `backup-check/${policy}`
 }
 
-/** Returns a check for each backup task that has ever succeeded. @param state of the job of the backups */
+/** Returns a check for each backup task that has ever succeeded. @param state of the queue of the backups */
 export function checkTasksOf(
   tasks: readonly BackupTask[],
-  state: JobState,
+  state: QueueState,
   cluster: Cluster,
 ): readonly CheckTask[] {
   return tasks.flatMap(({ kind, key, target, copy, group }): CheckTask | [] => {

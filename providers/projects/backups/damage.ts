@@ -1,6 +1,6 @@
 import { ResticError } from '../../restic/errors.ts'
-import { NEW_JOB, withResults } from '../../schedules/job.ts'
-import { backupJobOf } from '../model/backup-policy.ts'
+import { NEW_QUEUE, withResults } from '../../schedules/queue.ts'
+import { backupQueueOf } from '../model/backup-policy.ts'
 import type { BackupHost } from './backup-host.ts'
 
 /**
@@ -21,11 +21,11 @@ export async function noteDamage(
     ?.targets.find((each) => each.address === address || address.endsWith(`:${each.address}`))
   if (target === undefined || target.verifyEveryMs === null) return
   const failure = { isOk: false, text: error.message, node, startedMs: wall(), endedMs: wall() }
-  await store.jobs
-    .at(backupJobOf(name))
+  await store.queues
+    .at(backupQueueOf(name))
     .update(
       ({ value }) => {
-        const state = value ?? NEW_JOB
+        const state = value ?? NEW_QUEUE
         const disproved = Object.entries(state.tasks).flatMap(([key, { last }]) =>
           key.startsWith(`verify/${target.id}/`) && last?.isOk ? key : [],
         )

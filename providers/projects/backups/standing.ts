@@ -3,11 +3,11 @@
 import { parseTarget } from '../../restic/target.ts'
 import {
   hasNewInput,
-  type JobState,
+  type QueueState,
   type TaskOutcome,
   type TaskResult,
   taskStateOf,
-} from '../../schedules/job.ts'
+} from '../../schedules/queue.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import type { BackupTask } from './tasks.ts'
@@ -24,10 +24,10 @@ export interface BackupStanding {
 /** The records about one policy. */
 export interface BackupRecords {
   readonly tasks: readonly BackupTask[]
-  /** The state of the job of its backups and verifications. */
-  readonly job: JobState
-  /** The state of the job of its checks. */
-  readonly checks: JobState
+  /** The state of the queue of its backups and verifications. */
+  readonly queue: QueueState
+  /** The state of the queue of its checks. */
+  readonly checks: QueueState
 }
 
 /** The failures in a row after which a target that is merely out of reach is a fault. With the pauses between them, that is 15 minutes. */
@@ -39,13 +39,15 @@ export function standingOf(
   records: BackupRecords,
   cluster: Cluster,
 ): BackupStanding | null {
-  const { tasks, job } = records
-  if (task.kind !== 'backup' || taskStateOf(job, task.key).lastOk === null) return null
+  const { tasks, queue } = records
+  if (task.kind !== 'backup' || taskStateOf(queue, task.key).lastOk === null) return null
   const peer = parseTarget(task.target.address).node
   const unreadable =
     peer !== null && isLost(cluster, peer) ? whyDown(cluster, peer) : failedCheckOf(task, records)?.text
   if (unreadable) return { state: 'unreadable', reason: unreadable }
-  const standings = tasks.flatMap((each) => (each.covers?.includes(task.key) && verifiedBy(each, job)) || [])
+  const standings = tasks.flatMap(
+    (each) => (each.covers?.includes(task.key) && verifiedBy(each, queue)) || [],
+  )
   return standings.sort((a, b) => STANDINGS.indexOf(a.state) - STANDINGS.indexOf(b.state))[0] ?? null
 }
 
@@ -57,8 +59,8 @@ export function lastingLossOf(task: BackupTask, records: BackupRecords): string 
 }
 
 /** Returns the failure of a verification unless it is out of date: the backups have changed, or the user has turned verifications off since. */
-export function failedVerificationOf(task: BackupTask, job: JobState): TaskResult | null {
-  const { last } = taskStateOf(job, task.key)
+export function failedVerificationOf(task: BackupTask, queue: QueueState): TaskResult | null {
+  const { last } = taskStateOf(queue, task.key)
   if (last === null || last.isOk) return null
   return task.schedule === null && (hasNewInput(task, last) || predatesSettings(last, task)) ? null : last
 }
@@ -76,18 +78,18 @@ export function predatesSettings({ facts, startedMs }: TaskResult, { target }: B
 }
 
 /** A check of an earlier backup says nothing about a later one, and a check that was interrupted once says nothing at all. */
-function failedCheckOf({ key }: BackupTask, { job, checks }: BackupRecords): TaskResult | null {
+function failedCheckOf({ key }: BackupTask, { queue, checks }: BackupRecords): TaskResult | null {
   const { last, failures } = taskStateOf(checks, key)
   if (last === null || last.isOk) return null
   const saved = last.facts?.saved
-  return (saved === undefined ? failures > 1 : saved === `${taskStateOf(job, key).lastOk?.startedMs}`)
+  return (saved === undefined ? failures > 1 : saved === `${taskStateOf(queue, key).lastOk?.startedMs}`)
     ? last
     : null
 }
 
-function verifiedBy(task: BackupTask, job: JobState): BackupStanding | null {
-  const { last } = taskStateOf(job, task.key)
-  const failure = failedVerificationOf(task, job)
+function verifiedBy(task: BackupTask, queue: QueueState): BackupStanding | null {
+  const { last } = taskStateOf(queue, task.key)
+  const failure = failedVerificationOf(task, queue)
   if (failure !== null && !hasNewInput(task, failure))
     return { state: 'not-verified', reason: `the verification has failed: ${failure.text}` }
   if (last?.isOk && !hasNewInput(task, last)) {
@@ -101,7 +103,7 @@ function verifiedBy(task: BackupTask, job: JobState): BackupStanding | null {
   }
   if (task.schedule === null) return null
   const change = last === null ? '' : 'its mounts, dumps or database images have changed, and '
-  const now = job.running?.tasks.includes(task.key)
+  const now = queue.running?.tasks.includes(task.key)
     ? 'is under way'
     : `is due${task.obstacle ? `, but ${task.obstacle}` : ''}`
   return { state: 'not-verified', reason: `${change}the verification ${now}` }

@@ -1,5 +1,5 @@
 import { parseTarget } from '../../restic/target.ts'
-import { type JobState, type JobTask, taskStateOf } from '../../schedules/job.ts'
+import { type QueuedTask, type QueueState, taskStateOf } from '../../schedules/queue.ts'
 import { whyBusy } from '../conflicts.ts'
 import { modeOf } from '../mode.ts'
 import {
@@ -17,7 +17,7 @@ import { type Cluster, currentReport, nodeOf, statusOf } from '../schedule/clust
 import { whyDown } from '../schedule/eligibility.ts'
 import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
 
-export interface BackupTask extends JobTask {
+export interface BackupTask extends QueuedTask {
   readonly kind: 'backup' | 'verify'
   readonly target: BackupTarget
   /** The host whose data it is about, if each copy has its own; otherwise "". */
@@ -28,7 +28,7 @@ export interface BackupTask extends JobTask {
   readonly covers?: readonly string[]
 }
 
-type TaskHost = Pick<JobTask, 'node' | 'obstacle'>
+type TaskHost = Pick<QueuedTask, 'node' | 'obstacle'>
 
 /** A verification fetches the whole backup, which may cost money. */
 const RETRY_MS = { backup: 60_000, verify: 3_600_000 }
@@ -50,7 +50,7 @@ export function savedGroupsOf(project: string, records: Iterable<Project>): read
 /** Returns a backup and a verification for each target and each copy with data of its own; none once the project is removed. */
 export function backupTasksOf(
   policy: BackupPolicy,
-  state: JobState,
+  state: QueueState,
   cluster: Cluster,
 ): readonly BackupTask[] {
   const task = (
@@ -107,7 +107,7 @@ export function backupTasksOf(
 function verificationOf(
   task: BackupTask,
   covered: readonly BackupTask[],
-  state: JobState,
+  state: QueueState,
   { nowMs }: Cluster,
 ): BackupTask {
   const results = covered.map(({ key }) => taskStateOf(state, key).lastOk)

@@ -5,7 +5,7 @@
  * - A policy says where and when a project is backed up. It is a record of its own, so it outlasts the removal of the project.
  * - Each target has one plain restic repository for each project (`providers/restic`). Only the repositories know which backups exist.
  * - A backup is a restic snapshot with the tag `complete`. `backups/manifest.ts` describes its files.
- * - Backups and verifications are the tasks of one job (`backups/tasks.ts`, `providers/schedules`).
+ * - Backups and verifications are the tasks of one queue (`backups/tasks.ts`, `providers/schedules`).
  * - A restore is a move with a `backup` (`operation.ts`). The host writes the backup to new volumes and folders while the
  *   project runs. Then the project stops, and one compare-and-set switches it to those data and to their version.
  * - A split project has one policy and one repository too. Each group with data gets backups of its own, which also hold the version
@@ -110,7 +110,7 @@ export const POLICY_EXAMPLE: object = {
   targets: [{ id: '', address: '', password: '' }],
 }
 
-/** Returns the name of the job that runs a policy. */
-export function backupJobOf(policy: string): string {
+/** Returns the name of the queue that runs a policy. */
+export function backupQueueOf(policy: string): string {
   return `backup/${policy}`
 }

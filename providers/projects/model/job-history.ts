@@ -3,7 +3,7 @@
  *
  * - Each job has one replicated key with its history. Every node works out the same host for it (`jobs/jobs.ts`).
  * - That host begins a run by a compare-and-set that also moves `nextMs` on (`jobs/dispatcher.ts`), so no time has two runs. Unlike a backup
- *   (`providers/schedules/job.ts`) a run is never retried, because it may already have sent its mails or booked its payments.
+ *   (`providers/schedules/queue.ts`) a run is never retried, because it may already have sent its mails or booked its payments.
  * - A time stays due until the next one comes, and is then recorded as missed.
  * - The cluster stops waiting for the run of a lost host. A lease keeps that run from overlapping the next (`runner/exec/job-run.ts`).
  */

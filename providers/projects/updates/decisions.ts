@@ -6,7 +6,7 @@ import { digestOfImages } from '../groups/shapes.ts'
 import { summaryOfGroups } from '../groups/summary.ts'
 import { modeOf } from '../mode.ts'
 import type { UpdateAttempt } from '../model/auto-update.ts'
-import { backupJobOf } from '../model/backup-policy.ts'
+import { backupQueueOf } from '../model/backup-policy.ts'
 import { isSplit } from '../model/groups.ts'
 import { runningIn } from '../model/job-history.ts'
 import { isPooled } from '../pooled.ts'
@@ -57,10 +57,10 @@ export function updateObstacle(groups: ProjectGroups, cluster: Cluster): string 
 
 /** Names the run of a project that an update would interrupt; null if there is none. */
 export function runObstacle(
-  { jobs, runs }: Pick<ProjectStore, 'jobs' | 'runs'>,
+  { queues, runs }: Pick<ProjectStore, 'queues' | 'runs'>,
   [{ name }]: ProjectGroups,
 ): string | null {
-  if (jobs.values.get(backupJobOf(name))?.running) return 'a backup is under way'
+  if (queues.values.get(backupQueueOf(name))?.running) return 'a backup is under way'
   const hasJob = runs.values
     .entries()
     .some(([key, history]) => key.startsWith(`${name}/`) && runningIn(history))

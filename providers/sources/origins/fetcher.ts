@@ -26,7 +26,7 @@ export interface TreeBuilder {
 }
 
 /** One look at an origin. */
-export interface FetchJob<Kind> {
+export interface FetchTask<Kind> {
   readonly origin: Kind & OriginCredentials
   /** The value of the secret that the origin names. */
   readonly secret: Buffer | null
@@ -48,8 +48,8 @@ export interface FetchResult {
 }
 
 /**
- * Puts the files of an origin into `job.tree`. Answers null if the origin is still at `job.stamp`. It gives up by itself when
+ * Puts the files of an origin into `task.tree`. Answers null if the origin is still at `task.stamp`. It gives up by itself when
  * the origin stalls.
  * @throws SourceError; nothing of the tree counts then
  */
-export type Fetcher<Kind> = (job: FetchJob<Kind>) => Promise<FetchResult | null>
+export type Fetcher<Kind> = (task: FetchTask<Kind>) => Promise<FetchResult | null>

@@ -10,7 +10,7 @@ const LOOK_MS = 50
  * of their fetcher first. They may use half of the reserve.
  */
 export function withinRoom(fetcher: Fetcher<Origin>, disk: Pick<StoreDisk, 'demandRoom'>): Fetcher<Origin> {
-  return async (job) => {
+  return async (task) => {
     const [full, ended] = [new AbortController(), new AbortController()]
     const watch = async (): Promise<void> => {
       for (await pause(LOOK_MS, ended.signal); !ended.signal.aborted; await pause(LOOK_MS, ended.signal))
@@ -18,7 +18,7 @@ export function withinRoom(fetcher: Fetcher<Origin>, disk: Pick<StoreDisk, 'dema
     }
     watch().catch((error: unknown) => full.abort(error))
     try {
-      return await fetcher({ ...job, signal: AbortSignal.any([job.signal, full.signal]) })
+      return await fetcher({ ...task, signal: AbortSignal.any([task.signal, full.signal]) })
     } catch (error) {
       throw full.signal.aborted ? full.signal.reason : error
     } finally {

@@ -57,7 +57,7 @@ const WORKERS = [
   'providers/roles/mongodb/driver.ts',
   'providers/roles/redis/driver.ts',
   'providers/roles/replication/replicator.ts',
-  'providers/schedules/job-runner.ts',
+  'providers/schedules/task-runner.ts',
   'providers/sources/origins/archive/unpack.ts',
   'providers/sources/origins/git/fetch.ts',
   'providers/sources/origins/http/fetch.ts',

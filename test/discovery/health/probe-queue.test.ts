@@ -1,10 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
-import { type ProbeJob, ProbeQueue } from '../../../discovery/health/probe-queue.ts'
+import { ProbeQueue, type ProbeTask } from '../../../discovery/health/probe-queue.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 
 /** A job that runs until it is told to end. */
-class Job implements ProbeJob {
+class Job implements ProbeTask {
   readonly target: string
   runs = 0
   #end: (() => void) | null = null

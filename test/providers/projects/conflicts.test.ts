@@ -24,7 +24,7 @@ import { beginPoolMove } from '../../../providers/projects/schedule/standby/swit
 import { arm, takeOver } from '../../../providers/projects/schedule/standby/takeover.ts'
 import { secretChanged } from '../../../providers/projects/schedule/versions.ts'
 import { updateObstacle } from '../../../providers/projects/updates/decisions.ts'
-import { NEW_JOB } from '../../../providers/schedules/job.ts'
+import { NEW_QUEUE } from '../../../providers/schedules/queue.ts'
 import { content, VOLUME } from './schedule/model.ts'
 import { backupOf } from './schedule/model-backup.ts'
 import { StandbyModel } from './schedule/standby/model.ts'
@@ -98,7 +98,7 @@ const ATTEMPTS: Record<Exclude<Action, 'write'>, readonly Attempt[]> = {
       moved({ ...project, standby: undefined }, { id: 'm', to: 'n2', data: 'empty' }, lost(cluster)),
     (project, cluster) => restoreBackup(project, lost(cluster)),
   ],
-  drill: [(_, cluster) => workUnderWay('n1', cluster, { runs: NONE, jobs: NONE }).length === 0],
+  drill: [(_, cluster) => workUnderWay('n1', cluster, { runs: NONE, queues: NONE }).length === 0],
   drain: [(project, cluster) => beginPoolMove(project, withHolder(cluster, { isCordoned: true }))],
   takeover: [
     (project, cluster) => takeOver(project, lost(cluster)),
@@ -130,7 +130,7 @@ const ATTEMPTS: Record<Exclude<Action, 'write'>, readonly Attempt[]> = {
   ],
   backup: [
     (_, cluster) =>
-      backupTasksOf({ name: 'shop', targets: [{ address: 'n3' }] }, NEW_JOB, cluster)[0].node !== null,
+      backupTasksOf({ name: 'shop', targets: [{ address: 'n3' }] }, NEW_QUEUE, cluster)[0].node !== null,
   ],
   job: [(record, cluster) => hostOfJob({ record, service: 'web', version: 2 }, cluster).node !== null],
 }

@@ -5,7 +5,7 @@ import { type BackupPolicy, CLUSTER_POLICY } from '../../../../providers/project
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
-import { taskStateOf } from '../../../../providers/schedules/job.ts'
+import { taskStateOf } from '../../../../providers/schedules/queue.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { listed } from '../../../../runtime/words.ts'
 import { backupRecordsOf } from './records.ts'
@@ -26,7 +26,7 @@ export interface HeldBackups {
 
 /** Reads only the records, and asks no target. A path without a host counts as a disk of the host that has last written to it. */
 export function backupsHeldBy(
-  store: Pick<ProjectStore, 'backups' | 'jobs'>,
+  store: Pick<ProjectStore, 'backups' | 'queues'>,
   cluster: Cluster,
   nodes: ReadonlySet<string>,
 ): readonly HeldBackups[] {
@@ -34,8 +34,8 @@ export function backupsHeldBy(
     const records = backupRecordsOf(store, policy, cluster)
     const targets = policy.targets.flatMap(({ id, address }) => {
       // The results outlast the tasks of a removed project.
-      const keys = Object.keys(records.job.tasks).filter((key) => key.startsWith(`backup/${id}/`))
-      const writers = keys.flatMap((key) => taskStateOf(records.job, key).lastOk?.node ?? [])
+      const keys = Object.keys(records.queue.tasks).filter((key) => key.startsWith(`backup/${id}/`))
+      const writers = keys.flatMap((key) => taskStateOf(records.queue, key).lastOk?.node ?? [])
       const hosts = address.startsWith('/') ? writers : [parseTarget(address).node ?? []].flat()
       const isReadable =
         writers.length > 0 &&

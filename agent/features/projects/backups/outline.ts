@@ -11,7 +11,7 @@ import { liveVersions, mountedBy } from '../../../../providers/projects/record.t
 import { serverScriptsOf } from '../../../../providers/projects/runner/dumps/recipes.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { Version } from '../../../../providers/projects/version.ts'
-import { NEW_JOB } from '../../../../providers/schedules/job.ts'
+import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import type { BackupsContext, ResticHost } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
@@ -87,7 +87,7 @@ export function targetOutlineOf(
   change: PolicyChange,
   hosts: ReadonlyMap<string, ResticHost>,
 ): Pick<PolicyOutline, 'repositories' | 'notes'> {
-  const tasks = backupTasksOf(policy, NEW_JOB, clusterOf()).filter(({ kind }) => kind === 'backup')
+  const tasks = backupTasksOf(policy, NEW_QUEUE, clusterOf()).filter(({ kind }) => kind === 'backup')
   const repositories = policy.targets.map(({ address }) => {
     const writers = tasks.flatMap(({ target, node }) => (target.address === address && node) || [])
     return { address, location: locationOf(address, policy.name, hosts, [...new Set(writers)]) }

@@ -17,7 +17,7 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions, without } from '../../../../providers/projects/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
-import { NEW_JOB } from '../../../../providers/schedules/job.ts'
+import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { requireTargetApart } from '../account/refusals.ts'
@@ -215,7 +215,7 @@ async function probeTarget(
     target,
     target.password === '' ? randomUUID() : newPassword,
   )
-  const node = backupTasksOf(policy, NEW_JOB, cluster).find(
+  const node = backupTasksOf(policy, NEW_QUEUE, cluster).find(
     (task) => task.target.address === target.address,
   )?.node
   return (

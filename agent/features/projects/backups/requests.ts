@@ -4,10 +4,15 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
-  backupJobOf,
+  backupQueueOf,
   CLUSTER_POLICY,
 } from '../../../../providers/projects/model/backup-policy.ts'
-import { type JobState, NEW_JOB, taskStateOf, withRequests } from '../../../../providers/schedules/job.ts'
+import {
+  NEW_QUEUE,
+  type QueueState,
+  taskStateOf,
+  withRequests,
+} from '../../../../providers/schedules/queue.ts'
 import { refresh } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
 import { addressOf } from './targets.ts'
@@ -28,7 +33,7 @@ export async function requestRun(
   const target = address === undefined ? undefined : targetIn(policy, address)
   const tasks = backupTasksOf(
     policy,
-    store.jobs.values.get(backupJobOf(name)) ?? NEW_JOB,
+    store.queues.values.get(backupQueueOf(name)) ?? NEW_QUEUE,
     clusterOf(),
   ).filter((task) => task.kind === kind && task.target === (target ?? task.target))
   if (tasks.length === 0)
@@ -51,7 +56,7 @@ export function requestUnlessDue(
   address: string,
   call: CallOptions,
 ): Promise<void> {
-  const keysIn = (state: JobState): readonly string[] =>
+  const keysIn = (state: QueueState): readonly string[] =>
     backupTasksOf(policy, state, context.clusterOf())
       .filter(({ kind, target }) => kind === 'backup' && target.address === address)
       .flatMap(({ key }) =>
@@ -82,11 +87,13 @@ export function targetIn({ targets }: BackupPolicy, address: string): BackupTarg
 async function markRequested(
   { store }: BackupsContext,
   name: string,
-  keysIn: (state: JobState) => readonly string[],
+  keysIn: (state: QueueState) => readonly string[],
   call: CallOptions,
 ): Promise<void> {
-  const record = store.jobs.at(backupJobOf(name))
-  if (!(await record.update(({ value }) => withRequests(value ?? NEW_JOB, keysIn(value ?? NEW_JOB)), call)))
+  const record = store.queues.at(backupQueueOf(name))
+  if (
+    !(await record.update(({ value }) => withRequests(value ?? NEW_QUEUE, keysIn(value ?? NEW_QUEUE)), call))
+  )
     throw new ProjectError('PRJ_BUSY', `others keep changing the backups of "${name}"; try again`)
   await store.refresh(call)
 }

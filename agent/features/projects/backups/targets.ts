@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
-import { backupJobOf, type TargetAccess } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf, type TargetAccess } from '../../../../providers/projects/model/backup-policy.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
@@ -143,7 +143,7 @@ function hostsFor(
   requirePeerUp(cluster, address)
   const up = upHostsOf(cluster)
   const homes = dataHostsOf(store, name)
-  const writers = Object.values(store.jobs.values.get(backupJobOf(name))?.tasks ?? {}).flatMap(
+  const writers = Object.values(store.queues.values.get(backupQueueOf(name))?.tasks ?? {}).flatMap(
     ({ lastOk }) => lastOk?.node ?? [],
   )
   const wanted = new Set([parseTarget(address).node ?? '', ...homes, ...writers, node, ...up])

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { predatesSettings, withSettingsNoted } from '../../../../providers/projects/backups/standing.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
-import { backupJobOf } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../providers/projects/model/backup-policy.ts'
 import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Move, Project } from '../../../../providers/projects/project.ts'
 import { isVerification } from '../../../../providers/projects/record.ts'
 import { removed } from '../../../../providers/projects/schedule/commands.ts'
 import { abortedRestoreText } from '../../../../providers/projects/wording.ts'
-import { type TaskOutcome, taskStateOf } from '../../../../providers/schedules/job.ts'
-import { failureOf, type RunContext } from '../../../../providers/schedules/job-runner.ts'
+import { type TaskOutcome, taskStateOf } from '../../../../providers/schedules/queue.ts'
+import { failureOf, type RunContext } from '../../../../providers/schedules/task-runner.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { commit, type WriteDecision } from '../deploy/records.ts'
@@ -49,7 +49,9 @@ export async function removeLeftovers(context: BackupsContext, signal: AbortSign
   const isInUse = (copy: string): boolean =>
     store.backups.values
       .keys()
-      .some((name) => copy === copyNameOf(name, store.jobs.values.get(backupJobOf(name))?.running?.id ?? ''))
+      .some(
+        (name) => copy === copyNameOf(name, store.queues.values.get(backupQueueOf(name))?.running?.id ?? ''),
+      )
   for (const name of new Set(store.projects.values.values().filter(isRemovable).map(projectOf))) {
     if (isInUse(name)) continue
     await store.refresh({ signal })

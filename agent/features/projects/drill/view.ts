@@ -1,18 +1,18 @@
 import { mayBegin } from '../../../../providers/projects/conflicts.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
-import { backupJobOf } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../providers/projects/model/backup-policy.ts'
 import { addressOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import { type JobHistory, runningIn } from '../../../../providers/projects/model/job-history.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { type Cluster, serves } from '../../../../providers/projects/schedule/cluster.ts'
 import { candidates } from '../../../../providers/projects/schedule/eligibility.ts'
-import type { JobState } from '../../../../providers/schedules/job.ts'
+import type { QueueState } from '../../../../providers/schedules/queue.ts'
 import type { ProjectHosts } from '../../../contract/views.ts'
 
 interface RunningWork {
   readonly runs: { readonly values: ReadonlyMap<string, JobHistory> }
-  readonly jobs: { readonly values: ReadonlyMap<string, JobState> }
+  readonly queues: { readonly values: ReadonlyMap<string, QueueState> }
 }
 
 /** Tells a drill where each project, or each group of a split project, serves. */
@@ -27,7 +27,11 @@ export function hostsOfProjects(cluster: Cluster): readonly ProjectHosts[] {
 }
 
 /** Lists all rollouts and moves, and the running jobs and backups that a drain of `node` would cut short, as sentences. */
-export function workUnderWay(node: string, cluster: Cluster, { runs, jobs }: RunningWork): readonly string[] {
+export function workUnderWay(
+  node: string,
+  cluster: Cluster,
+  { runs, queues }: RunningWork,
+): readonly string[] {
   const sentences = cluster.projects.flatMap((record) => {
     const project = projectOf(record)
     const isBusy = !mayBegin('drill', record)
@@ -40,7 +44,7 @@ export function workUnderWay(node: string, cluster: Cluster, { runs, jobs }: Run
     )
     return [
       ...running.map(([key]) => `the job "${key}" is running`),
-      ...(jobs.values.get(backupJobOf(project))?.running ? [`a backup of "${project}" is running`] : []),
+      ...(queues.values.get(backupQueueOf(project))?.running ? [`a backup of "${project}" is running`] : []),
     ]
   })
   return [...new Set(sentences)]

@@ -13,7 +13,7 @@ import { refused } from '../../../../providers/projects/schedule/placement-chang
 import { misdatedAt, snapshotAt, snapshotsIn } from '../../../../providers/projects/snapshots.ts'
 import { withAddress } from '../../../../providers/projects/wording.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
-import { taskStateOf } from '../../../../providers/schedules/job.ts'
+import { taskStateOf } from '../../../../providers/schedules/queue.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { listSnapshots } from '../api/snapshots.ts'
 import { backupRecordsOf } from '../backups/records.ts'
@@ -98,7 +98,7 @@ async function backupAt(
       (task) =>
         task.kind === 'backup' && isMeant(task) && standingOf(task, records, cluster)?.state !== 'unreadable',
     )
-    .flatMap(({ key }) => taskStateOf(records.job, key).lastOk ?? [])
+    .flatMap(({ key }) => taskStateOf(records.queue, key).lastOk ?? [])
     .sort((a, b) => b.startedMs - a.startedMs)
   const id = last && last.endedMs <= atMs && last.facts?.backupId
   if (last && id) return { backup: { id, atMs: last.startedMs } }
@@ -117,8 +117,8 @@ function backupOf({ context, name }: PastSearch, id: string): ChosenPast {
       'PRJ_NOT_FOUND',
       `"${name}" has no target for backups; \`constellation projects backup ${name} --to TARGET\` names one`,
     )
-  const { job } = backupRecordsOf(store, policy, cluster)
-  const writers = Object.values(job.tasks).flatMap(({ lastOk }) => lastOk?.node ?? [])
+  const { queue } = backupRecordsOf(store, policy, cluster)
+  const writers = Object.values(queue.tasks).flatMap(({ lastOk }) => lastOk?.node ?? [])
   const all = policy.targets
     .flatMap(({ id: target, address }) =>
       (address.startsWith('/')

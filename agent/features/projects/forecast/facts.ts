@@ -5,7 +5,7 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { sourcesOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
-import { taskStateOf } from '../../../../providers/schedules/job.ts'
+import { taskStateOf } from '../../../../providers/schedules/queue.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { backupRecordsOf } from '../backups/records.ts'
@@ -42,7 +42,7 @@ export async function forecastFactsOf(
             kind === 'backup' && group === name && ['', home].includes(copy),
         )
         .flatMap(({ key, target: { address } }) => {
-          const { lastOk } = taskStateOf(records.job, key)
+          const { lastOk } = taskStateOf(records.queue, key)
           if (lastOk === null) return []
           // A path without a host may be mounted from elsewhere, but nothing shows that, so it counts as a disk of the host that wrote to it.
           return {

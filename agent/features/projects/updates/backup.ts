@@ -1,11 +1,11 @@
 import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
 import type { UpdateAttempt } from '../../../../providers/projects/model/auto-update.ts'
-import { backupJobOf } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../providers/projects/model/backup-policy.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { needsBackup } from '../../../../providers/projects/updates/decisions.ts'
 import type { ProjectGroups } from '../../../../providers/projects/updates/images.ts'
 import { isWindowOpen } from '../../../../providers/projects/updates/window.ts'
-import { type JobState, NEW_JOB, taskStateOf } from '../../../../providers/schedules/job.ts'
+import { NEW_QUEUE, type QueueState, taskStateOf } from '../../../../providers/schedules/queue.ts'
 import type { UpdatesContext } from './checking.ts'
 
 const LOOK_MS = 1_000
@@ -26,24 +26,24 @@ export async function backUpForUpdate(
   if (needy.length === 0) return []
   const policy = store.backups.values.get(name)
   if (!policy?.targets.length) throw refused('its local data have neither a standby nor a target for backups')
-  const jobOf = (): JobState => store.jobs.values.get(backupJobOf(name)) ?? NEW_JOB
-  const tasks = backupTasksOf(policy, jobOf(), clusterOf()).filter(({ kind }) => kind === 'backup')
+  const queueOf = (): QueueState => store.queues.values.get(backupQueueOf(name)) ?? NEW_QUEUE
+  const tasks = backupTasksOf(policy, queueOf(), clusterOf()).filter(({ kind }) => kind === 'backup')
   await context.backups.request(name, 'backup', undefined, { signal })
   // A request lasts until the next run begins, so a run that was already under way does not count.
   const isPending = ({ key }: BackupTask): boolean =>
-    taskStateOf(jobOf(), key).isRequested || jobOf().running?.tasks.includes(key) === true
+    taskStateOf(queueOf(), key).isRequested || queueOf().running?.tasks.includes(key) === true
   for (let waitedMs = 0; tasks.some(isPending); waitedMs += LOOK_MS) {
     const [cluster, window] = [clusterOf(), store.projects.values.get(name)?.autoUpdate?.window]
     if (window === undefined || waitedMs > WAIT_MS_MAX || !isWindowOpen(window, cluster.nowMs))
       throw refused('the backup has not ended within the window')
-    const possible = backupTasksOf(store.backups.values.get(name) ?? policy, jobOf(), cluster)
+    const possible = backupTasksOf(store.backups.values.get(name) ?? policy, queueOf(), cluster)
     if (!possible.some((task) => task.node !== null && isPending(task)))
       throw refused('the backup was interrupted')
     await context.wait(LOOK_MS, signal)
   }
   const needed = tasks.filter(({ group = name }) => needy.includes(group))
   return [...Map.groupBy(needed, ({ group, copy }) => `${group}/${copy}`).values()].map((same) => {
-    const results = same.flatMap(({ key }) => taskStateOf(jobOf(), key).last ?? [])
+    const results = same.flatMap(({ key }) => taskStateOf(queueOf(), key).last ?? [])
     const id = results.find(({ isOk }) => isOk)?.facts?.backupId
     if (id === undefined) throw refused(`the backup has failed: ${results[0]?.text ?? 'it has not run'}`)
     return { group: same[0]?.group ?? name, id }

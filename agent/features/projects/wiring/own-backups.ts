@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
 import {
   type CheckTask,
-  checkJobOf,
+  checkQueueOf,
   checkTargets,
   checkTasksOf,
 } from '../../../../providers/projects/backups/checks.ts'
@@ -18,7 +18,7 @@ import { EngineImages } from '../../../../providers/projects/images/engine-image
 import type { Images } from '../../../../providers/projects/images/images.ts'
 import {
   type BackupPolicy,
-  backupJobOf,
+  backupQueueOf,
   CLUSTER_POLICY,
 } from '../../../../providers/projects/model/backup-policy.ts'
 import { backupsIn } from '../../../../providers/projects/model/backup-tags.ts'
@@ -26,7 +26,7 @@ import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'
 import { HostRestic } from '../../../../providers/restic/host-restic.ts'
-import { JobRunner, type ScheduledJob } from '../../../../providers/schedules/job-runner.ts'
+import { type TaskQueue, TaskRunner } from '../../../../providers/schedules/task-runner.ts'
 import { StoreDisk } from '../../../../providers/sources/store/disk.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
@@ -97,8 +97,8 @@ export function startOwnBackups(
   const cleared = Promise.allSettled(
     Object.values(own.spoolRoots).map((root) => rm(root, { recursive: true, force: true })),
   )
-  const jobOf = (policy: BackupPolicy, cluster: Cluster): ScheduledJob<BackupTask> => ({
-    name: backupJobOf(policy.name),
+  const queueOf = (policy: BackupPolicy, cluster: Cluster): TaskQueue<BackupTask> => ({
+    name: backupQueueOf(policy.name),
     tasks: (state) => backupTasksOf(policy, state, cluster),
     async run(tasks, run) {
       await cleared
@@ -107,21 +107,21 @@ export function startOwnBackups(
       return saveProject(own, cluster.projects, policy, tasks, run)
     },
   })
-  const checksOf = (policy: BackupPolicy, cluster: Cluster): ScheduledJob<CheckTask> => ({
-    name: checkJobOf(policy.name),
+  const checksOf = (policy: BackupPolicy, cluster: Cluster): TaskQueue<CheckTask> => ({
+    name: checkQueueOf(policy.name),
     isRoutine: true,
     tasks() {
-      const { tasks, job } = backupRecordsOf(store, policy, cluster)
-      return checkTasksOf(tasks, job, cluster)
+      const { tasks, queue } = backupRecordsOf(store, policy, cluster)
+      return checkTasksOf(tasks, queue, cluster)
     },
     run: (tasks, { signal }) => checkTargets(own, policy.name, tasks, { cluster, signal }),
   })
-  const jobs = new JobRunner(node, {
-    ...{ clock, log, states: store.jobs, refresh: own.refresh },
-    jobs: () => {
+  const taskRunner = new TaskRunner(node, {
+    ...{ clock, log, states: store.queues, refresh: own.refresh },
+    queues: () => {
       const cluster = clusterOf()
-      return [...store.backups.values.values()].flatMap((policy): ScheduledJob[] => [
-        jobOf(policy, cluster),
+      return [...store.backups.values.values()].flatMap((policy): TaskQueue[] => [
+        queueOf(policy, cluster),
         checksOf(policy, cluster),
       ])
     },
@@ -141,7 +141,7 @@ export function startOwnBackups(
       ? listings.getOrInsertComputed(question.access.address, () => new SerialQueue()).run(ask)
       : ask()
   }
-  const loops = [jobs, pending, sweeping]
+  const loops = [taskRunner, pending, sweeping]
   for (const loop of loops) loop.start()
   return {
     host: own,

@@ -50,22 +50,22 @@ export function askTerms(api: ApiClient, name: string): Promise<PushTerms> {
  * @param knownPages those that `askTerms` has answered
  * @throws CliError; SourceError for a file that cannot be read, or has changed
  */
-export async function upload(job: Upload, knownPages: readonly string[]): Promise<UploadResult> {
+export async function upload(task: Upload, knownPages: readonly string[]): Promise<UploadResult> {
   try {
-    return await attempt(job, new Set(knownPages), false)
+    return await attempt(task, new Set(knownPages), false)
   } catch (error) {
     if (!(error instanceof Incomplete)) throw error
-    return attempt(job, new Set(), true)
+    return attempt(task, new Set(), true)
   }
 }
 
 async function attempt(
-  job: Upload,
+  task: Upload,
   knownPages: ReadonlySet<string>,
   recheck: boolean,
 ): Promise<UploadResult> {
-  const { api, folder, manifest, isDryRun } = job
-  const path = pathOf(job.name, `push/${manifest.id}`)
+  const { api, folder, manifest, isDryRun } = task
+  const path = pathOf(task.name, `push/${manifest.id}`)
   const { missing, ...plan } = await ask<PushPlan>(api, `${path}/manifest`, {
     method: 'PUT',
     query: { 'dry-run': isDryRun, recheck },
@@ -75,7 +75,7 @@ async function attempt(
   const files = filesOf(folder, missing)
   const upload = { files: files.size, bytes: files.values().reduce((sum, { size }) => sum + size, 0) }
   if (isDryRun) return { ...plan, upload, source: null }
-  if (files.size > 0) await sendFiles(job, `${path}/blobs`, files, upload.bytes)
+  if (files.size > 0) await sendFiles(task, `${path}/blobs`, files, upload.bytes)
   const { result } = await ask<PushAnswer>(api, path, { method: 'POST', timeoutMs: PATIENCE_MS })
   return { ...plan, upload, source: result }
 }

@@ -1,4 +1,4 @@
-import type { RunContext } from '../../../schedules/job-runner.ts'
+import type { RunContext } from '../../../schedules/task-runner.ts'
 import type { Project } from '../../project.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { Version } from '../../version.ts'

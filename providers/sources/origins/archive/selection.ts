@@ -4,7 +4,7 @@ import { ENTRIES_MAX } from '../../manifest.ts'
 import type { TreeBuilder } from '../fetcher.ts'
 
 /** One archive to unpack. */
-export interface UnpackJob {
+export interface UnpackTask {
   /** What errors call it. */
   readonly name: string
   /** The folder that becomes the top of the tree; null for all. A first name `*` stands for the only folder of the archive. */
@@ -27,21 +27,21 @@ const BESIDE_FOLDER = /^(\._.*|\.DS_Store)$/
 
 /** Counts the entries of an archive, and says where in the tree each belongs. All methods throw SourceError `SRC_REFUSED`. */
 export class ArchiveSelection {
-  readonly #job: UnpackJob
+  readonly #task: UnpackTask
   readonly #wanted: readonly string[]
   readonly #tops = new Set<string>()
   #entries = 0
   #bytes = 0
   #hasFile = false
 
-  constructor(job: UnpackJob) {
-    this.#job = job
-    this.#wanted = namesOf(job.path ?? '')
+  constructor(task: UnpackTask) {
+    this.#task = task
+    this.#wanted = namesOf(task.path ?? '')
   }
 
   /** Counts an entry by the size that it declares, so that a bomb is refused before it is decompressed. */
   async count(written: string, bytes: number): Promise<void> {
-    const { name, bytesMax, signal } = this.#job
+    const { name, bytesMax, signal } = this.#task
     this.#entries += 1
     this.#bytes += bytes
     if (this.#entries > ARCHIVE_ENTRIES_MAX) refuse(name, `has more than ${ARCHIVE_ENTRIES_MAX} entries`)
@@ -66,7 +66,7 @@ export class ArchiveSelection {
     if (this.#tops.size <= TOPS_SHOWN) this.#tops.add(top)
     if (wanted[0] === '*' && (this.#tops.size > 1 || (names.length === 1 && !isFolder)))
       refuse(
-        this.#job.name,
+        this.#task.name,
         `does not have one folder at its top, which "*" would stand for, but ${this.#shownTops()}`,
       )
     const isInside = wanted.every((name, i) => name === names[i] || (i === 0 && name === '*'))
@@ -79,7 +79,7 @@ export class ArchiveSelection {
 
   /** Refuses an archive that has given no file: a mistake must not empty the folders of all hosts. */
   end(): void {
-    const { name, path } = this.#job
+    const { name, path } = this.#task
     if (this.#hasFile) return
     if (path === null || this.#tops.size === 0) refuse(name, 'is an archive without a file')
     refuse(name, `has no file in a folder ${quoted(path)}; at its top it has ${this.#shownTops()}`)

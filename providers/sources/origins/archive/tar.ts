@@ -1,7 +1,7 @@
 import { type EntryData, type ParseEvent, Parser } from 'tar/core'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { quoted, refuse } from '../../entry.ts'
-import { ArchiveSelection, type UnpackJob } from './selection.ts'
+import { ArchiveSelection, type UnpackTask } from './selection.ts'
 
 /** Headers, long names, attributes and padding may take so much for each entry, and so much more in all. */
 const OVERHEAD_BYTES = { each: 8192, more: 16 * 2 ** 20 }
@@ -17,11 +17,11 @@ const REFUSALS: Readonly<Record<string, string>> = {
 /** As `unpack`, for a tar that is not compressed. `ifNoTar` completes the error for what does not even begin like one. */
 export async function unpackTar(
   content: AsyncIterable<Buffer>,
-  job: UnpackJob,
+  task: UnpackTask,
   ifNoTar: string,
 ): Promise<void> {
-  const selection = new ArchiveSelection(job)
-  const reader = new TarReader(content, job.name, ifNoTar)
+  const selection = new ArchiveSelection(task)
+  const reader = new TarReader(content, task.name, ifNoTar)
   const taken = new Set<string>()
   for (let entry = await reader.entry(); entry !== null; entry = await reader.entry()) {
     await selection.count(entry.path, entry.size)
@@ -29,7 +29,7 @@ export async function unpackTar(
     const path = selection.place(entry.path, FOLDERS.includes(entry.type))
     // GNU tar writes a file that it is given twice as a link to itself.
     if (path === null || (entry.type === 'Link' && entry.linkpath === entry.path && taken.has(path))) continue
-    await take(entry, path, reader, selection, job)
+    await take(entry, path, reader, selection, task)
     taken.add(path)
   }
   selection.end()
@@ -40,7 +40,7 @@ async function take(
   path: string,
   reader: TarReader,
   selection: ArchiveSelection,
-  { tree }: UnpackJob,
+  { tree }: UnpackTask,
 ): Promise<void> {
   const { type, linkpath = '' } = entry
   // The parser puts this character in place of bytes that it cannot decode.

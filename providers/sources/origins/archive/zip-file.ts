@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { RandomAccessReader } from 'yauzl'
 import { refuse } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
-import type { UnpackJob } from './selection.ts'
+import type { UnpackTask } from './selection.ts'
 
 const WINDOW_BYTES = 256 * 1024
 /** More unwritten data would hold up the next fsync of Raft. */
@@ -25,7 +25,10 @@ export class ZipOnDisk extends RandomAccessReader implements AsyncDisposable {
   }
 
   /** @throws SourceError if the zip is too large or cannot be written; what `content` throws */
-  static async of(content: AsyncIterable<Buffer>, { name, folder, bytesMax }: UnpackJob): Promise<ZipOnDisk> {
+  static async of(
+    content: AsyncIterable<Buffer>,
+    { name, folder, bytesMax }: UnpackTask,
+  ): Promise<ZipOnDisk> {
     const failed = ({ code }: NodeJS.ErrnoException): never => {
       throw new SourceError(
         'SRC_FAILED',

@@ -7,7 +7,7 @@ import { readUpTo } from '../../../../runtime/read.ts'
 import { refuse } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import { decompress } from './decompress.ts'
-import { ArchiveSelection, type UnpackJob } from './selection.ts'
+import { ArchiveSelection, type UnpackTask } from './selection.ts'
 import { ZipOnDisk } from './zip-file.ts'
 
 /** Up to here, a stream costs more than to inflate at once. */
@@ -30,28 +30,28 @@ interface Listed {
 const garbage = new Garbage()
 
 /** As `unpack`, for a zip. */
-export async function unpackZip(content: AsyncIterable<Buffer>, job: UnpackJob): Promise<void> {
-  await using disk = await ZipOnDisk.of(content, job)
-  const selection = new ArchiveSelection(job)
+export async function unpackZip(content: AsyncIterable<Buffer>, task: UnpackTask): Promise<void> {
+  await using disk = await ZipOnDisk.of(content, task)
+  const selection = new ArchiveSelection(task)
   // The directory alone shows most of what is refused, before anything is inflated.
   let compressedBytes = 0
-  for await (const listed of entriesOf(disk, job.name)) {
+  for await (const listed of entriesOf(disk, task.name)) {
     await selection.count(listed.name, listed.entry.uncompressedSize)
     compressedBytes += listed.entry.compressedSize
-    if (compressedBytes > disk.bytes) refuse(job.name, 'is damaged: its entries overlap')
+    if (compressedBytes > disk.bytes) refuse(task.name, 'is damaged: its entries overlap')
     if (selection.place(listed.name, listed.isFolder) !== null && !listed.isFolder) checkReadable(listed)
   }
   selection.end()
-  const again = new ArchiveSelection(job)
-  for await (const listed of entriesOf(disk, job.name)) {
+  const again = new ArchiveSelection(task)
+  for await (const listed of entriesOf(disk, task.name)) {
     const { name, mode, isFolder } = listed
     await again.count(name, 0)
     const path = again.place(name, isFolder)
     if (path === null) continue
-    const body = contentOf(disk, listed, job.signal)
-    if (isFolder) job.tree.folder(path)
-    else if ((mode & TYPE.mask) === TYPE.link) job.tree.link(path, await targetOf(name, body))
-    else await job.tree.file({ path, isExecutable: (mode & 0o100) !== 0 }, body)
+    const body = contentOf(disk, listed, task.signal)
+    if (isFolder) task.tree.folder(path)
+    else if ((mode & TYPE.mask) === TYPE.link) task.tree.link(path, await targetOf(name, body))
+    else await task.tree.file({ path, isExecutable: (mode & 0o100) !== 0 }, body)
   }
 }
 

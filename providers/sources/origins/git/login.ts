@@ -6,7 +6,7 @@ import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { SourceError } from '../../errors.ts'
 import type { GitOrigin } from '../../source.ts'
-import type { FetchJob } from '../fetcher.ts'
+import type { FetchTask } from '../fetcher.ts'
 import { secretLine } from '../http/secret.ts'
 import type { GitAddress } from './address.ts'
 import { parseHostKeys } from './host-keys.ts'
@@ -22,7 +22,7 @@ export interface GitLogin {
   readonly secrets: readonly string[]
 }
 
-type Job = Pick<FetchJob<GitOrigin>, 'origin' | 'secret'>
+type Task = Pick<FetchTask<GitOrigin>, 'origin' | 'secret'>
 type Settings = Omit<GitLogin, 'folder'> & { readonly files: Readonly<Record<string, string>> }
 
 const FOLDER = /^constellation-git-(\d+)-/
@@ -48,11 +48,11 @@ export const SSH_OPTIONS = [
 
 /** Calls `work` with a login, and removes its files afterwards. @throws SourceError `SRC_REFUSED` if the secret is of no use */
 export async function withLogin<T>(
-  job: Job,
+  task: Task,
   address: GitAddress,
   work: (login: GitLogin) => Promise<T>,
 ): Promise<T> {
-  const { files, ...settings } = address.protocol === 'ssh' ? overSsh(job, address) : overHttp(job, address)
+  const { files, ...settings } = address.protocol === 'ssh' ? overSsh(task, address) : overHttp(task, address)
   // systemd gives the unit a folder in memory, and removes it when the agent stops.
   const parent = process.env.RUNTIME_DIRECTORY?.split(':')[0] || tmpdir()
   await removeLeftFolders(parent)
@@ -66,7 +66,7 @@ export async function withLogin<T>(
   }
 }
 
-function overHttp({ origin, secret }: Job, { protocol, user: inUrl }: GitAddress): Settings {
+function overHttp({ origin, secret }: Task, { protocol, user: inUrl }: GitAddress): Settings {
   const proxies = PROXY_VARIABLES.flatMap((name) => (process.env[name] ? [[name, process.env[name]]] : []))
   const env = { ...Object.fromEntries(proxies), GIT_ALLOW_PROTOCOL: `https:${protocol}` }
   const files = origin.ca === null ? {} : { 'ca.pem': origin.ca }
@@ -89,7 +89,7 @@ function overHttp({ origin, secret }: Job, { protocol, user: inUrl }: GitAddress
   }
 }
 
-function overSsh({ origin, secret }: Job, { user }: GitAddress): Settings {
+function overSsh({ origin, secret }: Task, { user }: GitAddress): Settings {
   const hosts = parseHostKeys(origin.hostKeys.join('\n')).map((key) => `origin ${key}\n`)
   const command = [
     ...['ssh', '-F', '/dev/null', ...SSH_OPTIONS.flatMap((option) => ['-o', option])],

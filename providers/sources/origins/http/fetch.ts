@@ -2,7 +2,7 @@ import { checkPath, refuse } from '../../entry.ts'
 import type { HttpOrigin } from '../../source.ts'
 import { isWebPage, peek } from '../archive/format.ts'
 import { unpack } from '../archive/unpack.ts'
-import type { FetchJob, FetchResult } from '../fetcher.ts'
+import type { FetchResult, FetchTask } from '../fetcher.ts'
 import { bodyOf } from './body.ts'
 import { type HttpNetworkOptions, NETWORK, OriginHttpClient } from './client.ts'
 import { isCalledArchive, lastNameOf, typeOf } from './naming.ts'
@@ -11,14 +11,14 @@ import { stampOf } from './stamp.ts'
 
 /** The `Fetcher` of a file or an archive at a URL. */
 export async function fetchHttp(
-  job: FetchJob<HttpOrigin>,
+  task: FetchTask<HttpOrigin>,
   network: HttpNetworkOptions = NETWORK,
 ): Promise<FetchResult | null> {
-  const { origin, tree, bytesMax } = job
+  const { origin, tree, bytesMax } = task
   const given = parseUrl(origin.url, 'the address of the source')
   const name = lastNameOf(given) || 'index.html'
-  using client = new OriginHttpClient(origin.ca, job.signal, network)
-  const found = await requestFile(client, job, given, name)
+  using client = new OriginHttpClient(origin.ca, task.signal, network)
+  const found = await requestFile(client, task, given, name)
   if (found === null) return null
   const { url, download } = found
   const { headers } = download
@@ -29,7 +29,7 @@ export async function fetchHttp(
     : origin.unpack === 'yes'
   const body = bodyOf(download, { name, isKept: !isArchive, sha256: origin.sha256 })
   if (isArchive) {
-    await unpack(body, { ...job, name, path: origin.path, signal: client.signal })
+    await unpack(body, { ...task, name, path: origin.path, signal: client.signal })
     return { stamp }
   }
   checkPath(name)

@@ -3,7 +3,7 @@ import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import type { HttpOrigin } from '../../source.ts'
-import type { FetchJob } from '../fetcher.ts'
+import type { FetchTask } from '../fetcher.ts'
 import { isLoopback } from './addresses.ts'
 import type { OriginHttpClient } from './client.ts'
 import type { HttpDownload } from './download.ts'
@@ -27,16 +27,16 @@ export function parseUrl(text: string, what: string, base?: URL): URL {
 }
 
 /**
- * Asks for the file of an origin, through its redirects. Answers where it was found, or null if it is still at `job.stamp`.
+ * Asks for the file of an origin, through its redirects. Answers where it was found, or null if it is still at `task.stamp`.
  * @throws SourceError unless the last status is 200
  */
 export async function requestFile(
   client: OriginHttpClient,
-  job: FetchJob<HttpOrigin>,
+  task: FetchTask<HttpOrigin>,
   first: URL,
   name: string,
 ): Promise<{ readonly url: URL; readonly download: HttpDownload } | null> {
-  const login = loginOf(job, first)
+  const login = loginOf(task, first)
   let url = first
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const isLoginSent = url.origin === first.origin
@@ -44,7 +44,7 @@ export async function requestFile(
       ...(isLoginSent && login),
       ...(ASSET_IN_API.test(url.pathname) && { accept: 'application/octet-stream' }),
     }
-    const condition = conditionOf(url, job.stamp)
+    const condition = conditionOf(url, task.stamp)
     let download = await client.request(url, { ...headers, ...condition }, name)
     if (download.status === 304 && Object.keys(condition).length > 0) {
       download.discard()
@@ -59,7 +59,7 @@ export async function requestFile(
     download.discard()
     const { location } = download.headers
     if (!REDIRECTS.includes(download.status) || location === undefined)
-      throw refusalOf(download, url, name, adviceOnLogin(job, isLoginSent))
+      throw refusalOf(download, url, name, adviceOnLogin(task, isLoginSent))
     // Node reads headers as Latin-1, and servers send UTF-8.
     const next = parseUrl(Buffer.from(location, 'latin1').toString(), `the redirect of "${url.host}"`, url)
     if (url.protocol === 'https:' && next.protocol === 'http:')
@@ -83,7 +83,7 @@ async function timeOf(
   return head.status === 200 ? head.headers['last-modified'] : undefined
 }
 
-function loginOf({ origin, secret }: FetchJob<HttpOrigin>, url: URL): Readonly<Record<string, string>> {
+function loginOf({ origin, secret }: FetchTask<HttpOrigin>, url: URL): Readonly<Record<string, string>> {
   if (secret === null) return {}
   if (url.protocol === 'http:' && !isLoopback(url.hostname))
     throw new SourceError(
@@ -101,7 +101,7 @@ function loginOf({ origin, secret }: FetchJob<HttpOrigin>, url: URL): Readonly<R
   return { authorization: `Bearer ${line.trim()}` }
 }
 
-function adviceOnLogin({ origin, secret }: FetchJob<HttpOrigin>, wasSent: boolean): string {
+function adviceOnLogin({ origin, secret }: FetchTask<HttpOrigin>, wasSent: boolean): string {
   if (secret === null)
     return 'if it needs a login, name a token with --secret, or a password with --user and --secret'
   if (!wasSent) return 'the secret is not sent there, because a redirect has led to another server'

@@ -3,7 +3,7 @@ import { readUpTo } from '../../../../runtime/read.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { SourceError } from '../../errors.ts'
 import type { S3Origin } from '../../source.ts'
-import type { FetchJob } from '../fetcher.ts'
+import type { FetchTask } from '../fetcher.ts'
 import type { OriginHttpClient } from '../http/client.ts'
 import type { HttpDownload } from '../http/download.ts'
 import { secretLine } from '../http/secret.ts'
@@ -22,12 +22,12 @@ export class S3ObjectChanged extends Error {}
 export class Bucket {
   readonly location: S3Location
   readonly #client: OriginHttpClient
-  readonly #origin: FetchJob<S3Origin>['origin']
+  readonly #origin: FetchTask<S3Origin>['origin']
   readonly #keys: { readonly accessKeyId: string; readonly secretAccessKey: string } | null
   readonly #signingKeys = new Map<string, ArrayBuffer>()
 
   /** @throws SourceError `SRC_REFUSED` if the origin is not valid */
-  constructor(client: OriginHttpClient, { origin, secret }: FetchJob<S3Origin>) {
+  constructor(client: OriginHttpClient, { origin, secret }: FetchTask<S3Origin>) {
     this.location = locationOf(origin)
     this.#client = client
     this.#origin = origin

@@ -3,7 +3,7 @@ import { pause } from '../../../../runtime/wait.ts'
 import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import type { S3Origin } from '../../source.ts'
-import type { FetchJob, FetchResult, TreeBuilder } from '../fetcher.ts'
+import type { FetchResult, FetchTask, TreeBuilder } from '../fetcher.ts'
 import { type HttpNetworkOptions, NETWORK, OriginHttpClient } from '../http/client.ts'
 import type { HttpDownload } from '../http/download.ts'
 import { Bucket, S3ObjectChanged } from './bucket.ts'
@@ -16,15 +16,15 @@ const SETTLE_PAUSES_MS: readonly number[] = [250, 1000, 2000]
 
 /** The `Fetcher` of the objects below a prefix. */
 export async function fetchS3(
-  job: FetchJob<S3Origin>,
+  task: FetchTask<S3Origin>,
   network: HttpNetworkOptions = NETWORK,
 ): Promise<FetchResult | null> {
-  const { origin, tree, bytesMax } = job
-  using client = new OriginHttpClient(origin.ca, job.signal, network)
-  const bucket = new Bucket(client, job)
+  const { origin, tree, bytesMax } = task
+  using client = new OriginHttpClient(origin.ca, task.signal, network)
+  const bucket = new Bucket(client, task)
   for (let round = 0; ; round++) {
     const listing = await list(bucket, bytesMax)
-    if (listing.stamp === job.stamp) return null
+    if (listing.stamp === task.stamp) return null
     const moved = await takeAll(bucket, listing, tree, origin.endpoint === null)
     // A listing is no snapshot. Two equal ones around the downloads show that the bucket has held these files together.
     if (moved === null && (await list(bucket, bytesMax)).stamp === listing.stamp)

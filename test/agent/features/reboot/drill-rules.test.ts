@@ -6,9 +6,9 @@ import { intervalMsOf } from '../../../../agent/features/reboot/drill/probes.ts'
 import { Tally } from '../../../../agent/features/reboot/drill/tally.ts'
 import { placesOf } from '../../../../agent/features/reboot/drill/targets.ts'
 import { reportLines, verdictOf } from '../../../../agent/features/reboot/drill/text.ts'
-import { backupJobOf } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../providers/projects/model/backup-policy.ts'
 import { NO_HISTORY, withRun } from '../../../../providers/projects/model/job-history.ts'
-import { NEW_JOB, withRunBegun } from '../../../../providers/schedules/job.ts'
+import { NEW_QUEUE, withRunBegun } from '../../../../providers/schedules/queue.ts'
 import { content, Model } from '../../../providers/projects/schedule/model.ts'
 
 t.test('a route is probed only with a request that its rule matches', async (t) => {
@@ -82,7 +82,7 @@ t.test(
           [`${name}/idle`, NO_HISTORY],
         ]),
       },
-      jobs: { values: new Map([[backupJobOf(name), withRunBegun(NEW_JOB, run)]]) },
+      queues: { values: new Map([[backupQueueOf(name), withRunBegun(NEW_QUEUE, run)]]) },
     }
     t.match(workUnderWay('n2', model.cluster, work), [/is rolling out version 1/])
     t.strictSame(workUnderWay('n2', model.pass(20).cluster, work), [])

@@ -11,12 +11,12 @@ import { standingOf, withSettingsNoted } from '../../../../providers/projects/ba
 import { tagsOf } from '../../../../providers/projects/model/backup-tags.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'
 import {
-  NEW_JOB,
+  NEW_QUEUE,
   nextRunMs,
   taskStateOf,
   withRunBegun,
   withRunEnded,
-} from '../../../../providers/schedules/job.ts'
+} from '../../../../providers/schedules/queue.ts'
 import { safety } from '../../../safety.ts'
 import { shapeOf } from '../data/records.ts'
 import { content, Model, VOLUME } from '../schedule/model.ts'
@@ -42,10 +42,10 @@ function setUp(fields = {}) {
     dumps: [],
     excludes: [],
   }
-  const jobs = new Map()
+  const queues = new Map()
   const store = {
     backups: { values: new Map([['shop', policy]]) },
-    jobs: { values: jobs },
+    queues: { values: queues },
     secretValue: () => 'p',
   }
   const repository = { snapshots: [], failure: null }
@@ -53,18 +53,18 @@ function setUp(fields = {}) {
   const cluster = () => ({ ...model.cluster, nowMs: model.cluster.nowMs + clock.aheadMs })
   const records = () => backupRecordsOf(store, policy, cluster())
   const taskOf = (kind: string) =>
-    [...records().tasks, ...checkTasksOf(records().tasks, records().job, cluster())].find(
+    [...records().tasks, ...checkTasksOf(records().tasks, records().queue, cluster())].find(
       (each) => each.kind === kind,
     )
-  const jobOf = (kind: string) => (kind === 'check' ? 'backup-check/shop' : 'backup/shop')
+  const queueOf = (kind: string) => (kind === 'check' ? 'backup-check/shop' : 'backup/shop')
   const end = (kind: string, outcome: object) => {
     const { key, input } = taskOf(kind)
     clock.aheadMs += 1_000
     const { nowMs } = cluster()
     const run = { id: 'r', node: 'n1', tasks: [key], startedMs: nowMs, text: '' }
-    const begun = withRunBegun(jobs.get(jobOf(kind)) ?? NEW_JOB, run)
-    jobs.set(
-      jobOf(kind),
+    const begun = withRunBegun(queues.get(queueOf(kind)) ?? NEW_QUEUE, run)
+    queues.set(
+      queueOf(kind),
       withRunEnded(begun, () => ({ text: 'words', ...outcome, input }), nowMs),
     )
   }
@@ -85,7 +85,7 @@ function setUp(fields = {}) {
     /** In minutes; null if it waits for a request. */
     dueIn(kind: string) {
       const [task, { nowMs }] = [taskOf(kind), cluster()]
-      const nextMs = nextRunMs(task, taskStateOf(jobs.get(jobOf(kind)) ?? NEW_JOB, task.key), nowMs)
+      const nextMs = nextRunMs(task, taskStateOf(queues.get(queueOf(kind)) ?? NEW_QUEUE, task.key), nowMs)
       return nextMs === null ? null : Math.round((nextMs - nowMs) / MINUTE_MS)
     },
     standing: () => standingOf(taskOf('backup'), records(), cluster()),

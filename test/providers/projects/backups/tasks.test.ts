@@ -10,7 +10,7 @@ import {
 } from '../../../../providers/projects/model/backup-policy.ts'
 import { backupsIn, tagsOf } from '../../../../providers/projects/model/backup-tags.ts'
 import { removed, stopped } from '../../../../providers/projects/schedule/commands.ts'
-import { NEW_JOB, withRequests } from '../../../../providers/schedules/job.ts'
+import { NEW_QUEUE, withRequests } from '../../../../providers/schedules/queue.ts'
 import { content, Model, VOLUME } from '../schedule/model.ts'
 import { backupOf } from '../schedule/model-backup.ts'
 import { StandbyModel } from '../schedule/standby/model.ts'
@@ -41,7 +41,7 @@ function hostsOf(
   { cluster }: Pick<Model, 'cluster'>,
   policy: Partial<BackupPolicy> = {},
   kind = 'backup',
-  state = NEW_JOB,
+  state = NEW_QUEUE,
 ): string {
   return backupTasksOf({ ...POLICY, ...policy }, state, cluster)
     .flatMap((task) => (task.kind === kind ? (task.node ?? task.obstacle) : []))
@@ -53,7 +53,7 @@ t.test('a backup runs where the data are, once they match the version', async (t
   t.equal(hostsOf(model), 'version 1 is rolling out')
   t.equal(hostsOf(model.pass(15)), 'n1')
   t.equal(hostsOf(model.set('n1', 'off').pass(30)), 'n1 is away')
-  const requested = withRequests(NEW_JOB, ['verify/t/'])
+  const requested = withRequests(NEW_QUEUE, ['verify/t/'])
   t.equal(hostsOf(model, {}, 'verify', requested), 'n2', 'a verification does not need that host')
   t.equal(hostsOf(model, { name: CLUSTER_POLICY }), 'n2')
   t.equal(hostsOf(model.wipe('n1').pass(10)), 'n1 lacks the data')
@@ -78,7 +78,7 @@ t.test('a current standby does the work, except for a path of the holder', async
 t.test('a verification waits for the first or a requested backup', async (t) => {
   const model = new Model().deploy(WITH_DATA).pass(15)
   t.equal(hostsOf(model, { targets: [{ ...TARGET, everyMs: 1 }] }, 'verify'), 'it waits for a backup')
-  t.equal(hostsOf(model, {}, 'verify', withRequests(NEW_JOB, ['backup/t/'])), 'it waits for a backup')
+  t.equal(hostsOf(model, {}, 'verify', withRequests(NEW_QUEUE, ['backup/t/'])), 'it waits for a backup')
 })
 
 t.test('a snapshot that was discarded is taken again, but no other failure is', async (t) => {

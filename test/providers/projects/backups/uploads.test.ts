@@ -4,7 +4,7 @@ import { Uploads } from '../../../../providers/projects/backups/save/uploads.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import { ResticError, type ResticErrorCode } from '../../../../providers/restic/errors.ts'
 import type { RepositoryAccess, SaveOrder } from '../../../../providers/restic/repository.ts'
-import { type JobState, NEW_JOB } from '../../../../providers/schedules/job.ts'
+import { NEW_QUEUE, type QueueState } from '../../../../providers/schedules/queue.ts'
 import { safety } from '../../../safety.ts'
 
 const { signal } = new AbortController()
@@ -13,7 +13,7 @@ const WHOLE = ['save after null', 'save after 1', 'tag 2', 'forget 1']
 /** Makes two passes to the targets `a` and `b`. A call to `b` that `faults` names fails. Returns the calls and the outcome of each. */
 async function upload(
   faults: Readonly<Record<string, ResticErrorCode>>,
-  { state = NEW_JOB, isConsistent = true } = {},
+  { state = NEW_QUEUE, isConsistent = true } = {},
 ) {
   const calls: Record<string, string[]> = { a: [], b: [] }
   const open = ({ address }: RepositoryAccess) => {
@@ -75,7 +75,7 @@ t.test('only the last pass of a consistent run becomes a backup', async (t) => {
 })
 
 t.test('a repository is created only for a target that has never had a backup', async (t) => {
-  const state = { running: null, tasks: { b: { lastOk: {} } } } as unknown as JobState
+  const state = { running: null, tasks: { b: { lastOk: {} } } } as unknown as QueueState
   t.has((await upload({ list: 'RESTIC_MISSING' })).b, { isOk: true, calls: ['create', ...WHOLE] })
   t.match((await upload({ list: 'RESTIC_MISSING' }, { state })).b, {
     isOk: false,

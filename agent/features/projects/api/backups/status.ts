@@ -16,7 +16,7 @@ import {
   nextRunMs,
   type TaskResult,
   taskStateOf,
-} from '../../../../../providers/schedules/job.ts'
+} from '../../../../../providers/schedules/queue.ts'
 import { byName } from '../../../../../runtime/text.ts'
 import type { ListedBackup } from '../../backups/operations.ts'
 import { backupRecordsOf } from '../../backups/records.ts'
@@ -33,11 +33,11 @@ export function backupStatusOf(
   if (policy === undefined) return { targets: [], tasks: [], running: null, dumps: [], excludes: [] }
   const cluster = clusterOf()
   const records = backupRecordsOf(store, policy, cluster)
-  const { job } = records
-  const { running } = job
+  const { queue } = records
+  const { running } = queue
   const tasks = records.tasks.map((task): BackupTaskStatus => {
     const { key, kind, copy, group, obstacle, target } = task
-    const state = taskStateOf(job, key)
+    const state = taskStateOf(queue, key)
     const nextMs = nextRunMs(task, state, cluster.nowMs)
     // A new schedule asks for its first run at once, and so does a new fingerprint.
     const isNew = state.last === null || hasNewInput(task, state.last)

@@ -7,8 +7,8 @@ import type { BackupTask } from '../../../../../providers/projects/backups/tasks
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import { CLUSTER_POLICY } from '../../../../../providers/projects/model/backup-policy.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
-import type { TaskOutcome } from '../../../../../providers/schedules/job.ts'
-import type { RunContext } from '../../../../../providers/schedules/job-runner.ts'
+import type { TaskOutcome } from '../../../../../providers/schedules/queue.ts'
+import type { RunContext } from '../../../../../providers/schedules/task-runner.ts'
 import type { Host } from '../../../../contract/host.ts'
 import {
   CLUSTER_FILES,

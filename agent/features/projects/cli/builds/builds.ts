@@ -73,7 +73,7 @@ export async function buildImages(io: CliIo, deploy: BuildingDeploy): Promise<Re
         : written
       const done: Record<string, BuildResult> = {}
       for (const [platform, { hosts }] of Object.entries(results)) {
-        const job = {
+        const task = {
           api,
           project: name,
           node: hosts[0] ?? '',
@@ -83,7 +83,7 @@ export async function buildImages(io: CliIo, deploy: BuildingDeploy): Promise<Re
           signal,
           isLocal: local.includes(platform),
         }
-        done[platform] = made.get(source + platform) ?? { hosts, content: await makeImage(io, job) }
+        done[platform] = made.get(source + platform) ?? { hosts, content: await makeImage(io, task) }
         made.set(source + platform, done[platform])
       }
       // After an edit during the build nobody knows what went into the image, so no later deploy may take it for its own.

@@ -12,7 +12,7 @@ import { type BuildTarget, type BuildUpload, orderImage } from './order.ts'
 import { BuildOutput } from './output.ts'
 
 /** One image for one platform. */
-export interface BuildJob extends Omit<BuildTarget, 'show'> {
+export interface BuildTask extends Omit<BuildTarget, 'show'> {
   readonly image: string
   readonly platform: string
   readonly definition: BuildDefinition
@@ -21,11 +21,11 @@ export interface BuildJob extends Omit<BuildTarget, 'show'> {
 }
 
 /** Builds an image, with the output on standard error. Resolves with its `content` when the host has it. @throws CliError */
-export async function makeImage(io: CliIo, job: BuildJob): Promise<string> {
-  const { image, platform, definition, isLocal, node, signal } = job
+export async function makeImage(io: CliIo, task: BuildTask): Promise<string> {
+  const { image, platform, definition, isLocal, node, signal } = task
   const what = `"${image}" for ${platform} ${isLocal ? 'with your Docker' : `on ${node}`}`
   const output = new BuildOutput(definition.secrets, (line) => io.note(line))
-  const target = { ...job, show: (bytes: Buffer) => output.push(bytes) }
+  const target = { ...task, show: (bytes: Buffer) => output.push(bytes) }
   io.note(`Building ${what}`)
   try {
     return await (isLocal ? buildAndSend(io, target) : buildOnHost(io, target))
@@ -38,18 +38,18 @@ export async function makeImage(io: CliIo, job: BuildJob): Promise<string> {
   }
 }
 
-async function buildOnHost(io: CliIo, job: BuildJob & BuildTarget): Promise<string> {
-  const { image, definition } = job
+async function buildOnHost(io: CliIo, task: BuildTask & BuildTarget): Promise<string> {
+  const { image, definition } = task
   const files = await buildFilesOf(definition)
   const { logins, warnings } = await loginsFor(baseImagesOf(files.dockerfile, definition.flags.args), io.env)
   io.note(warnings.map((warning) => `warning: ${warning}`))
   io.note(logins.map(({ registry }) => `  It uses your login for ${registry}`))
   const order = { image, ...files, flags: definition.flags, logins }
-  return orderImage(job, order, () => ({ what: 'the context', archive: archiveOf(definition, files) }))
+  return orderImage(task, order, () => ({ what: 'the context', archive: archiveOf(definition, files) }))
 }
 
-async function buildAndSend(io: CliIo, job: BuildJob & BuildTarget): Promise<string> {
-  const { image, platform, definition, show, signal } = job
+async function buildAndSend(io: CliIo, task: BuildTask & BuildTarget): Promise<string> {
+  const { image, platform, definition, show, signal } = task
   const built = await buildLocally(image, { ...definition, platform }, show, { env: io.env, signal })
   const { layers } = built
   let isPartial = false
@@ -61,10 +61,10 @@ async function buildAndSend(io: CliIo, job: BuildJob & BuildTarget): Promise<str
     }
   }
   try {
-    return await orderImage(job, { image, layers }, upload)
+    return await orderImage(task, { image, layers }, upload)
   } catch (error) {
     if (!isPartial || signal.aborted) throw error
     io.note(`  Sending the whole image, since a part did not do: ${messageOf(error)}`)
-    return orderImage(job, { image, layers: [] }, upload)
+    return orderImage(task, { image, layers: [] }, upload)
   }
 }

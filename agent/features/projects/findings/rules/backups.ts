@@ -12,7 +12,7 @@ import { isRemoved, liveVersions } from '../../../../../providers/projects/recor
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../../providers/projects/store.ts'
 import { withAddress } from '../../../../../providers/projects/wording.ts'
-import { type JobState, overdueMs, taskStateOf } from '../../../../../providers/schedules/job.ts'
+import { overdueMs, type QueueState, taskStateOf } from '../../../../../providers/schedules/queue.ts'
 import { lasting, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding, hint, type Summary } from '../../../../findings/finding.ts'
 import { backupRecordsOf } from '../../backups/records.ts'
@@ -33,7 +33,7 @@ export function policyFindings(
 ): readonly Finding[] {
   const records = backupRecordsOf(store, policy, cluster)
   return [
-    ...records.tasks.flatMap((task) => taskFinding(policy, task, records.job, cluster) ?? []),
+    ...records.tasks.flatMap((task) => taskFinding(policy, task, records.queue, cluster) ?? []),
     ...unreadable(policy, records),
     ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy)),
   ].map((each) => withNames(each, policy.name))
@@ -57,7 +57,7 @@ export function backupHints(
 
 /** Returns the hints of `doctor` about backups that nobody has restored, or whose application has not been seen to run. */
 export function verificationHints(
-  store: Pick<ProjectStore, 'backups' | 'jobs'>,
+  store: Pick<ProjectStore, 'backups' | 'queues'>,
   cluster: Cluster,
 ): readonly Summary[] {
   const gaps = [...store.backups.values.values()].flatMap((policy) => {
@@ -93,13 +93,13 @@ export function backupGapOf(policy: BackupPolicy | undefined, name: string): str
 function taskFinding(
   { name }: BackupPolicy,
   task: BackupTask,
-  job: JobState,
+  queue: QueueState,
   { nowMs }: Cluster,
 ): Finding | null {
   const { kind, key, copy, group, target, obstacle } = task
-  const { lastOk, last: latest } = taskStateOf(job, key)
-  const last = kind === 'verify' ? failedVerificationOf(task, job) : latest
-  const lateMs = overdueMs(task, job, nowMs)
+  const { lastOk, last: latest } = taskStateOf(queue, key)
+  const last = kind === 'verify' ? failedVerificationOf(task, queue) : latest
+  const lateMs = overdueMs(task, queue, nowMs)
   const codes = CODES[name === CLUSTER_POLICY ? 'cluster' : kind]
   const owner =
     name === CLUSTER_POLICY
@@ -121,7 +121,7 @@ function taskFinding(
       ),
     })
   if (lateMs === null) return null
-  const run = job.running === null ? '' : `; a run on ${job.running.node} says "${job.running.text}"`
+  const run = queue.running === null ? '' : `; a run on ${queue.running.node} says "${queue.running.text}"`
   return finding(codes.overdue, {
     ...about,
     ...explained(

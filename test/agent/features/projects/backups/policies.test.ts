@@ -51,7 +51,7 @@ t.test('a change keeps what it does not name', async (t) => {
   const { set, backUp, store } = await setUp(t)
   await backUp()
   const id = (await set({ to: N3, keep: { daily: 2 }, excludes: ['*.log'] })).policy.targets[0]?.id
-  t.has(store.jobs.values.get('backup/shop')?.tasks, { [`backup/${id}/`]: { isRequested: true } })
+  t.has(store.queues.values.get('backup/shop')?.tasks, { [`backup/${id}/`]: { isRequested: true } })
   await set({ to: { address: 'n2' } })
   await set({ verifyEveryMs: 5 })
   t.has((await set({ to: { address: 'n3' }, everyMs: null })).policy, {

@@ -4,15 +4,15 @@ import type {
   ListedBackup,
 } from '../../../../../agent/features/projects/backups/operations.ts'
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
-import { backupJobOf } from '../../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../../providers/projects/model/backup-policy.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import {
-  type JobState,
-  NEW_JOB,
+  NEW_QUEUE,
+  type QueueState,
   withRequests,
   withRunBegun,
   withRunEnded,
-} from '../../../../../providers/schedules/job.ts'
+} from '../../../../../providers/schedules/queue.ts'
 import { until } from '../../../../until.ts'
 import { runInProcess } from '../../../cli/run.ts'
 import { requestOf, WITH_DB } from '../api/server.ts'
@@ -48,8 +48,8 @@ export async function backupSite(t: Test, addresses = ['n3'], isDeployed = true)
   const script = { backups: [] as ListedBackup[], isAway: false, hostKey: null as string | null }
   const calls = []
   const note = (call: object) => calls.push(JSON.parse(JSON.stringify(call)))
-  const job = () => store.jobs.values.get(backupJobOf('shop')) ?? NEW_JOB
-  const setJob = (state: JobState) => write(store.prefixes.jobs + backupJobOf('shop'), state)
+  const queue = () => store.queues.values.get(backupQueueOf('shop')) ?? NEW_QUEUE
+  const setJob = (state: QueueState) => write(store.prefixes.queues + backupQueueOf('shop'), state)
   const backups: BackupOperations = {
     async configure(name, change) {
       note(change)
@@ -60,14 +60,14 @@ export async function backupSite(t: Test, addresses = ['n3'], isDeployed = true)
       const policy = { name, targets, password: 'r1', anchorMs: 0, dumps: change.dumps ?? [], excludes: [] }
       if (!change.dryRun) {
         await write(store.prefixes.backups + name, policy)
-        if (address) await setJob(withRequests(job(), [`backup/${address}/`]))
+        if (address) await setJob(withRequests(queue(), [`backup/${address}/`]))
       }
       return { policy, needsPassword: !old, method: 'stop', saved: ['volume:db'], omitted: [] }
     },
     async request(name, kind, address) {
       note({ kind, address })
       const keys = store.backups.values.get(name).targets.map(({ id }) => `${kind}/${id}/`)
-      await setJob(withRequests(job(), keys))
+      await setJob(withRequests(queue(), keys))
       return keys
     },
     async list(_name, from) {
@@ -95,13 +95,13 @@ export async function backupSite(t: Test, addresses = ['n3'], isDeployed = true)
   Object.assign(context, { backups })
   if (isDeployed) await server.run(requestOf(WITH_DB), { homes: [{ node: 'n1', places: PLACES }] })
   for (const address of addresses) await backups.configure('shop', { to: { address } }, {})
-  await setJob(NEW_JOB)
+  await setJob(NEW_QUEUE)
   calls.length = 0
   const begin = async (): Promise<void> => {
-    const requested = () => Object.keys(job().tasks).filter((key) => job().tasks[key].isRequested)
+    const requested = () => Object.keys(queue().tasks).filter((key) => queue().tasks[key].isRequested)
     await until(() => requested().length > 0)
     await setJob(
-      withRunBegun(job(), {
+      withRunBegun(queue(), {
         id: 'r',
         node: 'n1',
         tasks: requested(),
@@ -117,10 +117,10 @@ export async function backupSite(t: Test, addresses = ['n3'], isDeployed = true)
       runInProcess(['projects', ...line.split(' ')], { env, input }),
     /** Plays the host that runs the requested tasks. */
     async finish(fullTarget?: string): Promise<void> {
-      if (job().running === null) await begin()
+      if (queue().running === null) await begin()
       const outcomeOf = (key: string) =>
         key === `backup/${fullTarget}/` ? { isOk: false, text: 'it is full' } : { isOk: true, text: 'saved' }
-      await setJob(withRunEnded(job(), outcomeOf, Date.now()))
+      await setJob(withRunEnded(queue(), outcomeOf, Date.now()))
     },
   }
 }

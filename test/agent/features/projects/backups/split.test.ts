@@ -3,7 +3,7 @@ import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import { backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
 import { advanceRestoreOfGroups } from '../../../../../providers/projects/groups/restoring.ts'
 import { switched } from '../../../../../providers/projects/schedule/operations/kinds/pool-switch.ts'
-import { NEW_JOB } from '../../../../../providers/schedules/job.ts'
+import { NEW_QUEUE } from '../../../../../providers/schedules/queue.ts'
 import { host } from '../api/fixtures.ts'
 import { on, SHOP, SPLIT } from '../groups/site.ts'
 import { splitSiteWithTarget, TARGET } from './split-site.ts'
@@ -33,7 +33,7 @@ t.test('one policy covers all groups with data', async (t) => {
   t.same(policy.dumps[0].mounts, ['/data'])
   t.has(plan, { method: 'dump', saved: ['volume:files'], omitted: [{ key: 'volume:db' }] })
   t.same(
-    backupTasksOf(policy, NEW_JOB, context.clusterOf()).map(({ kind, group, node }) => [kind, group, node]),
+    backupTasksOf(policy, NEW_QUEUE, context.clusterOf()).map(({ kind, group, node }) => [kind, group, node]),
     [
       ['backup', undefined, 'n1'],
       ['backup', 'shop--store', 'n2'],
@@ -53,7 +53,7 @@ t.test('all groups stop, and none starts before all have their data', async (t) 
   t.same(await finish(), [...all(3), 'shop--web 3', 'shop--web 3'])
   t.same(volumes(), ['b0', 'b1'])
   for (const { outcomes } of groups())
-    t.has(outcomes.slice(-2), [{ of: 2 }, { result: 'done' }], 'no rollout runs the jobs')
+    t.has(outcomes.slice(-2), [{ of: 2 }, { result: 'done' }], 'no rollout runs the queues')
 })
 
 t.test('a failure or a cancellation in one group changes none', async (t) => {

@@ -20,7 +20,12 @@ import { moved } from '../../../../../providers/projects/schedule/move-command.t
 import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../../providers/projects/version.ts'
-import { type JobState, NEW_JOB, withRunBegun, withRunEnded } from '../../../../../providers/schedules/job.ts'
+import {
+  NEW_QUEUE,
+  type QueueState,
+  withRunBegun,
+  withRunEnded,
+} from '../../../../../providers/schedules/queue.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
 import { closedServer, rules } from '../../../security/access/fixtures.ts'
 
@@ -407,17 +412,17 @@ function policyOf(target: Partial<BackupTarget> = {}, name = 'shop'): BackupPoli
   ]
   return { name, targets, password: 'p', anchorMs: 1e12, dumps: [], excludes: [] }
 }
-const begun = (kind: string, startedMs: number, job = NEW_JOB) =>
-  withRunBegun(job, { id: 'r', node: 'n1', tasks: [`${kind}/t/`], startedMs, text: WORDS })
-const ran = (kind: string, isOk: boolean, job = NEW_JOB) =>
-  withRunEnded(begun(kind, 1e12, job), () => ({ isOk, text: WORDS }), 1e12)
+const begun = (kind: string, startedMs: number, queue = NEW_QUEUE) =>
+  withRunBegun(queue, { id: 'r', node: 'n1', tasks: [`${kind}/t/`], startedMs, text: WORDS })
+const ran = (kind: string, isOk: boolean, queue = NEW_QUEUE) =>
+  withRunEnded(begun(kind, 1e12, queue), () => ({ isOk, text: WORDS }), 1e12)
 
 t.test('failed, overdue and unverified backups, and those beside their data', async (t) => {
   const world = new World().deploy('a', {}, [VOLUME])
-  const found = (job: JobState, policy = policyOf()) =>
-    policyFindings(policy, { jobs: { values: new Map([[`backup/${policy.name}`, job]]) } }, world.cluster)
+  const found = (queue: QueueState, policy = policyOf()) =>
+    policyFindings(policy, { queues: { values: new Map([[`backup/${policy.name}`, queue]]) } }, world.cluster)
   const [good, home = ''] = [ran('backup', true), world.project?.homes[0]?.node]
-  t.same([found(NEW_JOB), found(good)], [[], []])
+  t.same([found(NEW_QUEUE), found(good)], [[], []])
   const failed = found(ran('backup', false, good))
   t.match(failed, [
     { code: 'project-backup-failed', node: null, detail: `n9: ${WORDS}`, remedy: /backup shop`/ },
@@ -439,7 +444,7 @@ t.test('failed, overdue and unverified backups, and those beside their data', as
   const metrics = new Registry()
   const store = {
     backups: { values: new Map([['shop', policyOf()]]) },
-    jobs: { values: new Map([['backup/shop', good]]) },
+    queues: { values: new Map([['backup/shop', good]]) },
   }
   setUpBackupMetrics({ metrics, isAccessOff: () => true }, store, () => world.cluster)
   t.same((await metrics.metrics()).match(/(?<=^constellation_project_).*/gm), [

@@ -5,7 +5,7 @@ import { updateFindings } from '../../../../../agent/features/projects/updates/f
 import { updateNext } from '../../../../../agent/features/projects/updates/updating.ts'
 import { ourTag, parseName } from '../../../../../providers/projects/model/image-names.ts'
 import type { TagAnswer } from '../../../../../providers/projects/updates/checks.ts'
-import { withRunBegun, withRunEnded } from '../../../../../providers/schedules/job.ts'
+import { withRunBegun, withRunEnded } from '../../../../../providers/schedules/queue.ts'
 import { splitSite } from '../groups/site.ts'
 
 export const ALWAYS = { autoUpdate: '00:00-24:00' }
@@ -42,19 +42,19 @@ export async function updatesSite(t: Test) {
     return { images: Object.fromEntries(names.map((name) => [name, pinned(name)])), texts: {}, refusals: [] }
   }
   const runBackup = async (): Promise<void> => {
-    const job = store.jobs.values.get('backup/shop')
-    const tasks = Object.keys(job?.tasks ?? {}).filter((key) => job.tasks[key].isRequested)
+    const queue = store.queues.values.get('backup/shop')
+    const tasks = Object.keys(queue?.tasks ?? {}).filter((key) => queue.tasks[key].isRequested)
     if (tasks.length === 0) return
     asked.push('backup')
     await script.duringBackup()
-    const begun = withRunBegun(job, { id: 'r', node: 'n1', tasks, startedMs: 0, text: '' })
+    const begun = withRunBegun(queue, { id: 'r', node: 'n1', tasks, startedMs: 0, text: '' })
     const outcome = {
       isOk: !script.backupFails,
       text: script.backupFails ? 'it is full' : 'it is saved',
       ...(!script.backupFails && { facts: { backupId: '0a1b' } }),
     }
     await write(
-      `${store.prefixes.jobs}backup/shop`,
+      `${store.prefixes.queues}backup/shop`,
       withRunEnded(begun, () => outcome, 0),
     )
   }

@@ -4,7 +4,7 @@ import t from 'tap'
 import { Header, type HeaderData } from 'tar/core'
 import {
   ArchiveSelection,
-  type UnpackJob,
+  type UnpackTask,
 } from '../../../../../providers/sources/origins/archive/selection.ts'
 import { safety } from '../../../../safety.ts'
 import { failed, fromHttp, refused, serve } from '../http/harness.ts'
@@ -254,7 +254,7 @@ t.test('limits also hold for what is left out', async (t) => {
 
 t.test('the number of entries is bounded', async (t) => {
   const job = { name: 'a.tar', path: 'in', bytesMax: 1, signal: new AbortController().signal }
-  const selection = new ArchiveSelection(job as UnpackJob)
+  const selection = new ArchiveSelection(job as UnpackTask)
   for (let i = 0; i < 200_000; i++) await selection.count('out', 0)
   await t.rejects(selection.count('out', 0), refused(/"a.tar" has more than 200000 entries/))
 })

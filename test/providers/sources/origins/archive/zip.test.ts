@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { crc32, deflateRawSync } from 'node:zlib'
 import t from 'tap'
-import type { UnpackJob } from '../../../../../providers/sources/origins/archive/selection.ts'
+import type { UnpackTask } from '../../../../../providers/sources/origins/archive/selection.ts'
 import { ZipOnDisk } from '../../../../../providers/sources/origins/archive/zip-file.ts'
 import { safety } from '../../../../safety.ts'
 import { mountSmallDisk } from '../../../../small-disk.ts'
@@ -141,7 +141,7 @@ t.test('a full disk is named, and its room is given back', async (t) => {
   const disk = mountSmallDisk(1)
   if (typeof disk === 'string') return t.pass('a full disk', { skip: disk })
   t.teardown(() => disk.remove())
-  const job = { name: 'a.zip', folder: disk.path, bytesMax: 2 ** 30 } as UnpackJob
+  const job = { name: 'a.zip', folder: disk.path, bytesMax: 2 ** 30 } as UnpackTask
   await t.rejects(ZipOnDisk.of(Readable.from([Buffer.alloc(2 ** 21)]), job), failed(/the disk is full/))
   await using zip = await ZipOnDisk.of(Readable.from([Buffer.alloc(2 ** 19)]), job)
   t.equal(zip.bytes, 2 ** 19)

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { entriesOf, hashOf } from '../../../../../providers/sources/manifest.ts'
-import type { FetchJob } from '../../../../../providers/sources/origins/fetcher.ts'
+import type { FetchTask } from '../../../../../providers/sources/origins/fetcher.ts'
 import { fetchGit } from '../../../../../providers/sources/origins/git/fetch.ts'
 import { FetchedTree, type KnownFiles } from '../../../../../providers/sources/origins/tree.ts'
 import type { GitOrigin, OriginCredentials } from '../../../../../providers/sources/source.ts'
 import { Repository, serveGitOverHttp, serveGitOverSsh } from '../../../../real/files/git-server.ts'
 
 type Origin = GitOrigin & OriginCredentials
-type Given = Partial<Pick<FetchJob<GitOrigin>, 'stamp' | 'bytesMax' | 'signal' | 'folder'>> & {
+type Given = Partial<Pick<FetchTask<GitOrigin>, 'stamp' | 'bytesMax' | 'signal' | 'folder'>> & {
   readonly secret?: string | Buffer
   readonly patience?: Parameters<typeof fetchGit>[1]
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { Content } from '../../../../../providers/sources/blobs.ts'
 import { entriesOf, hashOf } from '../../../../../providers/sources/manifest.ts'
-import type { FetchJob, FetchResult } from '../../../../../providers/sources/origins/fetcher.ts'
+import type { FetchResult, FetchTask } from '../../../../../providers/sources/origins/fetcher.ts'
 import { type HttpNetworkOptions, NETWORK } from '../../../../../providers/sources/origins/http/client.ts'
 import { fetchHttp } from '../../../../../providers/sources/origins/http/fetch.ts'
 import { fetchS3 } from '../../../../../providers/sources/origins/s3/fetch.ts'
@@ -94,7 +94,7 @@ function credentialsOf({ value }: Options): OriginCredentials {
 }
 
 async function run<Kind>(
-  fetcher: (job: FetchJob<Kind>, network: HttpNetworkOptions) => Promise<FetchResult | null>,
+  fetcher: (job: FetchTask<Kind>, network: HttpNetworkOptions) => Promise<FetchResult | null>,
   origin: Kind & OriginCredentials,
   {
     value,

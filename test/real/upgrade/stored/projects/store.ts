@@ -14,7 +14,7 @@ export const KEYS = {
   reports: `${TRANSIENT}copies/`,
   moves: `${TRANSIENT}moves/`,
   pools: `${TRANSIENT}pools/`,
-  jobs: `${TRANSIENT}jobs/`,
+  queues: `${TRANSIENT}jobs/`,
   runs: `${TRANSIENT}runs/`,
   tags: `${TRANSIENT}tags/`,
 } as const

@@ -29,7 +29,7 @@ t.test(`each kind of record of ${PROJECTS_COMMIT} is read whole`, async (t) => {
     t.hasStrict(Object.fromEntries(store[kind].values), below(records, prefix), kind)
   }
   t.equal(store.projects.values.get('moved').outcomes[0].aftermath, 'on n1')
-  const { lastOk } = store.jobs.values.get('backup/restored').tasks['backup/f7284ddb/']
+  const { lastOk } = store.queues.values.get('backup/restored').tasks['backup/f7284ddb/']
   t.equal(lastOk.facts.backupId, '781dd2f4')
 })
 

@@ -7,45 +7,45 @@ import { fixedDelayLoop, Loop } from '../../runtime/loop.ts'
 import { shorten } from '../../runtime/text.ts'
 import { pauseBy } from '../../runtime/wait.ts'
 import {
-  type JobRun,
-  type JobState,
-  type JobTask,
-  NEW_JOB,
+  NEW_QUEUE,
   nextRunMs,
+  type QueuedTask,
+  type QueueState,
   type TaskOutcome,
+  type TaskRun,
   taskStateOf,
   withRunBegun,
   withRunEnded,
-} from './job.ts'
+} from './queue.ts'
 
 /** What a run gets besides its tasks. */
 export interface RunContext {
   /** Eight random hexadecimal digits. */
   readonly id: string
-  /** The state of the job when the run began. */
-  readonly state: JobState
+  /** The state of the queue when the run began. */
+  readonly state: QueueState
   /** Receives a line of progress, as often as the run likes. */
   readonly tell: (text: string) => void
   readonly signal: AbortSignal
 }
 
-export interface ScheduledJob<Task extends JobTask = JobTask> {
+export interface TaskQueue<Task extends QueuedTask = QueuedTask> {
   readonly name: string
   /** Its runs are so frequent that only their failures are worth a line in the log. */
   readonly isRoutine?: boolean
-  tasks(state: JobState): readonly Task[]
+  tasks(state: QueueState): readonly Task[]
   /** Returns the outcome of each task by its key. If it throws, all tasks have failed. */
   run(tasks: readonly Task[], context: RunContext): Promise<ReadonlyMap<string, TaskOutcome>>
 }
 
-interface JobRunnerCollaborators {
-  readonly states: RecordMap<JobState>
-  readonly jobs: () => readonly ScheduledJob[]
+interface TaskRunnerCollaborators {
+  readonly states: RecordMap<QueueState>
+  readonly queues: () => readonly TaskQueue[]
   /** Tells whether the cluster has stopped waiting for a host. */
   readonly isLost: (node: string) => boolean
-  /** Resolves when `jobs` reflects every write that was committed before this call. */
+  /** Resolves when `queues` reflects every write that was committed before this call. */
   readonly refresh: (signal: AbortSignal) => Promise<void>
-  /** Subscribes to changes of the jobs and their states. */
+  /** Subscribes to changes of the queues and their states. */
   readonly onChange: (listener: () => void) => () => void
   readonly clock: Clock & Timers
   readonly log: Logger
@@ -56,14 +56,14 @@ const LOOK_MS = 2_000
 const PROGRESS_MS = 1_000
 
 /** Runs the tasks that are due on this host. Scheduled runs of one kind take turns, and requested runs begin at once. */
-export class JobRunner {
+export class TaskRunner {
   readonly #node: string
-  readonly #with: JobRunnerCollaborators
+  readonly #with: TaskRunnerCollaborators
   readonly #loop: Loop
-  /** By the name of the job. */
+  /** By the name of the queue. */
   readonly #runs = new Map<string, { readonly kind: string; readonly ended: Promise<void> }>()
 
-  constructor(node: string, collaborators: JobRunnerCollaborators) {
+  constructor(node: string, collaborators: TaskRunnerCollaborators) {
     this.#node = node
     this.#with = collaborators
     this.#loop = new Loop(
@@ -88,29 +88,29 @@ export class JobRunner {
   }
 
   async #step(signal: AbortSignal): Promise<number> {
-    const stateOf = ({ name }: ScheduledJob): JobState => this.#with.states.values.get(name) ?? NEW_JOB
-    const lastMs = (job: ScheduledJob): number =>
-      Math.max(0, ...Object.values(stateOf(job).tasks).map(({ last }) => last?.startedMs ?? 0))
-    // In a fixed order, two frequent jobs could take all turns.
-    for (const job of this.#with.jobs().toSorted((a, b) => lastMs(a) - lastMs(b))) {
-      if (this.#runs.has(job.name)) continue
-      const state = stateOf(job)
-      if (state.running !== null) await this.#endIfOrphaned(job.name, state.running, signal)
-      else if (this.#dueIn(job, state).length > 0) await this.#claim(job.name, signal)
+    const stateOf = ({ name }: TaskQueue): QueueState => this.#with.states.values.get(name) ?? NEW_QUEUE
+    const lastMs = (queue: TaskQueue): number =>
+      Math.max(0, ...Object.values(stateOf(queue).tasks).map(({ last }) => last?.startedMs ?? 0))
+    // In a fixed order, two frequent queues could take all turns.
+    for (const queue of this.#with.queues().toSorted((a, b) => lastMs(a) - lastMs(b))) {
+      if (this.#runs.has(queue.name)) continue
+      const state = stateOf(queue)
+      if (state.running !== null) await this.#endIfOrphaned(queue.name, state.running, signal)
+      else if (this.#dueIn(queue, state).length > 0) await this.#claim(queue.name, signal)
     }
     return LOOK_MS
   }
 
-  async #endIfOrphaned(name: string, { id, node }: JobRun, signal: AbortSignal): Promise<void> {
+  async #endIfOrphaned(name: string, { id, node }: TaskRun, signal: AbortSignal): Promise<void> {
     if (node !== this.#node && !this.#with.isLost(node)) return
     const text = `it was interrupted, because ${node === this.#node ? `the agent on ${node} has restarted` : `${node} is away`}`
     await this.#end(name, { id, endedMs: this.#with.clock.wall() }, () => ({ isOk: false, text }), signal)
   }
 
-  #dueIn(job: ScheduledJob, state: JobState): readonly JobTask[] {
+  #dueIn(queue: TaskQueue, state: QueueState): readonly QueuedTask[] {
     const nowMs = this.#with.clock.wall()
-    const lastMs = ({ key }: JobTask): number => taskStateOf(state, key).last?.startedMs ?? 0
-    const due = job
+    const lastMs = ({ key }: QueuedTask): number => taskStateOf(state, key).last?.startedMs ?? 0
+    const due = queue
       .tasks(state)
       .filter(
         (task) =>
@@ -129,10 +129,10 @@ export class JobRunner {
     const { states, refresh, clock } = this.#with
     await refresh(signal)
     const { value, index } = await states.at(name).read('consistent', { signal })
-    const [job, old] = [this.#jobOf(name), value ?? NEW_JOB]
-    const tasks = job !== undefined && old.running === null ? this.#dueIn(job, old) : []
-    if (job === undefined || tasks[0] === undefined) return
-    const current = Object.fromEntries(job.tasks(old).map(({ key }) => [key, taskStateOf(old, key)]))
+    const [queue, old] = [this.#queueOf(name), value ?? NEW_QUEUE]
+    const tasks = queue !== undefined && old.running === null ? this.#dueIn(queue, old) : []
+    if (queue === undefined || tasks[0] === undefined) return
+    const current = Object.fromEntries(queue.tasks(old).map(({ key }) => [key, taskStateOf(old, key)]))
     const id = randomBytes(4).toString('hex')
     const running = {
       id,
@@ -143,7 +143,7 @@ export class JobRunner {
     }
     const state = withRunBegun({ ...old, tasks: current }, running)
     if (!(await states.at(name).write(state, { signal }, index))) return
-    const ended = this.#run(job, tasks, { id, state, signal }).finally(() => {
+    const ended = this.#run(queue, tasks, { id, state, signal }).finally(() => {
       this.#runs.delete(name)
       this.#loop.wake()
     })
@@ -151,7 +151,11 @@ export class JobRunner {
   }
 
   /** Never rejects. */
-  async #run(job: ScheduledJob, tasks: readonly JobTask[], context: Omit<RunContext, 'tell'>): Promise<void> {
+  async #run(
+    queue: TaskQueue,
+    tasks: readonly QueuedTask[],
+    context: Omit<RunContext, 'tell'>,
+  ): Promise<void> {
     const { id, signal: stopping } = context
     const { clock, log } = this.#with
     const cancelled = new AbortController()
@@ -160,18 +164,18 @@ export class JobRunner {
       text = line
     }
     const step = (signal: AbortSignal): Promise<void> =>
-      this.#publish(job.name, { id, text }, cancelled, signal)
+      this.#publish(queue.name, { id, text }, cancelled, signal)
     // A run continues without a quorum.
     const progress = fixedDelayLoop(PROGRESS_MS, { step, failed: () => {}, timers: clock })
     progress.start(PROGRESS_MS / 4)
-    const outcomes = await job
+    const outcomes = await queue
       .run(tasks, { ...context, tell, signal: AbortSignal.any([stopping, cancelled.signal]) })
       .catch((error) => new Map(tasks.map(({ key }) => [key, failureOf(error)])))
     const endedMs = clock.wall()
     await progress.stop()
     for (const { isOk, text: result } of outcomes.values())
-      log[!isOk ? 'warn' : job.isRoutine ? 'debug' : 'info'](
-        { job: job.name, result },
+      log[!isOk ? 'warn' : queue.isRoutine ? 'debug' : 'info'](
+        { job: queue.name, result },
         `a run has ${isOk ? 'succeeded' : 'failed'}`,
       )
     const outcomeOf = (key: string): TaskOutcome => {
@@ -180,7 +184,7 @@ export class JobRunner {
     }
     while (
       !stopping.aborted &&
-      !(await this.#end(job.name, { id, endedMs }, outcomeOf, stopping).catch(() => false))
+      !(await this.#end(queue.name, { id, endedMs }, outcomeOf, stopping).catch(() => false))
     )
       await pauseBy(clock, LOOK_MS, stopping)
   }
@@ -188,7 +192,7 @@ export class JobRunner {
   /** Writes the progress of a run, or cancels the run if the cluster has written it off or has none of its tasks any more. */
   async #publish(
     name: string,
-    { id, text }: Pick<JobRun, 'id' | 'text'>,
+    { id, text }: Pick<TaskRun, 'id' | 'text'>,
     cancelled: AbortController,
     signal: AbortSignal,
   ): Promise<void> {
@@ -198,7 +202,7 @@ export class JobRunner {
         if (
           state &&
           running?.id === id &&
-          this.#jobOf(name)
+          this.#queueOf(name)
             ?.tasks(state)
             .some(({ key }) => running.tasks.includes(key))
         )
@@ -223,8 +227,8 @@ export class JobRunner {
       )
   }
 
-  #jobOf(name: string): ScheduledJob | undefined {
-    return this.#with.jobs().find((job) => job.name === name)
+  #queueOf(name: string): TaskQueue | undefined {
+    return this.#with.queues().find((queue) => queue.name === name)
   }
 }
 

@@ -1,9 +1,9 @@
 /*
  * Work that runs once in the cluster, on a schedule or on request.
  *
- * A job has tasks, and one replicated key with its state. Every host works out the same tasks from the records, each with the host
- * that should run it. That host claims a due task by compare-and-set on the key, runs it, and records the result (`job-runner.ts`).
- * So a job has one run at a time, and needs a quorum to begin one. A task that has missed several times runs once, as soon as it can.
+ * A queue has tasks, and one replicated key with its state. Every host works out the same tasks from the records, each with the host
+ * that should run it. That host claims a due task by compare-and-set on the key, runs it, and records the result (`task-runner.ts`).
+ * So a queue has one run at a time, and needs a quorum to begin one. A task that has missed several times runs once, as soon as it can.
  * A run whose agent has restarted or whose host is lost counts as failed.
  */
 import { backoffMs } from '../../runtime/backoff.ts'
@@ -14,8 +14,8 @@ export interface TaskSchedule {
   readonly anchorMs: number
 }
 
-export interface JobTask {
-  /** Unique in its job. */
+export interface QueuedTask {
+  /** Unique in its queue. */
   readonly key: string
   /** Due tasks of the same kind and host run together. */
   readonly kind: string
@@ -37,11 +37,11 @@ export interface TaskOutcome {
   readonly isOk: boolean
   /** One line for people. */
   readonly text: string
-  /** What the job wants to remember about the run. */
+  /** What the queue wants to remember about the run. */
   readonly facts?: Readonly<Record<string, string>>
 }
 
-export interface TaskResult extends TaskOutcome, Pick<JobTask, 'input'> {
+export interface TaskResult extends TaskOutcome, Pick<QueuedTask, 'input'> {
   readonly node: string
   readonly startedMs: number
   readonly endedMs: number
@@ -56,7 +56,7 @@ export interface TaskState {
   readonly failures: number
 }
 
-export interface JobRun {
+export interface TaskRun {
   readonly id: string
   readonly node: string
   readonly tasks: readonly string[]
@@ -65,13 +65,13 @@ export interface JobRun {
   readonly text: string
 }
 
-export interface JobState {
-  readonly running: JobRun | null
+export interface QueueState {
+  readonly running: TaskRun | null
   /** By key. */
   readonly tasks: Readonly<Record<string, TaskState>>
 }
 
-export const NEW_JOB: JobState = { running: null, tasks: {} }
+export const NEW_QUEUE: QueueState = { running: null, tasks: {} }
 const NEW_TASK: TaskState = { isRequested: false, last: null, lastOk: null, failures: 0 }
 /** A result that lies further in the future was recorded by a wrong clock, and must not put off the next run. */
 const SKEW_MS_MAX = 600_000
@@ -79,18 +79,18 @@ const SKEW_MS_MAX = 600_000
 const LATE_MS = { min: 120_000, max: 7_200_000 }
 const RUN_MS_MAX = 12 * 3_600_000
 
-export function taskStateOf({ tasks }: JobState, key: string): TaskState {
+export function taskStateOf({ tasks }: QueueState, key: string): TaskState {
   return tasks[key] ?? NEW_TASK
 }
 
 /** Returns the first scheduled time that no successful run has covered; null without a schedule. */
-export function owedSinceMs({ schedule, sinceMs }: JobTask, { lastOk }: TaskState): number | null {
+export function owedSinceMs({ schedule, sinceMs }: QueuedTask, { lastOk }: TaskState): number | null {
   return schedule && (lastOk === null ? sinceMs : timeAfter(schedule, lastOk.startedMs))
 }
 
 /** Returns for how long a task has lacked a successful run, if that is too long; otherwise null. A first attempt gets time to end. */
-export function overdueMs(task: JobTask, job: JobState, nowMs: number): number | null {
-  const [state, { running }] = [taskStateOf(job, task.key), job]
+export function overdueMs(task: QueuedTask, queue: QueueState, nowMs: number): number | null {
+  const [state, { running }] = [taskStateOf(queue, task.key), queue]
   if (running?.tasks.includes(task.key) && state.failures === 0 && nowMs - running.startedMs < RUN_MS_MAX)
     return null
   const lateMs = nowMs - (owedSinceMs(task, state) ?? nowMs)
@@ -98,7 +98,7 @@ export function overdueMs(task: JobTask, job: JobState, nowMs: number): number |
 }
 
 /** Returns when a task should run next, which may be in the past; null if it waits for a request. */
-export function nextRunMs(task: JobTask, state: TaskState, nowMs: number): number | null {
+export function nextRunMs(task: QueuedTask, state: TaskState, nowMs: number): number | null {
   const { schedule, retryMs } = task
   const { isRequested, last, failures } = state
   if (isRequested) return nowMs
@@ -114,26 +114,26 @@ export function nextRunMs(task: JobTask, state: TaskState, nowMs: number): numbe
 }
 
 /** Tells whether a run has worked on something else than the task would now. An interrupted run has no input, and waits for its retry. */
-export function hasNewInput({ input }: JobTask, result: TaskResult): boolean {
+export function hasNewInput({ input }: QueuedTask, result: TaskResult): boolean {
   return input !== undefined && result.input !== input && (result.input !== undefined || result.isOk)
 }
 
 /** Returns the state in which these tasks are requested. */
-export function withRequests(state: JobState, keys: readonly string[]): JobState {
+export function withRequests(state: QueueState, keys: readonly string[]): QueueState {
   return withTasks(state, keys, () => ({ isRequested: true }))
 }
 
 /** Returns the state in which a run has begun. */
-export function withRunBegun(state: JobState, running: JobRun): JobState {
+export function withRunBegun(state: QueueState, running: TaskRun): QueueState {
   return withTasks({ ...state, running }, running.tasks, () => ({ isRequested: false }))
 }
 
 /** Returns the state in which the current run has ended. */
 export function withRunEnded(
-  state: JobState,
-  outcomeOf: (key: string) => TaskOutcome & Pick<JobTask, 'input'>,
+  state: QueueState,
+  outcomeOf: (key: string) => TaskOutcome & Pick<QueuedTask, 'input'>,
   endedMs: number,
-): JobState {
+): QueueState {
   if (state.running === null) return state
   const { node, startedMs, tasks } = state.running
   return withResults({ ...state, running: null }, tasks, (key) => ({
@@ -146,10 +146,10 @@ export function withRunEnded(
 
 /** Returns the state in which these tasks have new results. */
 export function withResults(
-  state: JobState,
+  state: QueueState,
   keys: readonly string[],
   resultOf: (key: string) => TaskResult,
-): JobState {
+): QueueState {
   return withTasks(state, keys, (key, { failures }) => {
     const last = resultOf(key)
     return last.isOk ? { last, lastOk: last, failures: 0 } : { last, failures: failures + 1 }
@@ -161,10 +161,10 @@ function timeAfter({ everyMs, anchorMs }: TaskSchedule, ms: number): number {
 }
 
 function withTasks(
-  state: JobState,
+  state: QueueState,
   keys: readonly string[],
   change: (key: string, old: TaskState) => Partial<TaskState>,
-): JobState {
+): QueueState {
   const changed = keys.map((key) => [
     key,
     { ...taskStateOf(state, key), ...change(key, taskStateOf(state, key)) },

@@ -2,15 +2,20 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
-import { type JobState, type JobTask, NEW_JOB, withRequests } from '../../../providers/schedules/job.ts'
-import { JobRunner, type ScheduledJob } from '../../../providers/schedules/job-runner.ts'
+import {
+  NEW_QUEUE,
+  type QueuedTask,
+  type QueueState,
+  withRequests,
+} from '../../../providers/schedules/queue.ts'
+import { type TaskQueue, TaskRunner } from '../../../providers/schedules/task-runner.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { safety } from '../../safety.ts'
 
 const MINUTE_MS = 60_000
-const TASK: JobTask = {
+const TASK: QueuedTask = {
   key: 'k',
   kind: 'backup',
   schedule: { everyMs: 10 * MINUTE_MS, anchorMs: 0 },
@@ -28,27 +33,27 @@ async function setUp(t: Test) {
     new Listeners(),
     pino({ level: 'silent' }),
   ]
-  const states = new RecordMap<JobState>(
+  const states = new RecordMap<QueueState>(
     { prefix: 'jobs/', decode: ({ value }) => JSON.parse(Buffer.from(value).toString()) },
     { client, log, onChange: () => changes.notify() },
   )
   await states.start()
   t.teardown(() => states.stop())
   const world = {
-    jobs: ['a'],
-    tasksSeenBy: (_node: string): readonly Partial<JobTask>[] => [{}],
+    queues: ['a'],
+    tasksSeenBy: (_node: string): readonly Partial<QueuedTask>[] => [{}],
     lost: [] as string[],
     runMs: 5_000,
     fails: false,
     aborted: 0,
   }
-  const runs: { job: string; node: string; keys: string; minute: number }[] = []
-  const jobOf = (name: string, node: string): ScheduledJob => ({
+  const runs: { queue: string; node: string; keys: string; minute: number }[] = []
+  const queueOf = (name: string, node: string): TaskQueue => ({
     name,
     tasks: () => world.tasksSeenBy(node).map((fields) => ({ ...TASK, ...fields })),
     async run(tasks, { tell, signal }) {
       runs.push({
-        job: name,
+        queue: name,
         node,
         keys: tasks.map(({ key }) => key).join(),
         minute: Math.floor(timers.now() / MINUTE_MS),
@@ -67,12 +72,13 @@ async function setUp(t: Test) {
   return {
     ...{ client, world, runs },
     minutes: () => runs.map(({ minute }) => minute),
-    state: () => states.values.get('a') ?? NEW_JOB,
-    request: (job = 'a') => states.at(job).update(({ value }) => withRequests(value ?? NEW_JOB, ['k']), {}),
-    start(node: string, aheadMs = 0): JobRunner {
-      const runner = new JobRunner(node, {
+    state: () => states.values.get('a') ?? NEW_QUEUE,
+    request: (queue = 'a') =>
+      states.at(queue).update(({ value }) => withRequests(value ?? NEW_QUEUE, ['k']), {}),
+    start(node: string, aheadMs = 0): TaskRunner {
+      const runner = new TaskRunner(node, {
         ...{ states, log },
-        jobs: () => world.jobs.map((name) => jobOf(name, node)),
+        queues: () => world.queues.map((name) => queueOf(name, node)),
         isLost: (name) => world.lost.includes(name),
         refresh: (signal) => states.refresh('consistent', { signal }),
         onChange: (listener) => changes.add(listener),
@@ -203,15 +209,15 @@ t.test('a run is cancelled when its tasks are gone', async (t) => {
   t.has(state(), { running: null, tasks: { k: { last: { text: 'it was cancelled' } } } })
 })
 
-t.test('scheduled jobs take turns, and a requested job does not wait', async (t) => {
+t.test('scheduled queues take turns, and a requested queue does not wait', async (t) => {
   const { world, start, pass, runs, request } = await setUp(t)
-  Object.assign(world, { jobs: ['a', 'b', 'c'], runMs: 11 * MINUTE_MS })
+  Object.assign(world, { queues: ['a', 'b', 'c'], runMs: 11 * MINUTE_MS })
   start('n1')
   await pass(35)
   await request('c')
   await pass(1)
   t.same(
-    runs.map(({ job, minute }) => `${job} ${minute}`),
+    runs.map(({ queue, minute }) => `${queue} ${minute}`),
     ['a 0', 'b 11', 'c 22', 'a 33', 'c 35'],
   )
 })
