@@ -340,7 +340,7 @@ export class Agent {
   async #startSnapshots({ backups, findings, foreign, backupMetrics: metrics }: Core): Promise<void> {
     const { snapshots, node } = this.#config
     if (snapshots === null) return
-    const schedule = new (scheduleModule().SnapshotSchedule)(
+    const schedule = new (scheduleModule().ClusterSnapshotSchedule)(
       { node: node.name, ...snapshots },
       {
         backups,

@@ -1,8 +1,8 @@
 import type { Registry } from 'prom-client'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import type { CatalogInstance, MappedCatalog } from '../../discovery/catalog/types.ts'
+import { Collector } from '../../runtime/immutable-map.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
-import { Collector } from '../../runtime/snapshot-map.ts'
 import { atOnce } from '../../runtime/steps.ts'
 
 /** Most services with a series of their own. */

@@ -1,7 +1,7 @@
 import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
 import { Backups } from '../cluster/snapshot/backups.ts'
 import type { ReplicaNode } from '../cluster/snapshot/plan.ts'
-import type { SnapshotSchedule } from '../cluster/snapshot/schedule.ts'
+import type { ClusterSnapshotSchedule } from '../cluster/snapshot/schedule.ts'
 import { ok } from '../findings/finding.ts'
 import { backupFindings } from '../findings/rules/backups.ts'
 import type { FindingSource } from '../findings/source.ts'
@@ -24,7 +24,7 @@ export function composeBackups({ settings, membership, ring, client, levels }: C
 }
 
 /** The findings about the scheduled snapshots of this node. */
-export function scheduleFindings(node: string, schedule: SnapshotSchedule): FindingSource {
+export function scheduleFindings(node: string, schedule: ClusterSnapshotSchedule): FindingSource {
   return {
     find: () => backupFindings(node, schedule.state()),
     summaries: () => [ok('backup', 'no scheduled snapshot has failed or is overdue')],

@@ -1,4 +1,4 @@
-import { SnapshotMap } from '../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../runtime/immutable-map.ts'
 import { compareText } from '../../runtime/text.ts'
 import type { PeerId } from '../mesh/types.ts'
 import { joinInstance, type NodeView } from './node-view.ts'
@@ -27,7 +27,7 @@ export class ServiceIndex {
   readonly #firstIndex: number
   #extinctionIndex: number
   #all: ReadonlyMap<string, readonly string[]> | null = null
-  #map: ServiceMap = new SnapshotMap()
+  #map: ServiceMap = new ImmutableMap()
   readonly #unmapped = new Set<string>()
 
   /**

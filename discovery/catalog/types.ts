@@ -1,4 +1,4 @@
-import type { SnapshotMap } from '../../runtime/snapshot-map.ts'
+import type { ImmutableMap } from '../../runtime/immutable-map.ts'
 import type { PeerId } from '../mesh/types.ts'
 
 /** State of a check. The status of an instance is the worst of its checks. */
@@ -228,7 +228,7 @@ export interface Catalog {
 }
 
 /** The `instances` of every service at one moment, by its name. A list is the same object until its service changes. */
-export type ServiceMap = SnapshotMap<readonly CatalogInstance[]>
+export type ServiceMap = ImmutableMap<readonly CatalogInstance[]>
 
 /** For those who follow all services: a change should cost them only the services that it touches. */
 export interface MappedCatalog {

@@ -5,7 +5,7 @@ import type {
   MappedCatalog,
   ServiceMap,
 } from '../../discovery/catalog/types.ts'
-import { SnapshotMap } from '../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../runtime/immutable-map.ts'
 import type { HostBridges } from '../reach/host-bridges.ts'
 
 /** What the Traefik view reads. */
@@ -55,7 +55,7 @@ export function withoutWrongBridges(catalog: Instances, here: Here): Instances {
       const known = last?.version === here.bridges.version ? last : null
       if (known?.given === given) return known.shown
       if (known === null) marked.clear()
-      for (const [name, all = []] of given.changesSince(known?.given ?? new SnapshotMap())) {
+      for (const [name, all = []] of given.changesSince(known?.given ?? new ImmutableMap())) {
         const list = all.map((instance) => markedIn(instance, here))
         if (list.every((each, i) => each === all[i])) marked.delete(name)
         else marked.set(name, list)

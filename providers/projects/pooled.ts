@@ -44,7 +44,7 @@ export function withStandby(project: PooledProject, fields: Partial<Standby>): P
 }
 
 /**
- * Returns how long a container may take to become healthy, in milliseconds. A database that starts on a snapshot first replays its log.
+ * Returns how long a container may take to become healthy, in milliseconds. A database that starts on a pool snapshot first replays its log.
  * If that takes too long once, it would do so in every attempt, so the limit doubles with each retry, up to 32 times.
  */
 export function recoveryLimitMs(project: Project): number {

@@ -194,7 +194,7 @@ export interface Rollout {
   readonly isRollback?: true
   /** The project was stopped, so the old version does not start, and a failure leaves it stopped. */
   readonly wasStopped?: true
-  /** Of `rollback --with-data`: the snapshot with the data that it has replaced. They come back if the rollout does not succeed. */
+  /** Of `rollback --with-data`: the pool snapshot with the data that it has replaced. They come back if the rollout does not succeed. */
   readonly replacedData?: string
   /** With `wasStopped`: the project has stopped only for `rollback --with-data`, so it runs again after a failure. */
   readonly resumes?: true
@@ -228,7 +228,7 @@ export interface Move {
   readonly sinceMs: number
   /** What the move does with the pool of a project that has a standby. `from` and `to` may then be the same host. */
   readonly kind?: PoolMoveKind
-  /** Of a restore: the snapshot to go back to. */
+  /** Of a restore: the pool snapshot to go back to. */
   readonly snapshot?: string
   /** Of `rollback --with-data`: the version whose rollout waits for the restore. */
   readonly forVersion?: number

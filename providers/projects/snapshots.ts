@@ -1,4 +1,4 @@
-/* The snapshots of a project's data. The name of a snapshot says all about it, so a pool needs no index that could disagree with it. */
+/* The pool snapshots of a project's data. The name of a snapshot says all about it, so a pool needs no index that could disagree with it. */
 
 import { isInFuture } from './model/backup-dates.ts'
 
@@ -6,9 +6,9 @@ import { isInFuture } from './model/backup-dates.ts'
  * Why a snapshot was created. `copy`: for the standby and the history. `deploy`: before a version first started. `replaced`: before a
  * restore. `unsent`: by a former holder, of the data that it had when another host took over.
  */
-export type DataSnapshotKind = 'copy' | 'deploy' | 'replaced' | 'unsent'
+export type PoolSnapshotKind = 'copy' | 'deploy' | 'replaced' | 'unsent'
 
-export interface DataSnapshot {
+export interface PoolSnapshot {
   /** Such as `3-20261227T203000123Z-v5-copy`. */
   readonly name: string
   readonly epoch: number
@@ -16,7 +16,7 @@ export interface DataSnapshot {
   readonly atMs: number
   /** The version that ran, or for `deploy` the version that was about to start. */
   readonly version: number
-  readonly kind: DataSnapshotKind
+  readonly kind: PoolSnapshotKind
 }
 
 const NAME = /^(\d+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z-v(\d+)-(copy|deploy|replaced|unsent)$/
@@ -29,23 +29,23 @@ const TIERS = [
 /** How many snapshots of the kinds `deploy` and `replaced` are kept, of each kind. */
 const LABELLED_KEPT = 10
 
-export function snapshotName({ epoch, atMs, version, kind }: Omit<DataSnapshot, 'name'>): string {
+export function snapshotName({ epoch, atMs, version, kind }: Omit<PoolSnapshot, 'name'>): string {
   return `${epoch}-${new Date(atMs).toISOString().replace(/[-:.]/g, '')}-v${version}-${kind}`
 }
 
 /** Parses names of snapshots, skips those of another form, and returns the snapshots oldest first. */
-export function snapshotsIn(names: readonly string[]): readonly DataSnapshot[] {
+export function snapshotsIn(names: readonly string[]): readonly PoolSnapshot[] {
   const parsed = names.flatMap((name) => {
     const [, epoch, year, month, day, hour, minute, second, ms, version, kind] = NAME.exec(name) ?? []
     const atMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`)
     if (Number.isNaN(atMs)) return []
-    return [{ name, epoch: Number(epoch), atMs, version: Number(version), kind: kind as DataSnapshotKind }]
+    return [{ name, epoch: Number(epoch), atMs, version: Number(version), kind: kind as PoolSnapshotKind }]
   })
   return parsed.sort((a, b) => a.epoch - b.epoch || a.atMs - b.atMs)
 }
 
 /** Returns the latest snapshot that is not later than a moment. Unsent writes are restored only by name. */
-export function snapshotAt(snapshots: readonly DataSnapshot[], atMs: number): DataSnapshot | undefined {
+export function snapshotAt(snapshots: readonly PoolSnapshot[], atMs: number): PoolSnapshot | undefined {
   return snapshots.findLast((each) => each.atMs <= atMs && each.kind !== 'unsent')
 }
 
@@ -54,10 +54,10 @@ export function snapshotAt(snapshots: readonly DataSnapshot[], atMs: number): Da
  * dates after its holder's clock is corrected, so `snapshotAt` would then answer the last snapshot from before the wrong clock.
  */
 export function misdatedAt(
-  snapshots: readonly DataSnapshot[],
+  snapshots: readonly PoolSnapshot[],
   atMs: number,
   nowMs: number,
-): readonly DataSnapshot[] {
+): readonly PoolSnapshot[] {
   const sent = snapshots.filter(({ kind }) => kind !== 'unsent')
   const later = sent.slice(sent.findLastIndex((each) => each.atMs <= atMs) + 1)
   const end = later.findIndex((each) => !isInFuture(each.atMs, nowMs))
@@ -66,10 +66,10 @@ export function misdatedAt(
 
 /** Returns the snapshot from before a version first started. */
 export function snapshotBeforeVersion(
-  snapshots: readonly DataSnapshot[],
+  snapshots: readonly PoolSnapshot[],
   version: number,
   inheritedUntilMs: number,
-): DataSnapshot | undefined {
+): PoolSnapshot | undefined {
   return snapshots.find(
     (each) => each.kind === 'deploy' && each.atMs > inheritedUntilMs && each.version === version,
   )
@@ -79,10 +79,10 @@ export function snapshotBeforeVersion(
  * Returns the snapshots that the history keeps: the last of each minute for an hour, the last of each hour for a day, and the latest
  * from before deploys and restores. The last snapshot before each of these periods stays too, since it has the data of their beginning.
  */
-export function historyIn(snapshots: readonly DataSnapshot[], nowMs: number): readonly DataSnapshot[] {
+export function historyIn(snapshots: readonly PoolSnapshot[], nowMs: number): readonly PoolSnapshot[] {
   const sent = snapshots.filter(({ kind }) => kind !== 'unsent')
   const periodic = TIERS.flatMap(({ everyMs, forMs }) => {
-    const periodOf = ({ atMs }: DataSnapshot): number =>
+    const periodOf = ({ atMs }: PoolSnapshot): number =>
       nowMs - atMs > forMs ? -1 : Math.floor(atMs / everyMs)
     return [...Map.groupBy(sent, periodOf).values()].map((period) => period.at(-1))
   })

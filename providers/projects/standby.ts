@@ -3,7 +3,7 @@
  *
  * The model
  * - All local data are in one btrfs pool (`providers/pools`). The holder is the project's only home, and runs it.
- * - The standby is a spare that also pulls a snapshot from the holder every 5 s. These rounds write nothing to the replicated state;
+ * - The standby is a spare that also pulls a pool snapshot from the holder every 5 s. These rounds write nothing to the replicated state;
  *   a host reports only when its copy becomes current or begins to lag (`PoolReport`).
  * - An epoch is the life of one writable subvolume on one host. It begins as a clone of a snapshot.
  * - Each change of the epoch is a move with a `kind`: the target prepares, the holder stops, the target names a snapshot, and one

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm'
 import { pino } from 'pino'
 import type { CatalogInstance, ServiceMap } from '../../discovery/catalog/types.ts'
 import { TraefikView } from '../../providers/traefik/view/view.ts'
-import { SnapshotMap } from '../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../runtime/immutable-map.ts'
 
 const SERVICES = 1000
 const COPIES = 3
@@ -54,7 +54,7 @@ function copy(service: number, node: number, port = 8080): CatalogInstance {
   }
 }
 
-let services: ServiceMap = new SnapshotMap()
+let services: ServiceMap = new ImmutableMap()
 for (let service = 0; service < SERVICES; service++) {
   const copies = Array.from({ length: COPIES }, (_, node) => copy(service, node + 1))
   services = services.with(`s${service}`, copies)

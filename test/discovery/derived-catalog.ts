@@ -6,11 +6,11 @@ import type {
   NodeCheck,
   ServiceMap,
 } from '../../discovery/catalog/types.ts'
-import { SnapshotMap } from '../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../runtime/immutable-map.ts'
 
 /** What `byService` answers for a catalog. */
 export function serviceMapOf(catalog: Pick<DerivedCatalog, 'services' | 'instances'>): ServiceMap {
-  const none: ServiceMap = new SnapshotMap()
+  const none: ServiceMap = new ImmutableMap()
   return [...catalog.services().keys()].reduce((map, name) => map.with(name, catalog.instances(name)), none)
 }
 

@@ -69,7 +69,7 @@ interface BackupsCollaborators extends RestoreContext {
 
 /**
  * Saves all keys of the cluster as an archive and restores them. An archive holds keys, values and flags of one moment, and
- * neither sessions nor locks. Operators use it through the HTTP API, and `SnapshotSchedule` writes one to a folder every so
+ * neither sessions nor locks. Operators use it through the HTTP API, and `ClusterSnapshotSchedule` writes one to a folder every so
  * often. `archive.ts` has the format: a tar (`tar.ts`) with the records of `key-codec.ts`. It is not a snapshot of the Raft log,
  * which `consensus/snapshots` makes.
  */

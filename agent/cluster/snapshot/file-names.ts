@@ -1,5 +1,5 @@
 /** A scheduled snapshot in its folder. */
-export interface SnapshotFile {
+export interface ClusterSnapshotFile {
   readonly name: string
   /** When it was made, Unix milliseconds. */
   readonly createdMs: number
@@ -15,7 +15,7 @@ export function snapshotFileName(node: string, createdMs: number, index: number)
 }
 
 /** Reads a file name; null unless the node with this name made the file. */
-export function parseSnapshotFileName(node: string, name: string): SnapshotFile | null {
+export function parseSnapshotFileName(node: string, name: string): ClusterSnapshotFile | null {
   const prefix = prefixOf(node)
   if (!name.startsWith(prefix)) return null
   const parts = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d{1,16})\.tgz$/.exec(name.slice(prefix.length))

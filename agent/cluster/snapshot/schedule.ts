@@ -12,11 +12,11 @@ import { fixedRateLoop } from '../../../runtime/loop.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
 import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
 import type { Backups, SavedArchive } from './backups.ts'
-import { parseSnapshotFileName, type SnapshotFile, snapshotFileName } from './file-names.ts'
+import { type ClusterSnapshotFile, parseSnapshotFileName, snapshotFileName } from './file-names.ts'
 import type { BackupMetrics } from './metrics.ts'
 
 /** Settings of the scheduled snapshots. */
-interface SnapshotScheduleOptions {
+interface ClusterSnapshotScheduleOptions {
   readonly node: string
   readonly everyMs: number
   /** How many files are kept. */
@@ -24,7 +24,7 @@ interface SnapshotScheduleOptions {
   readonly directory: string
 }
 
-interface SnapshotScheduleCollaborators {
+interface ClusterSnapshotScheduleCollaborators {
   readonly backups: Pick<Backups, 'save'>
   /** Whether this node has to give way to another cluster. Its keys are then not worth the newest snapshot. */
   readonly isStray: () => boolean
@@ -49,9 +49,9 @@ const RETRY_MS = 60_000
 const READ_TIMEOUT_MS = 10_000
 
 /** Regularly saves all keys to a new file of this node, and removes its oldest files. */
-export class SnapshotSchedule {
-  readonly #options: SnapshotScheduleOptions
-  readonly #with: SnapshotScheduleCollaborators
+export class ClusterSnapshotSchedule {
+  readonly #options: ClusterSnapshotScheduleOptions
+  readonly #with: ClusterSnapshotScheduleCollaborators
   readonly #abort = new AbortController()
   readonly #loop = fixedRateLoop(CHECK_MS, {
     timers: coarseTimers,
@@ -67,7 +67,7 @@ export class SnapshotSchedule {
   #failure: string | null = null
   #tookMs = 0
 
-  constructor(options: SnapshotScheduleOptions, collaborators: SnapshotScheduleCollaborators) {
+  constructor(options: ClusterSnapshotScheduleOptions, collaborators: ClusterSnapshotScheduleCollaborators) {
     this.#options = options
     this.#with = collaborators
   }
@@ -137,9 +137,9 @@ export class SnapshotSchedule {
   }
 
   /** The files this node made, oldest first. */
-  async #files(): Promise<readonly SnapshotFile[]> {
+  async #files(): Promise<readonly ClusterSnapshotFile[]> {
     const { directory, node } = this.#options
-    const files: SnapshotFile[] = []
+    const files: ClusterSnapshotFile[] = []
     for (const name of await readdir(directory)) {
       const file = parseSnapshotFileName(node, name)
       if (file !== null && (await lstat(join(directory, name))).isFile()) files.push(file)

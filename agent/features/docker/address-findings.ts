@@ -1,7 +1,7 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { containerAddress, type Here, wrongBridge } from '../../../providers/docker/container-addresses.ts'
 import { HostBridges } from '../../../providers/reach/host-bridges.ts'
-import { Collector } from '../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import { listed } from '../../../runtime/words.ts'
 import type { Host } from '../../contract/host.ts'

@@ -44,7 +44,7 @@ export class StoredTokens {
   }
 }
 
-/** A name always has the same value, so it does not matter whether a restore keeps it or takes that of the snapshot. */
+/** A name always has the same value, so it does not matter whether a restore keeps it or takes that of the cluster snapshot. */
 function nameFor(tokenHash: string): string {
   return QUERY_TOKENS + hashSecret(tokenHash)
 }

@@ -1,7 +1,7 @@
 import type { Catalog, CatalogInstance, MappedCatalog } from '../../../discovery/catalog/types.ts'
 import type { CarriedTraffic } from '../../../providers/reach/traffic.ts'
 import { mayConnect, reachWishes } from '../../../providers/reach/wishes.ts'
-import { Collector } from '../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import { listed } from '../../../runtime/words.ts'
 import { explained, type Finding } from '../../findings/finding.ts'

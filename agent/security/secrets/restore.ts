@@ -5,7 +5,7 @@ import { decodeSealed, encodeSealed, type SealingKeyring, type SecretKind, seal,
 /** What a restore does with a secret. */
 interface SecretPlan {
   /**
-   * `absent`: the snapshot has none. `same`: the cluster has that of the snapshot. `kept`: the cluster keeps its own. `resealed`:
+   * `absent`: the cluster snapshot has none. `same`: the cluster has that of the snapshot. `kept`: the cluster keeps its own. `resealed`:
    * that of the snapshot replaces it. The restore must be refused after `no-key`, which says that this cluster has no key, and
    * after `locked`, which says that no key opens that of the snapshot.
    */

@@ -1,6 +1,6 @@
 import { systemClock } from '../../../runtime/clock.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { inTurns, ownTurn } from '../../../runtime/steps.ts'
 import { within } from '../../../runtime/wait.ts'
 import { shownTo } from '../../findings/readers.ts'
@@ -45,9 +45,9 @@ export class OverviewFeed {
     const { catalog, membership, clusterEvents } = this.#context
     const change = new WakeUp()
     let findings: Overview['findings'] = null
-    let sent: { parts: Texts; services: SnapshotMap<string> } = {
+    let sent: { parts: Texts; services: ImmutableMap<string> } = {
       parts: new Map(),
-      services: new SnapshotMap(),
+      services: new ImmutableMap(),
     }
     const stops = [
       catalog.onChange({ kind: 'all' }, change.wake),
@@ -86,12 +86,12 @@ export class OverviewFeed {
     }
   }
 
-  #serviceTexts(): Promise<SnapshotMap<string>> {
+  #serviceTexts(): Promise<ImmutableMap<string>> {
     const { catalog, features } = this.#context
     return this.#updates.run(async () => {
       // Read before the document, so that this has no copy which the document does not know yet.
       const services = catalog.byService()
-      const { etag, parts = new SnapshotMap<never>() } = (await features.views.traefik?.latest()) ?? {}
+      const { etag, parts = new ImmutableMap<never>() } = (await features.views.traefik?.latest()) ?? {}
       if (this.#routes === null || this.#routes.etag !== etag)
         this.#routes = { etag, at: this.#routes === null ? 0 : Date.now() }
       return inTurns(this.#services.update(services, parts))

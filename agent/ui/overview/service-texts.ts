@@ -1,6 +1,6 @@
 import type { ServiceMap } from '../../../discovery/catalog/types.ts'
 import type { DocumentPart, PartMap } from '../../../providers/traefik/parts/part.ts'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import { type RoutingOf, routingIn } from './routing.ts'
 import { serviceRow } from './rows.ts'
@@ -9,12 +9,12 @@ const STEP_ROWS = 8
 
 /** The row of each service as JSON. It makes only those rows again whose service or part of the routes has changed. */
 export class ServiceTexts {
-  #services: ServiceMap = new SnapshotMap()
-  #parts: PartMap = new SnapshotMap()
-  #texts = new SnapshotMap<string>();
+  #services: ServiceMap = new ImmutableMap()
+  #parts: PartMap = new ImmutableMap()
+  #texts = new ImmutableMap<string>();
 
   /** One update must end before the next begins. `parts` is empty without the provider for Traefik. */
-  *update(services: ServiceMap, parts: PartMap): Steps<SnapshotMap<string>> {
+  *update(services: ServiceMap, parts: PartMap): Steps<ImmutableMap<string>> {
     const names = new Set<string>()
     yield* visiting(services.changesSince(this.#services), ([name]) => names.add(name))
     yield* visiting(parts.changesSince(this.#parts), ([name]) => names.add(name))

@@ -81,7 +81,7 @@ export class Exchange {
     if (buckets.length === 0) return []
     const wanted = new Set(buckets)
     return this.#table
-      .snapshot(now)
+      .fullState(now)
       .filter(({ member }) => wanted.has(bucketOf(member.id, of)))
       .map((entry) => this.withPlace(entry, now))
   }

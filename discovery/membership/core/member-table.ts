@@ -125,7 +125,7 @@ export class MemberTable {
   }
 
   /** Every known member, for a full state exchange. */
-  snapshot(now: number): SyncEntry[] {
+  fullState(now: number): SyncEntry[] {
     return Array.from(this.#roster.entries(), ({ member, since }) => ({
       member,
       ageMs: Math.max(0, now - since),

@@ -277,8 +277,8 @@ export class SwimCore {
   }
 
   /** The full state of this node. */
-  snapshot(now: number): SyncEntry[] {
-    return this.#table.snapshot(now).map((entry) => this.#exchange.withPlace(entry, now))
+  fullState(now: number): SyncEntry[] {
+    return this.#table.fullState(now).map((entry) => this.#exchange.withPlace(entry, now))
   }
 
   /**

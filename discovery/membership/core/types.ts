@@ -91,7 +91,7 @@ export type SwimAction =
   | { readonly type: 'keep'; readonly ids: readonly MemberId[] | null }
   /** The member has failed: close a connection that is still open. A new one will prove that the member is back. */
   | { readonly type: 'close'; readonly id: MemberId }
-  /** Exchange the full state with this peer (`snapshot`, `merge`). */
+  /** Exchange the full state with this peer (`fullState`, `merge`). */
   | { readonly type: 'sync'; readonly peer: MemberId }
   | {
       readonly type: 'change'

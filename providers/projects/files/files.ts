@@ -135,7 +135,7 @@ async function readSnapshot(
   const gone = (): ProjectError => new ProjectError('PRJ_NOT_FOUND', `it no longer has the snapshot ${name}`)
   if (!isPooled(project) || action === 'write') throw gone()
   const { pool } = host.standbys().keeperOf(project)
-  // Pruning spares a snapshot that is being sent.
+  // Pruning spares a pool snapshot that is being sent.
   const reading = { name, parent: null }
   pool.sending.add(reading)
   try {

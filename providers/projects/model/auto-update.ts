@@ -3,7 +3,7 @@
  *
  * The model
  * - The scheduler's node asks about each distinct tag once a day, and stores the answer (`TagCheck`). A deploy counts as a check.
- * - An automatic update asks again, has a backup created where no snapshot protects the data, and begins an ordinary rollout
+ * - An automatic update asks again, has a backup created where no pool snapshot protects the data, and begins an ordinary rollout
  *   of the current version with other images. From then on the scheduler and the hosts treat it like a deploy.
  *
  * Invariants

@@ -14,7 +14,7 @@
  *   fingerprint (`backups/fingerprint.ts`). A check only lists a repository (`backups/checks.ts`). `backups/standing.ts` draws the conclusion from both.
  *
  * Invariants
- * - A snapshot gets its tag only after the host has seen that nothing wrote to it that should not have. Retention counts no others.
+ * - A restic snapshot gets its tag only after the host has seen that nothing wrote to it that should not have. Retention counts no others.
  * - Only the memory of the agent keeps a project stopped for a backup, so the project starts again if the agent dies.
  * - A restore changes no existing data before its switch is recorded, and deletes none.
  *

@@ -37,7 +37,7 @@ export function tagsOf(facts: BackupFacts): readonly string[] {
   ]
 }
 
-/** Returns the snapshots that are backups, in the same order. */
+/** Returns the restic snapshots that are backups, in the same order. */
 export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly StoredBackup[] {
   return snapshots.flatMap(({ id: snapshot, atMs, tags }) => {
     const {

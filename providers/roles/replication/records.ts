@@ -18,7 +18,7 @@ export function leaseKey(service: string): string {
 }
 
 /**
- * Which services have a set. Each record is kept twice: snapshots carry one key to a new cluster, and the other survives the restore
+ * Which services have a set. Each record is kept twice: cluster snapshots carry one key to a new cluster, and the other survives the restore
  * of a snapshot that is older than the set.
  */
 export class SetRecords {

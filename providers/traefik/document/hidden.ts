@@ -1,4 +1,4 @@
-import { Collector } from '../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../runtime/immutable-map.ts'
 import type { Steps } from '../../../runtime/steps.ts'
 import { RuleError } from '../errors.ts'
 import type { Contribution } from '../instance/contribution.ts'

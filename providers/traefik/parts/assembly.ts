@@ -1,4 +1,4 @@
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { canonicalJson, type JsonObject, objectAt, sameJson } from '../syntax/json.ts'
@@ -21,11 +21,11 @@ const STEP_MEMBERS = 32
 export class Assembly {
   readonly #local: string | undefined
   readonly #encoder = new Encoder()
-  readonly #objects = new Map<string, SnapshotMap<DocumentObject>>()
+  readonly #objects = new Map<string, ImmutableMap<DocumentObject>>()
   /** How many parts have each lendable object, by "section.kind.name". They agree about it. */
   readonly #holders = new Map<string, number>()
-  #given: PartMap = new SnapshotMap()
-  #parts: PartMap = new SnapshotMap()
+  #given: PartMap = new ImmutableMap()
+  #parts: PartMap = new ImmutableMap()
   /** The part without instances: what every document has. */
   #frame: DocumentPart | null = null
   readonly #sums = { routers: 0, services: 0, servers: 0, variants: 0 }
@@ -83,7 +83,7 @@ export class Assembly {
   #put({ path, kind, name, value }: Placed): DocumentObject {
     if (isLendable(kind))
       this.#holders.set(`${path}.${name}`, (this.#holders.get(`${path}.${name}`) ?? 0) + 1)
-    const members = this.#objects.get(path) ?? new SnapshotMap<DocumentObject>()
+    const members = this.#objects.get(path) ?? new ImmutableMap<DocumentObject>()
     const old = members.get(name)
     if (old !== undefined && sameJson(old.value, value)) return old
     const member = { value, text: [canonicalJson(name), canonicalJson(value)].join(':') }
@@ -92,7 +92,7 @@ export class Assembly {
   }
 
   #drop({ path, kind, name }: Placed, kept: ReadonlySet<DocumentObject>): void {
-    const members = this.#objects.get(path) as SnapshotMap<DocumentObject>
+    const members = this.#objects.get(path) as ImmutableMap<DocumentObject>
     if (isLendable(kind)) {
       const holders = (this.#holders.get(`${path}.${name}`) ?? 0) - 1
       this.#holders.set(`${path}.${name}`, holders)

@@ -1,5 +1,5 @@
 import { createHash, type Hash } from 'node:crypto'
-import type { Chunk, SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import type { Chunk, ImmutableMap } from '../../../runtime/immutable-map.ts'
 import type { Steps } from '../../../runtime/steps.ts'
 import { canonicalJson, type JsonObject } from '../syntax/json.ts'
 
@@ -11,7 +11,7 @@ export interface DocumentObject {
 }
 
 /** The objects of a document by "section.kind" and name. No kind is empty. */
-export type Objects = ReadonlyMap<string, SnapshotMap<DocumentObject>>
+export type Objects = ReadonlyMap<string, ImmutableMap<DocumentObject>>
 
 /** A document as it is sent. */
 export interface EncodedDocument {

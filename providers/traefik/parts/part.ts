@@ -1,5 +1,5 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
-import type { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import type { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { atOnce, type Steps } from '../../../runtime/steps.ts'
 import {
   type RenderedDocument,
@@ -42,7 +42,7 @@ export interface DocumentPart extends Pick<RenderedDocument, 'problems' | 'count
 }
 
 /** The part of each service, by its name. Several services may share one. */
-export type PartMap = SnapshotMap<DocumentPart>
+export type PartMap = ImmutableMap<DocumentPart>
 
 /** Brings borrowed objects into a rendering. It is a stand-in, so their problems stay with their owners. */
 const [LENDER] = standIns({ name: '', sets: [{ labels: {}, nodes: [''] }] }) as [CatalogInstance]

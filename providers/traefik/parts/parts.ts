@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { RenderCache } from '../document/render-cache.ts'
@@ -27,7 +27,7 @@ export class DocumentParts {
   readonly #lent = new Map<string, Declared>()
   readonly #askers = new Multimap<ContributionGroup>()
   #last: Pick<Recipe, 'options' | 'nodes'> | null = null
-  #map: PartMap = new SnapshotMap();
+  #map: PartMap = new ImmutableMap();
 
   /** Applies the changes. Answers the same map as before if they affect nothing. */
   *update(changes: ContributionChanges, options: RenderOptions, nodes: Recipe['nodes']): Steps<PartMap> {

@@ -1,5 +1,5 @@
 import type { CatalogInstance, ServiceMap } from '../../../discovery/catalog/types.ts'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { type Contribution, contributionOf } from '../instance/contribution.ts'
@@ -49,7 +49,7 @@ export class LabelReader {
     const last = this.#last?.labels === labels ? this.#last : null
     this.#last = sources
     const names = new Set<string>(last === null ? this.#byService.keys() : [])
-    yield* visiting(services.changesSince(last?.services ?? new SnapshotMap()), ([name]) => names.add(name))
+    yield* visiting(services.changesSince(last?.services ?? new ImmutableMap()), ([name]) => names.add(name))
     // The memory changes with each service that it notes, but the document uses only those that are gone.
     if (last?.memory.version !== memory.version) {
       for (const name of this.#gone.keys()) if (!memory.remembered.has(name)) names.add(name)

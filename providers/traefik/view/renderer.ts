@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import type { Clock } from '../../../runtime/clock.ts'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { type Assembled, Assembly } from '../parts/assembly.ts'
@@ -41,7 +41,7 @@ export class Renderer {
   readonly #parts = new DocumentParts()
   readonly #assembly = new Assembly()
   #nodes: { readonly text: string; readonly value: Recipe['nodes'] } | null = null
-  #reported: PartMap = new SnapshotMap()
+  #reported: PartMap = new ImmutableMap()
   #last: BaseRendering | null = null
 
   constructor(guard: GuardOptions, collaborators: RendererCollaborators) {

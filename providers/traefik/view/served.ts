@@ -1,4 +1,4 @@
-import { Collector } from '../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../runtime/immutable-map.ts'
 import { atOnce } from '../../../runtime/steps.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { byPrecedence } from '../document/merge.ts'

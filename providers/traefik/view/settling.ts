@@ -1,4 +1,4 @@
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import type { DocumentObject, Objects } from '../parts/objects.ts'
 import { isObject, type JsonObject, objectAt } from '../syntax/json.ts'
 
@@ -44,7 +44,7 @@ export class Settling<D extends { readonly etag: string }> {
 export function takesServerAway(before: Objects, after: Objects): boolean {
   return before.entries().some(([path, had]) => {
     if (!path.endsWith('.services')) return false
-    return (after.get(path) ?? new SnapshotMap<DocumentObject>()).changesSince(had).some(([, now, old]) => {
+    return (after.get(path) ?? new ImmutableMap<DocumentObject>()).changesSince(had).some(([, now, old]) => {
       const kept = new Set(addressesOf(now?.value))
       return addressesOf(old?.value).some((address) => !kept.has(address))
     })

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Catalog, MappedCatalog, ServiceMap } from '../../../discovery/catalog/types.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { atOnce, begin, inTurns, ownTurn, SharedSteps, type Steps, visiting } from '../../../runtime/steps.ts'
 import type { RenderOptions } from '../document/render.ts'
 import { Assembly } from '../parts/assembly.ts'
@@ -240,7 +240,7 @@ export class TraefikView {
     const before = last?.texts ?? new Map<string, string>()
     let texts: Map<string, string> | null = null
     yield* visiting(
-      services.changesSince(last?.services ?? new SnapshotMap()),
+      services.changesSince(last?.services ?? new ImmutableMap()),
       ([name, instances = []]) => {
         const text = textToRemember(instances.map((instance) => labels.of(instance)))
         if (text === (before.get(name) ?? null)) return

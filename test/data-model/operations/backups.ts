@@ -1,7 +1,7 @@
 /* Backups, restores, and the snapshots of a standby. */
 
 import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
-import type { DataSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
+import type { PoolSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
 import { isInFuture } from '../../../providers/projects/model/backup-dates.ts'
 import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
 
@@ -50,7 +50,7 @@ export const BACKUPS = {
       if (project.deployed === null) return false
       const listed = await play.command(project, `projects snapshots ${project.name} --json`)
       if (!listed.isDone) return false
-      const { snapshots }: DataSnapshotList = JSON.parse(listed.out)
+      const { snapshots }: PoolSnapshotList = JSON.parse(listed.out)
       const snapshot = snapshots[Math.floor((snapshots.length * Number(percent)) / 100)]
       if (snapshot === undefined) return false
       if (verb === 'delete')

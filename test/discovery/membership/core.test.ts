@@ -355,7 +355,7 @@ t.test('places travel with the full exchange', async (t) => {
   t.equal(Math.round(b.core.places.rttMs('a', 'c') ?? 0), 20)
   b.do((core) => core.merge('x', [entry('a', 0.02, 200)], 5000))
   t.equal(b.core.places.get('a')?.vec[0], 0.01, 'older')
-  const said = b.core.snapshot(6000).find((e) => e.member.id === 'a')
+  const said = b.core.fullState(6000).find((e) => e.member.id === 'a')
   t.equal(said?.place?.ageMs, 1100)
   b.do((core) => core.merge('x', [entry('me', 0.5, 0)], 5000))
   t.equal(b.core.places.get('me'), null, 'nobody else says where this node is')
@@ -654,7 +654,7 @@ t.test('merge: a remote failed makes only suspect, unknown dead are remembered w
     ['a', 'c', 'n', 's', 'f', 'l'].map((id) => b.status(id)),
     ['suspect', 'left', 'alive', 'suspect', 'failed', undefined],
   )
-  const back = b.core.snapshot(1000).find((e) => e.member.id === 'f')
+  const back = b.core.fullState(1000).find((e) => e.member.id === 'f')
   t.equal(back?.ageMs, 21_000)
   b.tick(40_000, (_to, m) => ack(m))
   t.equal(b.status('f'), undefined, 'reaped when its whole age is reached')

@@ -1,16 +1,16 @@
 import t from 'tap'
 import {
-  type DataSnapshot,
-  type DataSnapshotKind,
   historyIn,
   misdatedAt,
+  type PoolSnapshot,
+  type PoolSnapshotKind,
   snapshotAt,
   snapshotBeforeVersion,
   snapshotName,
   snapshotsIn,
 } from '../../../providers/projects/snapshots.ts'
 
-function snapshot(seconds: number, kind: DataSnapshotKind = 'copy', version = 1, epoch = 1): DataSnapshot {
+function snapshot(seconds: number, kind: PoolSnapshotKind = 'copy', version = 1, epoch = 1): PoolSnapshot {
   const facts = { epoch, atMs: seconds * 1000, version, kind }
   return { name: snapshotName(facts), ...facts }
 }
@@ -55,7 +55,7 @@ t.test('the snapshot before a version is that of its deploy, but not one of a re
 
 t.test('the history keeps minutes for an hour, hours for a day, and ten deploys', async (t) => {
   const end = 30 * 3600
-  let kept: readonly DataSnapshot[] = Array.from({ length: 12 }, (_, index) =>
+  let kept: readonly PoolSnapshot[] = Array.from({ length: 12 }, (_, index) =>
     snapshot(index, 'deploy', index),
   )
   for (let seconds = 30; seconds <= end; seconds += 30)

@@ -1,7 +1,7 @@
 import type { CatalogInstance, ServiceMap } from '../../../discovery/catalog/types.ts'
 import type { RenderOptions } from '../../../providers/traefik/document/render.ts'
 import type { Remembered } from '../../../providers/traefik/view/remembered.ts'
-import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../runtime/immutable-map.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { fc } from '../../fast-check.ts'
 import { type InstanceSpec, instance } from './fixtures.ts'
@@ -86,7 +86,7 @@ export const history = fc.array(fc.array(event, { minLength: 1, maxLength: 3 }),
 export class World {
   readonly memory = { version: 0, remembered: new Map<string, Remembered>() }
   readonly #instances = new Map<string, CatalogInstance>()
-  #map: ServiceMap = new SnapshotMap()
+  #map: ServiceMap = new ImmutableMap()
   #silent = new Set<string>()
   #priorities = new Map<string, number>()
 

@@ -4,15 +4,15 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { poolReportOf } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import { requirePooled } from '../../../../providers/projects/schedule/standby/commands.ts'
 import {
-  type DataSnapshot,
   misdatedAt,
+  type PoolSnapshot,
   snapshotAt,
   snapshotsIn,
 } from '../../../../providers/projects/snapshots.ts'
 import type { ProjectsContext } from './context.ts'
-import type { DataRestoreRequest, DataSnapshotList } from './standby-answers.ts'
+import type { DataRestoreRequest, PoolSnapshotList } from './standby-answers.ts'
 
-type Listing = Omit<DataSnapshotList, 'mayBeStale'>
+type Listing = Omit<PoolSnapshotList, 'mayBeStale'>
 
 /** Merges the snapshots of all hosts that have a pool of the project. @throws ProjectError `PRJ_REFUSED` without a standby */
 export async function listSnapshots(
@@ -49,7 +49,7 @@ export async function listSnapshots(
 export function heldSnapshots(
   project: Project,
   { holder, snapshots, silent }: Listing,
-): readonly DataSnapshot[] {
+): readonly PoolSnapshot[] {
   if (holder !== dataHolderOf(project) || silent.includes(holder))
     throw new ProjectError(
       'PRJ_BUSY',

@@ -59,7 +59,7 @@ export const StandbyDetail = Type.Object({
 })
 export type StandbyDetail = Static<typeof StandbyDetail>
 
-export const DataSnapshotList = Type.Object({
+export const PoolSnapshotList = Type.Object({
   holder: text('Only the snapshots on this host can be restored'),
   snapshots: Type.Array(
     Type.Object({
@@ -76,7 +76,7 @@ export const DataSnapshotList = Type.Object({
   silent: Type.Array(text('A host that has a pool and did not answer')),
   mayBeStale: flag('This node has no leader, so it may have missed changes'),
 })
-export type DataSnapshotList = Static<typeof DataSnapshotList>
+export type PoolSnapshotList = Static<typeof PoolSnapshotList>
 
 export const TakeoverRequest = Type.Object({ dryRun: DryRun }, exactly)
 

@@ -10,7 +10,7 @@ import { ProjectDetail } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering } from './requests.ts'
-import { DataSnapshotList } from './standby-answers.ts'
+import { PoolSnapshotList } from './standby-answers.ts'
 
 const REFUSALS = { 404: 'There is no such project', 422: 'It cannot be done; the text says why' }
 
@@ -21,8 +21,8 @@ export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void
     url: '/api/v1/projects/:name/snapshots',
     permission: 'project:read',
     summary: 'The snapshots of the data of a project with a standby, from all hosts.',
-    responses: { 200: { description: 'OK', json: DataSnapshotList }, ...REFUSALS },
-    answer: answering(async (request, reply): Promise<DataSnapshotList> => {
+    responses: { 200: { description: 'OK', json: PoolSnapshotList }, ...REFUSALS },
+    answer: answering(async (request, reply): Promise<PoolSnapshotList> => {
       const { listSnapshots } = await import('./snapshots.ts')
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const project = projectAt(context, nameIn(request), mayBeStale)
@@ -35,12 +35,12 @@ export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void
     permission: 'project:write',
     summary: 'Delete a snapshot on all hosts that answer.',
     responses: {
-      200: { description: 'The remaining snapshots', json: DataSnapshotList },
+      200: { description: 'The remaining snapshots', json: PoolSnapshotList },
       ...REFUSALS,
       404: 'There is no such project or snapshot',
       409: 'The snapshot is being restored',
     },
-    answer: answering(async (request, reply): Promise<DataSnapshotList> => {
+    answer: answering(async (request, reply): Promise<PoolSnapshotList> => {
       const { deleteSnapshot, listSnapshots } = await import('./snapshots.ts')
       await refresh(context, leaderCall(reply))
       const [project, signal] = [projectAt(context, nameIn(request)), clientSignal(reply)]

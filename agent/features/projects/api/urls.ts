@@ -3,7 +3,7 @@ import { explainService } from '../../../../providers/traefik/explain.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { objectAt } from '../../../../providers/traefik/syntax/json.ts'
-import { Collector } from '../../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Host } from '../../../contract/host.ts'
 

@@ -3,7 +3,7 @@ import { canaryBalancers, comparisonsOf } from '../../../../providers/projects/c
 import { readTraefikMetrics } from '../../../../providers/traefik/metrics.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { Collector } from '../../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Host } from '../../../contract/host.ts'
 import { metricsRemedy, metricsUrlOf } from '../figures/own-routes.ts'

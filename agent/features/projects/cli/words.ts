@@ -1,11 +1,11 @@
 import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
-import type { DataSnapshot } from '../../../../providers/projects/snapshots.ts'
+import type { PoolSnapshot } from '../../../../providers/projects/snapshots.ts'
 import { counted } from '../../../../runtime/words.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it finds the colours of a terminal
 const COLOURS = /\u001b\[[\d;]*m/g
 
-export const SNAPSHOT_KINDS: Readonly<Record<DataSnapshot['kind'], string>> = {
+export const SNAPSHOT_KINDS: Readonly<Record<PoolSnapshot['kind'], string>> = {
   copy: 'periodic',
   deploy: 'before deploy',
   replaced: 'before restore',

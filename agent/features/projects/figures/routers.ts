@@ -2,7 +2,7 @@ import type { ProjectRouter } from '../../../../providers/projects/figures/reque
 import { LABELS } from '../../../../providers/projects/project.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { objectAt } from '../../../../providers/traefik/syntax/json.ts'
-import { Collector } from '../../../../runtime/snapshot-map.ts'
+import { Collector } from '../../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Host } from '../../../contract/host.ts'
 import { routerUrls } from '../api/urls.ts'

@@ -1,4 +1,4 @@
-/* Decides which backup or snapshot an order reads, and on which host. */
+/* Decides which backup or pool snapshot an order reads, and on which host. */
 
 import { standingOf } from '../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf, upHostsOf } from '../../../../providers/projects/backups/tasks.ts'

@@ -41,7 +41,7 @@ export async function runFileList(
   io.note(list.warnings.map((warning) => `warning: ${warning}`))
 }
 
-/** Names a backup or a snapshot by its id and its time. */
+/** Names a backup or a pool snapshot by its id and its time. */
 export function sourceText({ source, at }: FilesOrigin): string {
   return `the ${source.includes('-') ? 'snapshot' : 'backup'} ${source}${at ? ` of ${localTime(at)}` : ''}`
 }

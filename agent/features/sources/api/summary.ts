@@ -80,7 +80,7 @@ export function fetchOf(
   report: FetchReport | undefined,
 ): SourceSummary['fetch'] {
   if (origin === null) return null
-  // A snapshot has no reports, and a source that it brings back waits for nothing.
+  // A cluster snapshot has no reports, and a source that it brings back waits for nothing.
   if (report === undefined) return { isPending: fetched === null, error: null, node: null, since: null }
   // It is read on any host, and was written on the one that fetches.
   const error =

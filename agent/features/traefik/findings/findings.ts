@@ -1,6 +1,6 @@
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
+import { Collector } from '../../../../runtime/immutable-map.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
-import { Collector } from '../../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import { counted, lasting } from '../../../../runtime/words.ts'
 import type { Host } from '../../../contract/host.ts'

@@ -1,4 +1,4 @@
-/* The restore of a backup for a project with a standby. The data become a snapshot, from which the next epoch begins. */
+/* The restore of a backup for a project with a standby. The data become a pool snapshot, from which the next epoch begins. */
 
 import { posix } from 'node:path'
 import type { MoveProgress } from '../../data/move/steps.ts'
@@ -58,7 +58,7 @@ export async function stageInPool(
     await copyAll(attempt, (await keptFrom(attempt, 'live')).copies, { direction: 'in', isFinal: false })
 }
 
-/** Keeps the present as a snapshot, and offers the staged data. What the backup lacks stays as this host has it. @throws as `stageInPool` */
+/** Keeps the present as a pool snapshot, and offers the staged data. What the backup lacks stays as this host has it. @throws as `stageInPool` */
 export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<MoveProgress> {
   const {
     keeper: { pool },

@@ -33,7 +33,7 @@ export async function livePlacesOf(
   return places
 }
 
-/** Gives `read` the places of the items in a snapshot that has all writes so far, and keeps that snapshot meanwhile. */
+/** Gives `read` the places of the items in a pool snapshot that has all writes so far, and keeps that snapshot meanwhile. */
 export async function withSnapshotPlaces(
   host: BackupHost,
   project: PooledProject,
@@ -63,7 +63,7 @@ export async function withSnapshotPlaces(
   }
 }
 
-/** Takes a snapshot again while a busy holder discards it. The pauses add up to a minute. */
+/** Takes a pool snapshot again while a busy holder discards it. The pauses add up to a minute. */
 export async function untilKept(
   take: () => Promise<string>,
   signal: AbortSignal,

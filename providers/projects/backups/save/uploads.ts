@@ -177,7 +177,7 @@ export class Uploads {
     })
   }
 
-  /** Removes incomplete snapshots and expired backups. Returns why that has failed, or null. */
+  /** Removes incomplete restic snapshots and expired backups. Returns why that has failed, or null. */
   async #tidy({ task, repository, earlier, passes }: Upload, isFull: boolean): Promise<string | null> {
     const { tell, signal } = this.#run
     const incomplete = [...earlier.filter(({ tags }) => tags.includes(TAGS.incomplete)), ...passes].map(

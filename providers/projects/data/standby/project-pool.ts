@@ -6,7 +6,7 @@ import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
 import { LABELS, type Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
-import { type DataSnapshot, type DataSnapshotKind, snapshotName, snapshotsIn } from '../../snapshots.ts'
+import { type PoolSnapshot, type PoolSnapshotKind, snapshotName, snapshotsIn } from '../../snapshots.ts'
 import { requireUnused } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { hidePool } from '../names/hiding.ts'
@@ -35,7 +35,7 @@ export class ProjectPool {
   exists: boolean | null = null
   /** The epochs that have a writable subvolume. */
   live: readonly number[] = []
-  snapshots: readonly DataSnapshot[] = []
+  snapshots: readonly PoolSnapshot[] = []
   space: PoolSpace | null = null
   pauseMs: number | null = null
   /** The snapshots and parents of the streams that are being sent. btrfs refuses to delete them. */
@@ -63,12 +63,12 @@ export class ProjectPool {
     return this.snapshots.flatMap(({ kind, name }) => (kind === 'unsent' ? [name] : []))
   }
 
-  find(name: string | null | undefined): DataSnapshot | undefined {
+  find(name: string | null | undefined): PoolSnapshot | undefined {
     return this.snapshots.find((each) => each.name === name)
   }
 
   /** Returns the snapshot from which this host would take over. */
-  bestCopy(project: Pick<Project, 'standby'>): DataSnapshot | undefined {
+  bestCopy(project: Pick<Project, 'standby'>): PoolSnapshot | undefined {
     const newest = this.snapshots.findLast(({ kind }) => kind !== 'unsent')
     if ((newest?.epoch ?? 0) >= epochOf(project)) return newest
     // Later snapshots of an earlier epoch have writes that the project has left behind.
@@ -142,7 +142,7 @@ export class ProjectPool {
   /** Creates a snapshot that the history keeps for its kind, and returns its name. */
   async preserve(
     project: Project,
-    kind: DataSnapshotKind,
+    kind: PoolSnapshotKind,
     version: number,
     signal: AbortSignal,
   ): Promise<string> {
@@ -206,7 +206,7 @@ export class ProjectPool {
 
   async #snapshot(
     project: Project,
-    order: Pick<DataSnapshot, 'epoch' | 'kind'> & {
+    order: Pick<PoolSnapshot, 'epoch' | 'kind'> & {
       readonly version?: number
       readonly unlessSameAs: string | null
     },

@@ -1,12 +1,12 @@
 import type { PoolSpace } from '../../../pools/pool.ts'
-import type { DataSnapshot } from '../../snapshots.ts'
+import type { PoolSnapshot } from '../../snapshots.ts'
 
 /** What a host answers when it is asked about its pool of a project. Unlike a `PoolReport`, it changes with every copy. */
 export interface PoolStatus {
   /** Where the pool is mounted on that host. The files of a snapshot are in `snapshots/NAME` below it. */
   readonly path: string
   /** Oldest first. */
-  readonly snapshots: readonly DataSnapshot[]
+  readonly snapshots: readonly PoolSnapshot[]
   readonly space: PoolSpace | null
   /** On a standby: how many milliseconds ago its copy was equal to the holder's data; null without a copy. */
   readonly ageMs: number | null

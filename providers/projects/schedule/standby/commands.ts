@@ -2,7 +2,7 @@ import { ProjectError } from '../../errors.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../pooled.ts'
 import type { Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
-import { type DataSnapshot, snapshotBeforeVersion } from '../../snapshots.ts'
+import { type PoolSnapshot, snapshotBeforeVersion } from '../../snapshots.ts'
 import { requireAllowed, requireNotRemoved } from '../checks.ts'
 import { type Cluster, isLost, statusOf, troubleOf } from '../cluster.ts'
 import { rolledBack } from '../deploy.ts'
@@ -67,7 +67,7 @@ interface DataRollback {
   readonly to?: number | undefined
   readonly by: string
   /** The holder's snapshots. */
-  readonly snapshots: readonly DataSnapshot[]
+  readonly snapshots: readonly PoolSnapshot[]
 }
 
 /**

@@ -8,7 +8,7 @@ import { readArchive, writeArchive } from '../../../../agent/cluster/snapshot/ar
 import type { SavedArchive } from '../../../../agent/cluster/snapshot/backups.ts'
 import { parseSnapshotFileName, snapshotFileName } from '../../../../agent/cluster/snapshot/file-names.ts'
 import { BackupMetrics } from '../../../../agent/cluster/snapshot/metrics.ts'
-import { SnapshotSchedule } from '../../../../agent/cluster/snapshot/schedule.ts'
+import { ClusterSnapshotSchedule } from '../../../../agent/cluster/snapshot/schedule.ts'
 import { backupFindings } from '../../../../agent/findings/rules/backups.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
 import { leftoverOf } from '../../../runtime/leftover.ts'
@@ -59,7 +59,13 @@ async function scheduled(t: Test, given: { directory?: string; keep?: number } =
   const log = pino({ level: 'info' }, { write: (line: string) => void lines.push(line) })
   const metrics = new BackupMetrics(registry)
   const create = () =>
-    new SnapshotSchedule(options, { backups: { save }, isStray: () => store.isStray, log, metrics, clock })
+    new ClusterSnapshotSchedule(options, {
+      backups: { save },
+      isStray: () => store.isStray,
+      log,
+      metrics,
+      clock,
+    })
   const files = async () => (await readdir(directory).catch(() => [])).toSorted()
   const metric = async (name: string) => (await registry.getSingleMetric(name)?.get())?.values ?? []
   return { schedule: create(), create, clock, store, files, lines, metric, directory }

@@ -8,7 +8,7 @@ import {
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
 import { maintenanceCheck, SET_ASIDE } from '../../../../discovery/health/maintenance.ts'
 import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
-import { SnapshotMap } from '../../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../../runtime/immutable-map.ts'
 import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
 import { until } from '../../../until.ts'
 import { localCluster } from '../../local-cluster.ts'
@@ -43,7 +43,7 @@ async function probed(
   contributions: readonly unknown[],
   { isPolled = true, isAsked = true, status = 'alive', meta = {} } = {},
 ) {
-  const parts = new SnapshotMap().with('web', { services: ['web'], contributions })
+  const parts = new ImmutableMap().with('web', { services: ['web'], contributions })
   const traefik = { latest: async () => ({ parts }), isPolled: () => isPolled }
   const membership = { get: () => ({ status }), members: () => [{ meta }] }
   const sources = serverSources({ node: 'n2', membership }, traefik, 1000).filter(

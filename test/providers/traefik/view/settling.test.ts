@@ -3,15 +3,15 @@ import type { DocumentObject, Objects } from '../../../../providers/traefik/part
 import { declaredIn } from '../../../../providers/traefik/syntax/declared.ts'
 import type { JsonObject } from '../../../../providers/traefik/syntax/json.ts'
 import { Settling, takesServerAway } from '../../../../providers/traefik/view/settling.ts'
-import { SnapshotMap } from '../../../../runtime/snapshot-map.ts'
+import { ImmutableMap } from '../../../../runtime/immutable-map.ts'
 
 function objectsOf(config: JsonObject): Objects {
-  const objects = new Map<string, SnapshotMap<DocumentObject>>()
+  const objects = new Map<string, ImmutableMap<DocumentObject>>()
   for (const { section, kind, name, value } of declaredIn(config)) {
     const path = `${section}.${kind}`
     objects.set(
       path,
-      (objects.get(path) ?? new SnapshotMap<DocumentObject>()).with(name, { value, text: '' }),
+      (objects.get(path) ?? new ImmutableMap<DocumentObject>()).with(name, { value, text: '' }),
     )
   }
   return objects

@@ -1,5 +1,5 @@
 /*
- * The backup of the cluster itself: a snapshot, the cluster keys that open its sealed values, and the files of pushed sources.
+ * The backup of the cluster itself: a cluster snapshot, the cluster keys that open its sealed values, and the files of pushed sources.
  *
  * A repository belongs to one lineage: the cluster that began it, and every cluster that was restored from that one. The lineage is a
  * replicated key, so it travels in the snapshots. No other cluster may write there, since its backups would displace the good ones.
@@ -56,7 +56,7 @@ export async function lineageOf({ client, keys }: Host, call: CallOptions): Prom
   return entry === undefined ? (client.status().clusterId ?? '') : Buffer.from(entry.value).toString()
 }
 
-/** Stores the lineage unless there is one, so that the next snapshot has it. */
+/** Stores the lineage unless there is one, so that the next cluster snapshot has it. */
 export async function recordLineage(
   { client, keys }: Host,
   lineage: string,

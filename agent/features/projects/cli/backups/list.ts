@@ -7,7 +7,7 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { printPossiblyStale } from '../../../../cli/no-leader.ts'
 import { cell, localTime, paragraphs, renderTable, section } from '../../../../cli/table.ts'
 import type { BackupList, BackupStatusAnswer } from '../../api/backups/answers.ts'
-import type { DataSnapshotList } from '../../api/standby-answers.ts'
+import type { PoolSnapshotList } from '../../api/standby-answers.ts'
 import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf } from '../calls.ts'
 import { SNAPSHOT_KINDS } from '../words.ts'
 import { connectWithTarget } from './access.ts'
@@ -25,7 +25,7 @@ export async function runBackups(
   io: CliIo,
   subject: BackupSubject,
   options: BackupSourceOptions,
-  readSnapshots?: (api: ApiClient) => Promise<DataSnapshotList | null>,
+  readSnapshots?: (api: ApiClient) => Promise<PoolSnapshotList | null>,
 ): Promise<void> {
   const [api, from] = await connectWithTarget(io, options, 'from')
   const [known, list, pools] = await Promise.all([
@@ -57,11 +57,11 @@ export async function runBackups(
 }
 
 /** Returns the snapshots of a project; null if it does not exist or has no standby. */
-export async function snapshotsOf(api: ApiClient, name: string): Promise<DataSnapshotList | null> {
+export async function snapshotsOf(api: ApiClient, name: string): Promise<PoolSnapshotList | null> {
   const response = await api.send(pathOf(name, 'snapshots'))
   if (response.status === 404 || response.status === 422) return null
   if (response.status !== 200) throw refusalOf(api, response)
-  return api.parse(response.body) as DataSnapshotList
+  return api.parse(response.body) as PoolSnapshotList
 }
 
 export function problemLines({ problems }: BackupList): readonly string[] {
@@ -78,7 +78,7 @@ function withProblems(status: BackupStatusAnswer, { problems }: BackupList): Bac
   return { ...status, tasks }
 }
 
-function periodicLines({ name }: BackupSubject, snapshots: DataSnapshotList['snapshots']): readonly string[] {
+function periodicLines({ name }: BackupSubject, snapshots: PoolSnapshotList['snapshots']): readonly string[] {
   const times = snapshots.flatMap(({ kind, at }) => (kind === 'copy' ? localTime(at) : []))
   if (times.length === 0) return []
   const span = times.length === 1 ? `of ${times[0]}` : `from ${times[0]} to ${times.at(-1)}`
@@ -98,7 +98,7 @@ function futureLines(entries: readonly { readonly id: string; readonly at: strin
 
 function tableOf(
   { backups, problems }: BackupList,
-  snapshots: DataSnapshotList['snapshots'],
+  snapshots: PoolSnapshotList['snapshots'],
 ): readonly string[] {
   const rows = [
     ...backups.map((each) => ({

@@ -1,24 +1,24 @@
 import { posix } from 'node:path'
-import { type DataSnapshot, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { type PoolSnapshot, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { localTime, renderTable } from '../../../../cli/table.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
-import type { DataSnapshotList } from '../../api/standby-answers.ts'
+import type { PoolSnapshotList } from '../../api/standby-answers.ts'
 import { call, pathOf } from '../calls.ts'
 import { type AskingOptions, runChange, warnAndConfirm } from '../changes.ts'
 import { resolveGroup } from '../groups.ts'
 import { show } from '../show.ts'
 import { SNAPSHOT_KINDS } from '../words.ts'
 
-export interface DataSnapshotsOptions extends ClientOptions {
+export interface PoolSnapshotsOptions extends ClientOptions {
   readonly delete?: string
 }
 
 /** `projects snapshots`. */
-export async function runSnapshots(io: CliIo, address: string, options: DataSnapshotsOptions): Promise<void> {
+export async function runSnapshots(io: CliIo, address: string, options: PoolSnapshotsOptions): Promise<void> {
   const name = await resolveGroup(io, options, address, 'with-standby')
   const { delete: id } = options
   if (id === undefined) return show(io, options, pathOf(name, 'snapshots'), listLines)
@@ -28,7 +28,7 @@ export async function runSnapshots(io: CliIo, address: string, options: DataSnap
       'CLI_USAGE',
       `${JSON.stringify(id)} is not the id of a snapshot; \`constellation projects snapshots ${name}\` lists them`,
     )
-  const rest = await call<DataSnapshotList>(await connect(options, io), pathOf(name, `snapshots/${id}`), {
+  const rest = await call<PoolSnapshotList>(await connect(options, io), pathOf(name, `snapshots/${id}`), {
     method: 'DELETE',
   })
   if (options.json === true) io.writeJson(rest)
@@ -97,7 +97,7 @@ async function preview(
   verb: string,
   options: ClientOptions,
   request: object,
-): Promise<readonly [ProjectDetail, DataSnapshot]> {
+): Promise<readonly [ProjectDetail, PoolSnapshot]> {
   const json = { ...request, dryRun: true }
   const project = await call<ProjectDetail>(await connect(options, io), pathOf(name, verb), {
     method: 'POST',
@@ -108,7 +108,7 @@ async function preview(
   return [project, snapshot]
 }
 
-function lossLines(project: string, { name, atMs }: DataSnapshot): readonly string[] {
+function lossLines(project: string, { name, atMs }: PoolSnapshot): readonly string[] {
   const when = `${localTime(new Date(atMs).toISOString())}, ${lasting(Math.max(0, Date.now() - atMs))} ago`
   return [
     `The data of ${project} go back to ${when} (snapshot ${name}).`,
@@ -116,7 +116,7 @@ function lossLines(project: string, { name, atMs }: DataSnapshot): readonly stri
   ]
 }
 
-function listLines({ snapshots, silent }: DataSnapshotList): readonly string[] {
+function listLines({ snapshots, silent }: PoolSnapshotList): readonly string[] {
   const folders = new Map(
     snapshots.flatMap(({ places }) => places.map(({ node, path }) => [node, posix.dirname(path)])),
   )

@@ -4,7 +4,7 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { about, changing, forGroup, YES_OPTION } from '../about.ts'
 import type { AskingOptions } from '../changes.ts'
 import { JSON_OPTION } from '../deploy/deploy-command.ts'
-import type { DataSnapshotsOptions } from './snapshots.ts'
+import type { PoolSnapshotsOptions } from './snapshots.ts'
 
 export function takeoverCommand(io: CliIo): Command {
   return forGroup(
@@ -32,7 +32,7 @@ export function snapshotsCommand(io: CliIo): Command {
   )
     .option('--delete <id>', 'delete this snapshot for good', nonEmpty)
     .option(...JSON_OPTION)
-    .action(async (name: string, options: DataSnapshotsOptions) =>
+    .action(async (name: string, options: PoolSnapshotsOptions) =>
       (await import('./snapshots.ts')).runSnapshots(io, name, options),
     )
 }

@@ -2,8 +2,8 @@ import { dataHolderOf, epochOf, type PooledProject } from '../../../../../provid
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { copiesOf } from '../../../../../providers/projects/record.ts'
 import {
-  type DataSnapshot,
-  type DataSnapshotKind,
+  type PoolSnapshot,
+  type PoolSnapshotKind,
   snapshotName,
 } from '../../../../../providers/projects/snapshots.ts'
 
@@ -23,7 +23,7 @@ export interface ModelVolume {
   data: Writes
 }
 
-export interface ModelSnapshot extends DataSnapshot {
+export interface ModelSnapshot extends PoolSnapshot {
   readonly data: Writes
 }
 
@@ -105,7 +105,7 @@ export class ModelPool {
     return this.snapshot(epoch, 'copy', copiesOf(project)[0]?.version ?? project.current ?? 0)
   }
 
-  snapshot(epoch: number, kind: DataSnapshotKind, version: number): ModelSnapshot {
+  snapshot(epoch: number, kind: PoolSnapshotKind, version: number): ModelSnapshot {
     const atMs = Math.max(this.#host.nowMs, (this.snapshots.at(-1)?.atMs ?? 0) + 1)
     const facts = { epoch, atMs, version, kind }
     return this.add({ ...facts, name: snapshotName(facts), data: this.live.get(epoch)?.data ?? NO_WRITES })

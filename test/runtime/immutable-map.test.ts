@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert'
 import t from 'tap'
-import { Collector, SnapshotMap } from '../../runtime/snapshot-map.ts'
+import { Collector, ImmutableMap } from '../../runtime/immutable-map.ts'
 import { atOnce } from '../../runtime/steps.ts'
 import { byKey } from '../../runtime/text.ts'
 import { fc } from '../fast-check.ts'
@@ -13,7 +13,7 @@ t.test('every version has the entries of a Map, and knows how it differs from an
   })
   const property = fc.property(fc.array(run, { maxLength: 8 }), (runs) => {
     const collector = new Collector((value: number, key) => (value === 1 ? [key] : []))
-    const versions = [{ map: new SnapshotMap<number>(), model: new Map<string, number>() }]
+    const versions = [{ map: new ImmutableMap<number>(), model: new Map<string, number>() }]
     for (const { from, length, value } of runs) {
       let { map, model } = versions.at(-1)
       model = new Map(model)
@@ -47,7 +47,7 @@ t.test('every version has the entries of a Map, and knows how it differs from an
 })
 
 t.test('after a change, a collector asks only for the entries near it', (t) => {
-  let map = new SnapshotMap<number>()
+  let map = new ImmutableMap<number>()
   for (let at = 0; at < 10_000; at++) map = map.with(`${at}`, at)
   let asked = 0
   const collector = new Collector((value: number) => {

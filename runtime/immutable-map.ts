@@ -11,7 +11,7 @@ const CHUNK_MAX = 64
  * An immutable map, sorted by key as `compareText` does. A change makes a new map and copies one chunk and the list of chunks.
  * So a reader can keep a version while it pauses, and learn later what has changed without a look at every entry.
  */
-export class SnapshotMap<V> {
+export class ImmutableMap<V> {
   readonly chunks: readonly Chunk<V>[]
 
   /** Without an argument: the empty map. */
@@ -30,7 +30,7 @@ export class SnapshotMap<V> {
   }
 
   /** The map with this value, or with `undefined` without the key. It is the same map if that changes nothing. */
-  with(key: string, value: V | undefined): SnapshotMap<V> {
+  with(key: string, value: V | undefined): ImmutableMap<V> {
     const place = this.#chunkFor(key)
     const old = this.chunks[place] ?? []
     const at = firstNot(old, ([each]) => each < key)
@@ -40,7 +40,7 @@ export class SnapshotMap<V> {
     const chunk = old.toSpliced(at, had === undefined ? 0 : 1, ...added)
     const parts =
       chunk.length > CHUNK_MAX ? [chunk.slice(0, CHUNK_MAX / 2), chunk.slice(CHUNK_MAX / 2)] : [chunk]
-    return new SnapshotMap(this.chunks.toSpliced(place, 1, ...(chunk.length === 0 ? [] : parts)))
+    return new ImmutableMap(this.chunks.toSpliced(place, 1, ...(chunk.length === 0 ? [] : parts)))
   }
 
   *[Symbol.iterator](): Generator<Entry<V>> {
@@ -49,7 +49,7 @@ export class SnapshotMap<V> {
 
   /** The keys whose values are not the very same in both maps, in order, each with its value here and in `before`. */
   *changesSince(
-    before: SnapshotMap<V>,
+    before: ImmutableMap<V>,
   ): Generator<readonly [key: string, now: V | undefined, was: V | undefined]> {
     if (before === this) return
     const [mine, theirs] = [this.#entriesNotIn(before), before.#entriesNotIn(this)]
@@ -64,7 +64,7 @@ export class SnapshotMap<V> {
     }
   }
 
-  *#entriesNotIn(other: SnapshotMap<V>): Generator<Entry<V>, undefined> {
+  *#entriesNotIn(other: ImmutableMap<V>): Generator<Entry<V>, undefined> {
     const shared = new Set(other.chunks)
     for (const chunk of this.chunks) if (!shared.has(chunk)) yield* chunk
   }
@@ -85,7 +85,7 @@ export class Collector<V, R> {
   }
 
   /** What `pick` answers for each entry, in the order of the keys. */
-  *from({ chunks }: SnapshotMap<V>): Steps<R[]> {
+  *from({ chunks }: ImmutableMap<V>): Steps<R[]> {
     const all: R[] = []
     for (const chunk of chunks) {
       let picked = this.#known.get(chunk)
