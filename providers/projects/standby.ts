@@ -26,7 +26,7 @@
  */
 
 export interface DataEpoch {
-  /** Counts from 1. Epoch 0 receives the data during an adoption or the restore of a backup, and no container uses it. */
+  /** Counts from 1. Epoch 0 receives the data during a conversion or the restore of a backup, and no container uses it. */
   readonly number: number
   /** The snapshot from which it begins; null if it begins empty or was found on the disk. */
   readonly base: string | null

@@ -36,7 +36,7 @@ interface ItemCopy extends Pick<CopyOrder, 'place' | 'path'> {
 export const STAGING = 'live-0'
 
 /** Copies the volumes and folders into the pool. The originals stay, and are marked as outdated. */
-export function adoption(attempt: PoolMoveAttempt): MoveSteps {
+export function conversionIntoPool(attempt: PoolMoveAttempt): MoveSteps {
   const { keeper, project, move, signal } = attempt
   const { pool } = keeper
   const { host } = pool
@@ -87,7 +87,7 @@ export async function createStaging(
 }
 
 /** Copies the data out of the pool into new volumes and folders. Their mark has them deleted if the move fails. */
-export function release(attempt: PoolMoveAttempt): MoveSteps {
+export function conversionOutOfPool(attempt: PoolMoveAttempt): MoveSteps {
   const { keeper, project, move, signal } = attempt
   const { pool } = keeper
   const { marks, storage, dataDir } = pool.host

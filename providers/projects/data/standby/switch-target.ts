@@ -7,11 +7,13 @@ import { requirePoolUnused } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
 import type { MoveProgress, MoveSteps } from '../move/steps.ts'
 import { offering, type PoolMoveAttempt, progressOf } from './attempt.ts'
-import { adoption, release } from './conversion.ts'
+import { conversionIntoPool, conversionOutOfPool } from './conversion.ts'
 
 /** What the target does in the steps `preparing` and `copying`, for each kind of operation on a pool. */
 export const POOL_STEPS: Readonly<Record<PoolMoveKind, (attempt: PoolMoveAttempt) => MoveSteps>> = {
-  ...{ adoption, release, switchover, takeover, restore },
+  adoption: conversionIntoPool,
+  release: conversionOutOfPool,
+  ...{ switchover, takeover, restore },
   'forced-takeover': takeover,
 }
 
