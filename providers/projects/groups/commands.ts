@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
-import { dataOfGroup, groupsOf, groupWith, isSplit, projectOf } from '../model/groups.ts'
+import { dataOfGroup, groupsOf, groupWith, projectOf } from '../model/groups.ts'
 import type { GroupData } from '../model/split.ts'
 import type { Project } from '../project.ts'
 import { isRemoved, versionOf } from '../record.ts'
@@ -21,7 +21,7 @@ import { withFailureShared } from './rollout.ts'
 import { emptyShapeOf } from './shapes.ts'
 
 /**
- * Makes one rollout of those that a command has begun in the records of a split project.
+ * Makes one rollout of those that a command has begun in the records of a project.
  * @throws ProjectError `PRJ_REFUSED` if data would change their group, or the strategy does not fit; `PRJ_BUSY`
  */
 export function asOneRollout(groups: readonly Project[], cluster: Cluster): readonly Project[] {
@@ -109,7 +109,6 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
     .map((each) => (each.name === next.name ? next : each))
   const target = next.rollout?.step === 'preparing' ? versionOf(next, next.rollout.to) : undefined
   if (target === undefined) return withFailureShared(groups, cluster.nowMs)
-  if (!groups.some(isSplit)) return groups
   if (next.move !== null && groups.some((each) => each !== next && modeOf(each).hasLocalData))
     throw refused(
       `several groups of "${project}" have data; roll back without --with-data, and restore each with \`constellation projects restore ${project}/SERVICE\``,

@@ -1,11 +1,19 @@
 import { isDeepStrictEqual } from 'node:util'
-import { isSplit, splitOf } from '../model/groups.ts'
+import { splitOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
-import type { Cluster } from '../schedule/cluster.ts'
+import type { Cluster, SchedulerView } from '../schedule/cluster.ts'
 import { removed } from '../schedule/commands.ts'
-import { reconcile } from '../schedule/reconcile.ts'
+import { recordPlaces } from '../schedule/homes.ts'
+import {
+  advanceRemoval,
+  type Decision,
+  decideAfterRollout,
+  decideBeforeRollout,
+  improve,
+} from '../schedule/reconcile.ts'
+import { advanceRelease } from '../schedule/releasing.ts'
 import { secretChanged } from '../schedule/versions.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
 import { judgeProbation } from './probation.ts'
@@ -13,47 +21,98 @@ import { advanceRestoreOfGroups } from './restoring.ts'
 import { advanceReturnOfGroups } from './returning.ts'
 import { advanceTogether, type ViewOfGroup, withFailureShared, withJobs } from './rollout.ts'
 
-/** As `reconcile`, for all records of one project, the main one first. The results have the same order. */
+/** Computes the next state of all groups of a project that are not removed. */
+type Step = (groups: readonly Project[], viewOf: ViewOfGroup) => readonly Project[]
+
+/**
+ * How often one round repeats `STEPS`. One decision can enable another, as when a finished rollout frees a spare. Any remaining work is
+ * done in the scheduler's next round.
+ */
+const PASSES_MAX = 5
+
+const STEPS: readonly Step[] = [
+  // A completed job is recorded before its host can lose its assignment.
+  inEach((record, cluster) => decideBeforeRollout(withJobs(record, cluster), cluster)),
+  inAll((groups, { nowMs }) => withStopShared(withFailureShared(groups, nowMs))),
+  advanceTogether,
+  inAll(withoutEmptyGroups),
+  inEach(decideAfterRollout),
+  inAll(withChangedSecrets),
+  inEach(improve),
+]
+
+/**
+ * Computes the next records of one project. A project that is not split is one group, and has one record.
+ * @param records all records of the project, the main one first
+ * @returns in the same order: the record itself if nothing needs to change, its successor, or null if it should be deleted
+ */
 export function reconcileGroups(
   records: readonly Project[],
-  viewOf: ViewOfGroup,
+  createView: ViewOfGroup,
 ): readonly (Project | null)[] {
+  const views = new Map<string, SchedulerView>()
+  const viewOf: ViewOfGroup = (record) => views.getOrInsertComputed(record.name, () => createView(record))
   const groups = judgeProbation(records, viewOf)
   const restored = advanceRestoreOfGroups(groups, viewOf)
   if (restored !== groups) return restored
   const returned = advanceReturnOfGroups(groups, viewOf)
   if (returned !== groups) return returned
-  if (!groups.some(isSplit)) return groups.map((each) => reconcile(each, viewOf(each)))
-  // Each group sees where the others have just been placed.
-  const alone = new Map<string, Project | null>()
-  for (const record of groups) {
-    const view = viewOf(record)
-    const projects = view.projects.map((each) => alone.get(each.name) ?? each)
-    alone.set(record.name, reconcile(withJobs(record, view), { ...view, projects }, true))
-  }
-  const remaining = [...alone.values()].filter((each) => each !== null)
-  const decided = decideTogether(
-    remaining.filter((each) => !isRemoved(each)),
-    viewOf,
-  )
+  const noted = groups.map((each) => recordPlaces(each, viewOf(each)))
+  const remaining = [
+    ...noted.filter(isRemoved).flatMap((each) => advanceRemoval(each, viewOf(each)) ?? []),
+    ...decide(
+      noted.filter((each) => !isRemoved(each)),
+      viewOf,
+    ),
+  ]
   return groups.map((record) => {
-    const next = [...decided, ...remaining].find(({ name }) => name === record.name)
-    // Users follow a removal by the main record, so that goes last.
+    const next = remaining.find(({ name }) => name === record.name)
+    // Users follow a removal by the main record, so that record is deleted last.
     if (next === undefined) return record.partOf === undefined && remaining.length > 0 ? record : null
     return isDeepStrictEqual(next, record) ? record : next
   })
 }
 
-function decideTogether(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
-  const [first] = groups
-  if (first === undefined) return []
-  const cluster = viewOf(first)
-  const assigned = (records: readonly Project[]): readonly Project[] =>
-    records.map((each) => assign(each, cluster))
-  const advanced = advanceTogether(assigned(withStopShared(withFailureShared(groups, cluster.nowMs))), viewOf)
-  return assigned(withChangedSecrets(withoutEmptyGroups(advanced, cluster), cluster)).map((each) =>
-    isRemoved(each) ? each : withCopyNumbers(withJobs(each, cluster)),
+function decide(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+  const dropped: Project[] = []
+  let living = groups
+  for (let pass = 0; pass < PASSES_MAX; pass++) {
+    const before = living
+    for (const step of STEPS) {
+      const next = step(living, viewOf).map((each) =>
+        living.includes(each) ? each : assign(each, viewOf(each)),
+      )
+      dropped.push(...next.filter(isRemoved))
+      living = next.filter((each) => !isRemoved(each))
+    }
+    if (isDeepStrictEqual(living, before)) break
+  }
+  const finish = inEach((record, cluster) =>
+    advanceRelease(withCopyNumbers(withJobs(record, cluster)), cluster),
   )
+  return [...finish(living, viewOf), ...dropped]
+}
+
+/** Takes a decision for one group after the other. Each group sees where the others have just been placed. */
+function inEach(decision: Decision): Step {
+  return (groups, viewOf) => {
+    const next = [...groups]
+    for (const [at, record] of groups.entries()) {
+      const view = viewOf(record)
+      const others = next.filter((each) => each !== record)
+      const latest = (old: Project): Project => others.find(({ name }) => name === old.name) ?? old
+      next[at] = decision(
+        record,
+        others.length === 0 ? view : { ...view, projects: view.projects.map(latest) },
+      )
+    }
+    return next
+  }
+}
+
+/** Takes a decision that needs no timers for all groups at once. */
+function inAll(decision: (groups: readonly Project[], cluster: Cluster) => readonly Project[]): Step {
+  return (groups, viewOf) => (groups[0] === undefined ? groups : decision(groups, viewOf(groups[0])))
 }
 
 /** Once `rollback --with-data` has restored the data of one group, the version that it replaces must not run in any. */
@@ -69,7 +128,7 @@ function withStopShared(groups: readonly Project[]): readonly Project[] {
 /** Begins to roll out a changed secret, but only if all groups can. */
 function withChangedSecrets(groups: readonly Project[], cluster: Cluster): readonly Project[] {
   const next = groups.map((each) => secretChanged(each, cluster))
-  return next.every((each) => isRemoved(each) || !groups.includes(each)) ? next : groups
+  return next.every((each) => !groups.includes(each)) ? next : groups
 }
 
 /** Removes the groups that the current version lacks, and those that a failed update has added. Their data stay. */

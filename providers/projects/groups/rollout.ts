@@ -1,5 +1,5 @@
 import { modeOf } from '../mode.ts'
-import { isStoppingToRegroup } from '../model/groups.ts'
+import { isSplit, isStoppingToRegroup } from '../model/groups.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, versionOf } from '../record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
@@ -11,7 +11,7 @@ import { abortRollout, advanceRollout, INTERRUPTED, isOverdue } from '../schedul
 export type ViewOfGroup = (record: Project) => SchedulerView
 
 /**
- * Takes the rollout of a split project one step further. Each group decides as a project does, but leaves a step only together
+ * Takes the rollout of a project one step further. Each group decides by its own hosts, but leaves a step only together
  * with all others, and updates a host only when the groups that it needs are done.
  */
 export function advanceTogether(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
@@ -96,6 +96,8 @@ function withAllStarting(record: Project, cluster: SchedulerView): Project {
   const { rollout } = record
   if (rollout?.step !== 'updating' || !(rollout.from === null || rollout.wasStopped || rollout.regrouping))
     return record
+  // Only the copies of a split project share a network and have names, with which they can form a cluster.
+  if (!isSplit(record)) return record
   const nodes = copiesOf(record).map(({ node }) => node)
   // An only copy gets its turn even if its host is lost, because a standby takes over only a copy that should run.
   const isFirstAlone =

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../runtime/json.ts'
-import { splitOf } from '../model/groups.ts'
+import { isSplit, splitOf } from '../model/groups.ts'
 import type { Placement, Project } from '../project.ts'
 import { liveVersions, without } from '../record.ts'
 import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
@@ -65,6 +65,9 @@ export function flagsOfGroups(
   wishes: ReadonlyMap<string, ServiceWish>,
   general: GroupFlags,
 ): ReadonlyMap<string, GroupFlags> {
+  // While no service is or was placed, there is nothing to distribute or to inherit.
+  if (!groups.some(({ shape, old }) => shape.split || (old && isSplit(old))))
+    return new Map(groups.map(({ name }) => [name, general]))
   const { on, copies, ...shared } = general.placement
   const rest = groups.length === 1 ? groups[0] : groups.find(({ placed }) => placed.length === 0)
   if (rest === undefined && (on ?? copies) !== undefined)

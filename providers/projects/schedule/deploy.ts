@@ -43,7 +43,7 @@ export interface Deploy {
   /** The data that hosts already have. They count only if the record has no homes. */
   readonly homes?: readonly Home[] | undefined
   readonly standby?: StandbyOrder | undefined
-  /** Of a split project: the number that a new version gets in all groups, whether another group has got it, and the fields of a new record. */
+  /** The number that a new version gets in all groups, whether another group has got it, and the fields of a new record. */
   readonly group?:
     | ({ readonly number: number; readonly isForced: boolean } & Pick<Project, 'partOf' | 'copyNumbers'>)
     | undefined

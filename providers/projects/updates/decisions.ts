@@ -7,7 +7,6 @@ import { summaryOfGroups } from '../groups/summary.ts'
 import { modeOf } from '../mode.ts'
 import type { UpdateAttempt } from '../model/auto-update.ts'
 import { backupQueueOf } from '../model/backup-policy.ts'
-import { isSplit } from '../model/groups.ts'
 import { runningIn } from '../model/job-history.ts'
 import { isPooled } from '../pooled.ts'
 import type { Project } from '../project.ts'
@@ -113,7 +112,7 @@ export function withNewerImages(
     const made = { ...content, ...origin, shape, images: imagesOf(record) }
     return checked(withRollout({ ...record, versions }, made, ROLLING, cluster), cluster)
   })
-  return groups.some(isSplit) ? asOneRollout(records, cluster) : records
+  return asOneRollout(records, cluster)
 }
 
 /** Returns the main record with the skipped digests noted, and without an attempt that needs no more attention. */

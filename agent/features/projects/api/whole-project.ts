@@ -61,15 +61,13 @@ export async function wholeDetail(
   }
   const records = [project, ...others] as const
   const present = presentGroups(records)
-  if (project.partOf !== undefined || !present.some(isSplit)) return main
-  const groups = parts
-    .filter(({ record }) => present.includes(record))
-    .map(({ record, detail }) => groupDetail(record, detail))
+  const shown = parts.filter(({ record }) => present.includes(record))
+  const groups = shown.map(({ record, detail }) => groupDetail(record, detail))
   const versions = parts.flatMap(({ detail }) => detail.history)
   return {
     ...main,
     summary: wholeSummary(context, cluster, records, mayBeStale),
-    copies: groups.flatMap(({ copies }) => copies),
+    copies: shown.flatMap(({ detail }) => detail.copies),
     isPlaced: groups.every(({ isPlaced }) => isPlaced),
     rollout: groups.find(({ rollout }) => rollout !== null)?.rollout ?? null,
     services: groups.flatMap(({ services }) => services),
@@ -82,8 +80,13 @@ export async function wholeDetail(
       ),
     })),
     outcomes: joinedOutcomes(groups),
-    groups,
-    serviceMap: serviceMapOf(project, groups, { ...cluster, projects: present }),
+    // The API names groups only where a user has placed services.
+    ...(project.partOf === undefined &&
+      present.some(isSplit) && {
+        copies: groups.flatMap(({ copies }) => copies),
+        groups,
+        serviceMap: serviceMapOf(project, groups, { ...cluster, projects: present }),
+      }),
   }
 }
 
@@ -140,6 +143,8 @@ function joinedData(items: ProjectDetail['data']): ProjectDetail['data'] {
 
 /** Each group notes the end of a rollout, and names only its own hosts if that has succeeded. */
 function joinedOutcomes(groups: readonly GroupDetail[]): ProjectDetail['outcomes'] {
+  // The order within one record is exact, while the times come from the clocks of several nodes.
+  if (groups.length === 1) return groups.flatMap(({ outcomes }) => outcomes)
   const all = groups.flatMap(({ label, outcomes }) => outcomes.map((outcome) => ({ label, outcome })))
   return [...Map.groupBy(all, ({ outcome }) => outcome.of).values()]
     .flatMap((same) => {

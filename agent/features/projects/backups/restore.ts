@@ -13,7 +13,7 @@ import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { BackupPolicy } from '../../../../providers/projects/model/backup-policy.ts'
-import { isSplit, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/project.ts'
 import { without } from '../../../../providers/projects/record.ts'
@@ -136,11 +136,9 @@ export async function restoreBackup(
     const former = [...store.formerGroups.values.values()].filter(
       ({ project, keys }) => project === newName && keys.length > 0,
     )
-    const hasGroups = chosen.manifest.split || former.length > 0 || (old && isSplit(old))
-    const begun =
-      hasGroups && !isOneCopy
-        ? restoredTogether({ project: newName, commands, spared, former, keepsVersion }, cluster)
-        : commands.map((command) => restoredFromBackup(old, command, cluster))
+    const begun = isOneCopy
+      ? commands.map((command) => restoredFromBackup(old, command, cluster))
+      : restoredTogether({ project: newName, commands, spared, former, keepsVersion }, cluster)
     const withPools = (record: Project): Project => {
       const { pools = [] } = formerData.get(record.name) ?? {}
       return pools.length === 0 ? record : { ...record, replacedPools: pools }

@@ -6,7 +6,7 @@ import { abridged } from '../../../../runtime/text.ts'
 import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { Refusal } from '../api/deploy/answers.ts'
-import type { DeployInquiry } from './inquiry.ts'
+import type { DeployInquiry, ProjectInquiry } from './inquiry.ts'
 import { keyRefusal } from './sealed.ts'
 
 const NAMED_MAX = 5
@@ -31,13 +31,13 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 }
 
 /** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
-function levelFor({ analysis, standby, groups, request, pinned }: DeployInquiry): Level {
+function levelFor({ analysis, standby, request, pinned }: DeployInquiry): Level {
   if (analysis.shape.services.some(({ schedule }) => schedule)) return LEVEL.schedules
   if (request.strategy && stepsOf(request.strategy)) return LEVEL.canarySteps
   if (request.autoUpdate) return LEVEL.updates
   if (analysis.shape.routing) return LEVEL.domains
   if (Object.values(pinned.images).some(({ build }) => build)) return LEVEL.builds
-  if (groups !== undefined || analysis.shape.split || analysis.shape.networks) return LEVEL.groups
+  if (analysis.shape.split || analysis.shape.networks) return LEVEL.groups
   if (standby.isWanted || standby.on !== undefined || standby.found) return LEVEL.standby
   return analysis.shape.services.some(({ setsOwners }) => setsOwners) ? LEVEL.levels : LEVEL.features
 }
@@ -45,10 +45,10 @@ function levelFor({ analysis, standby, groups, request, pinned }: DeployInquiry)
 /** Requires that level before the write of a deploy, unless the plan is going to refuse it. @throws as `levels.require` */
 export async function requireLevel(
   { levels }: ProjectsContext,
-  inquiry: DeployInquiry,
+  inquiry: ProjectInquiry,
   call: CallOptions,
 ): Promise<void> {
-  const level = levelFor(inquiry)
+  const level = Math.max(...inquiry.groups.map(levelFor))
   if (level > LEVEL.features && levels.refusal(level) === null) await levels.require(level, call)
 }
 

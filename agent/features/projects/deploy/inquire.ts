@@ -12,37 +12,38 @@ import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import { isolated, isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
-import { refusalsOfHosts } from '../account/refusals.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
 import { type BuildQuestion, pinWithBuilds } from '../builds/pin.ts'
 import { analyseWithDomains } from '../domains/inquiry.ts'
 import { withClusterNetworks } from '../networks/plan.ts'
 import type { FromSource } from './from-source.ts'
-import { inquireGroups, mayBeSplit } from './groups/inquiry.ts'
-import type { DeployInquiry } from './inquiry.ts'
+import { inquireGroups, placesServices } from './groups/inquiry.ts'
+import type { ProjectInquiry } from './inquiry.ts'
 import { outlinesOf } from './outline.ts'
-import { inquireStandby } from './standby-inquiry.ts'
 import { surveyFor } from './survey.ts'
 
-/** Changes nothing. @throws HttpError 400 for a confirmation of other images; the reason of the signal */
+/**
+ * Reads the files of a deploy, pins its images, and asks the hosts about each group. It changes nothing.
+ * @throws HttpError 400 for a confirmation of other images; the reason of the signal
+ */
 export async function inquire(
   context: ProjectsContext,
   name: string,
   request: DeployRequest,
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
-): Promise<DeployInquiry> {
+): Promise<ProjectInquiry> {
   const old = context.store.projects.values.get(name)
   const routed = await analyseWithDomains(context, name, request, signal)
   const read = withIsolationOf(old, routed.analysis)
-  const maySplit = mayBeSplit(context, name, request, read)
-  const analysis = await withClusterNetworks(context, read, { maySplit, signal })
+  const analysis = await withClusterNetworks(context, read, signal)
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
   const running = current && context.store.bundle(current.bundle)
-
+  // The groups depend on the volumes of the images, so the hosts of a placed service are not known yet.
+  const isAnywhere = placesServices(context, name, request, read)
   const [pinned, survey] = await Promise.all([
-    pin(context, old, maySplit ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, {
+    pin(context, old, isAnywhere ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, {
       project: name,
       buildable: analysis.buildable,
       followsSource: from !== null,
@@ -69,9 +70,7 @@ export async function inquire(
       ? { bundle: current.bundle, outlines: await outlinesOf(running, name, current.shape.routing) }
       : null,
   }
-  if (maySplit) return inquireGroups(context, inquiry, signal)
-  const whole = { ...inquiry, standby: await inquireStandby(context, name, request, survey, signal) }
-  return { ...whole, hostRefusals: await refusalsOfHosts(context, whole, signal) }
+  return inquireGroups(context, inquiry, signal)
 }
 
 /** The files of a restored copy are those of its original, so as written they would take its routes and write to its data. */

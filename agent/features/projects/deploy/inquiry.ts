@@ -13,7 +13,7 @@ import type { FromSource } from './from-source.ts'
 import type { ServiceOutline } from './outline.ts'
 import type { StandbyInquiry } from './standby-inquiry.ts'
 
-/** What files, registries and hosts say about a deploy. Asking takes long, so it is done once, however often the write is tried. */
+/** What files, registries and hosts say about the deploy of one group. */
 export interface DeployInquiry {
   readonly name: string
   readonly request: DeployRequest
@@ -35,10 +35,17 @@ export interface DeployInquiry {
   readonly standby: StandbyInquiry
   /** What hosts have against its mounts, or against the conversion of its data. */
   readonly hostRefusals?: readonly HostRefusal[]
-  /** If the project is or was split: the same for each of its records, the main one first. The plan then goes by those. */
-  readonly groups?: readonly DeployInquiry[]
-  /** Of one such record: its group in the new version. */
+  /** Its services and why they stay together, if the new version is split and has this group. */
   readonly group?: FormedGroup | undefined
+}
+
+/** What is known about a deploy before the project is divided into groups. */
+export type WholeInquiry = Omit<DeployInquiry, 'standby' | 'hostRefusals'>
+
+/** All that is known about a deploy. Asking takes long, so it is done once, however often the write is tried. */
+export interface ProjectInquiry extends WholeInquiry {
+  /** One for each record of the project, the main one first. */
+  readonly groups: readonly DeployInquiry[]
 }
 
 /** The name of the stored bundle of a project that equals that of the request; null if there is none. */

@@ -36,19 +36,19 @@ import { standbyTermsOf, survivalOf } from './survival.ts'
 /** Each node watches all records, and the scheduler looks at each in every step. */
 export const PROJECTS_MAX = 256
 
-/** As `planOf`, for one record. */
+/** Returns the plan of a deploy for one group, with the write that carries it out unless something is refused. */
 export function planOfRecord(
   context: ProjectsContext,
   inquiry: DeployInquiry,
   by: string,
-  group?: Deploy['group'],
+  group: NonNullable<Deploy['group']>,
 ): WriteDecision<DeployPlan> {
   const { name, request, analysis } = inquiry
   const cluster = context.clusterOf()
   const old = context.store.projects.values.get(name) ?? null
   // The main group stores the bundle for all.
   const stored =
-    group?.partOf === undefined
+    group.partOf === undefined
       ? storedBundle(context, old, request)
       : (storedBundle(context, context.store.projects.values.get(group.partOf) ?? null, request) ??
         inquiry.bundle)
@@ -84,7 +84,7 @@ export function planOfRecord(
   }
   const hasData = knownItems(inquiry, change.version).some(({ scope }) => scope === 'local')
   const backup =
-    hasData && backupGapOf(context.store.backups.values.get(group?.partOf ?? name), group?.partOf ?? name)
+    hasData && backupGapOf(context.store.backups.values.get(group.partOf ?? name), group.partOf ?? name)
   const answer = { ...facts, ...(backup && { backup }), notes, refusals, confirmation } as DeployPlan
   if (facts.changesNothing) return { answer }
   const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []
@@ -111,8 +111,9 @@ function changeOf(
     standby,
   } = inquiry
   const refusal = (message: string, remedy = '') => ({ refusals: [{ where: null, message, remedy }] })
-  // Both have a refusal already.
-  if ((shape.services.length === 0 && group === undefined) || !hasHosts(context)) return { refusals: [] }
+  // Files without services and a cluster without hosts have a refusal already. A group that is dropped has no services either.
+  if ((shape.services.length === 0 && shape.split === undefined) || !hasHosts(context))
+    return { refusals: [] }
   if (context.store.projects.unreadable.has(name))
     return refusal(`this release cannot read the record of "${name}"`, 'upgrade this node')
   if (old === null && cluster.projects.length >= PROJECTS_MAX)

@@ -15,7 +15,7 @@ import { requireLevel } from '../deploy/checks.ts'
 import { type FromSource, requestFrom } from '../deploy/from-source.ts'
 import { planOf } from '../deploy/groups/plan.ts'
 import { inquire } from '../deploy/inquire.ts'
-import { type DeployInquiry, storedBundle } from '../deploy/inquiry.ts'
+import { type ProjectInquiry, storedBundle } from '../deploy/inquiry.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import { withoutSkippedImages } from '../updates/deploying.ts'
 
@@ -83,7 +83,7 @@ async function examine(
   name: string,
   from: FromSource,
   signal: AbortSignal,
-): Promise<DeployInquiry | ProjectError | SourceError> {
+): Promise<ProjectInquiry | ProjectError | SourceError> {
   try {
     const inquiry = await inquire(context, name, await requestFrom(context, name, from, signal), {
       from,
@@ -102,7 +102,7 @@ function outcomeOf(
   context: ProjectsContext,
   project: Followed,
   revision: string,
-  examined: DeployInquiry | ProjectError | SourceError,
+  examined: ProjectInquiry | ProjectError | SourceError,
 ): { readonly project: Project } & Pick<WriteDecision<null>, 'groups' | 'operations'> {
   const { nowMs } = context.clusterOf()
   const { follows } = project
@@ -114,7 +114,7 @@ function outcomeOf(
     const taken = { revision, refusals: [examined.message], retryAtMs: nowMs + UNREAD_RETRY_MS }
     return { project: { ...project, follows: { ...follows, taken } } }
   }
-  const { request, analysis, pinned, from } = examined.groups?.[0] ?? examined
+  const { request, analysis, pinned, from } = examined.groups[0] ?? examined
   const bundle = storedBundle(context, project, request) ?? ''
   if (isRepeated(project, { bundle, shape: analysis.shape, images: pinned.images, secrets: {} }))
     return { project: withTaken(project, follows, revision, follows.version) }

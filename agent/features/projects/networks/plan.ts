@@ -11,10 +11,10 @@ import type { ProjectsContext } from '../api/context.ts'
 export async function withClusterNetworks(
   { store, surveyNetworks }: Pick<ProjectsContext, 'store' | 'surveyNetworks'>,
   analysis: Analysis,
-  { maySplit, signal }: { readonly maySplit: boolean; readonly signal: AbortSignal },
+  signal: AbortSignal,
 ): Promise<Analysis> {
   const external = analysis.shape.isolation ? [] : analysis.networks.external
-  if (external.length === 0 && !maySplit) return analysis
+  if (external.length === 0) return analysis
   const { spanning, hosts, silent } = await surveyNetworks(signal)
   const versions = store.projects.values.values().flatMap(liveVersions)
   const known = new Set([...spanning, ...versions.flatMap(({ shape }) => shape.networks ?? [])])
@@ -43,24 +43,39 @@ export async function withClusterNetworks(
         'deploy again when all hosts answer, to let the cluster create it',
       )
   }
-  const unfit = [...hosts].flatMap(([node, { problem }]): Remark[] =>
-    problem
-      ? [
-          {
-            where: '',
-            message: `networks cannot span ${node}, so a copy would fail there: ${problem}`,
-            remedy: '',
-          },
-        ]
-      : [],
-  )
   const shape = { ...analysis.shape, ...(networks.size > 0 && { networks: [...networks].sort() }) }
-  return { ...analysis, shape, refusals, notes: maySplit || networks.size > 0 ? [...notes, ...unfit] : notes }
+  return {
+    ...analysis,
+    shape,
+    refusals,
+    notes: networks.size > 0 ? [...notes, ...unfitHostNotes(hosts)] : notes,
+  }
 }
 
 /** Returns the analysis of a project that is split, with the remarks that only then apply to its networks. */
-export function withSplitNetworks(analysis: Analysis): Analysis {
-  if (analysis.shape.isolation) return analysis
-  const { refusals, notes } = analysis.networks.ifSplit
-  return { ...analysis, refusals: [...analysis.refusals, ...refusals], notes: [...analysis.notes, ...notes] }
+export async function withSplitNetworks(
+  { surveyNetworks }: Pick<ProjectsContext, 'surveyNetworks'>,
+  analysis: Analysis,
+  signal: AbortSignal,
+): Promise<Analysis> {
+  // `withClusterNetworks` has named these hosts already if an external network spans hosts.
+  const unfit = analysis.shape.networks ? [] : unfitHostNotes((await surveyNetworks(signal)).hosts)
+  const { refusals = [], notes = [] } = analysis.shape.isolation ? {} : analysis.networks.ifSplit
+  return {
+    ...analysis,
+    refusals: [...analysis.refusals, ...refusals],
+    notes: [...analysis.notes, ...unfit, ...notes],
+  }
+}
+
+function unfitHostNotes(hosts: ReadonlyMap<string, { readonly problem: string | null }>): readonly Remark[] {
+  return [...hosts].flatMap(([node, { problem }]) =>
+    problem
+      ? {
+          where: '',
+          message: `networks cannot span ${node}, so a copy would fail there: ${problem}`,
+          remedy: '',
+        }
+      : [],
+  )
 }

@@ -4,7 +4,7 @@ import { ProjectError } from '../../errors.ts'
 import { usersOf } from '../../groups/forming.ts'
 import { emptyShapeOf } from '../../groups/shapes.ts'
 import { modeOf } from '../../mode.ts'
-import { dataOfGroup, groupsOf, nextVersionOf, projectOf } from '../../model/groups.ts'
+import { dataOfGroup, groupsOf, isSplit, nextVersionOf, projectOf } from '../../model/groups.ts'
 import type { GroupData } from '../../model/split.ts'
 import type { Move, Project } from '../../project.ts'
 import { copiesOf, isRemoved, versionOf, without, withVersion } from '../../record.ts'
@@ -16,7 +16,7 @@ import { isSameContent } from '../../schedule/versions.ts'
 import type { Version } from '../../version.ts'
 import { type RestoreCommand, restoredFromBackup } from './command.ts'
 
-/** The restore of a project that is split, or was so at the time of the backup. */
+/** The restore of a backup into the groups of a project. */
 export interface GroupsRestore {
   readonly project: string
   /** One for each group of the backup. */
@@ -45,7 +45,10 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
   const spared = keepsVersion ? others.map(({ name }) => name) : restore.spared
   const number = nextVersionOf(all)
   // The groups stop before any starts, so their ports are not in each other's way.
-  const apart = { ...cluster, projects: cluster.projects.filter((each) => !all.includes(each)) }
+  const apart = (name: string): Cluster => ({
+    ...cluster,
+    projects: cluster.projects.filter((each) => each.name === name || !all.includes(each)),
+  })
   const restored = commands
     .filter(({ name }) => !spared.includes(name))
     .map(
@@ -53,7 +56,7 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
         ...restoredFromBackup(
           [...living, ...all].find(({ name }) => name === command.name) ?? null,
           { ...command, number },
-          apart,
+          apart(command.name),
         ),
         ...(command.name !== project && { partOf: project }),
         wanted: living[0]?.wanted ?? 'running',
@@ -62,6 +65,8 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
   const [first] = restored
   if (first === undefined)
     throw refused('that backup has none of the groups to restore; choose another with --backup')
+  // The stored move of a whole project names no groups, so its copies without data are replaced without a stop.
+  if (!involvesSplit(commands, living)) return restored
   const dropped = keepsVersion ? [] : others
   const moving = [...restored, ...dropped.map((each) => emptied(each, first, number))]
   const together = moving.map(({ name }) => name)
@@ -79,11 +84,15 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
   ].sort(byName)
 }
 
+function involvesSplit(commands: readonly RestoreCommand[], living: readonly Project[]): boolean {
+  return living.some(isSplit) || commands.some(({ content }) => content.shape.split)
+}
+
 /** A rollout would never end once all hosts of one group are lost, so the restore gives it up. */
 function withoutRollout(groups: readonly Project[], cluster: Cluster): readonly Project[] {
-  const isStuck = groups
-    .map(copiesOf)
-    .some((copies) => copies.length > 0 && copies.every(({ node }) => isLost(cluster, node)))
+  const placed = groups.map(copiesOf).filter((copies) => copies.length > 0)
+  const isStuck =
+    placed.length === 0 || placed.some((copies) => copies.every(({ node }) => isLost(cluster, node)))
   return groups.map((each) => {
     requireAllowed(isStuck ? 'rescue' : 'operation', each)
     return each.rollout
@@ -115,9 +124,11 @@ function requireFit(
       throw refused(
         `the backup is of another version, which must not meet the present data of "${record.name}"; ${modeOf(record).hasDataPerCopy ? `each of its copies has its own, so roll back to that version, ${afresh}` : `\`constellation projects restore ${project}\` restores all groups`}`,
       )
-    const added = command?.content.shape.services.find(({ name }) =>
-      current?.shape.services.every((each) => each.name !== name),
-    )
+    const added =
+      involvesSplit(commands, living) &&
+      command?.content.shape.services.find(({ name }) =>
+        current?.shape.services.every((each) => each.name !== name),
+      )
     if (command && added && record.placement.copies.max > command.saved.placement.copies.max)
       throw refused(
         `"${added.name}" would have more copies than it had; scale "${record.name}" to ${command.saved.placement.copies.max}, ${afresh}`,

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { releaseGoal } from '../../../../agent/features/projects/release/run.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { reconcile } from '../../../../providers/projects/schedule/reconcile.ts'
+import { reconcile } from '../../../providers/projects/schedule/reconcile.ts'
 import { clientOf } from '../../security/access/fixtures.ts'
 import { requestOf, WEB, WITH_DB } from './api/server.ts'
 import { copies, on, SHOP, SPLIT, splitSite } from './groups/site.ts'

@@ -13,6 +13,7 @@ import type { SecretRecord } from '../../../../providers/projects/store.ts'
 import type { DataItem, ServiceShape } from '../../../../providers/projects/version.ts'
 import type { ModelBackup } from './model-backup.ts'
 import { type Condition, ModelHost } from './model-host.ts'
+import { reconcile } from './reconcile.ts'
 
 const TICK_MS = 500
 /** When the others suspect a silent host, give it up, and end its lease. */

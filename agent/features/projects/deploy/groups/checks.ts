@@ -7,22 +7,23 @@ import { versionOf } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { previewOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { kib } from '../../../../../providers/projects/spec/bounds.ts'
-import type { DeployInquiry } from '../inquiry.ts'
+import type { ProjectInquiry } from '../inquiry.ts'
 
 /** With the history and the bundle, a transaction then stays below the 1.5 MiB that etcd accepts by default. */
 const VERSION_BYTES_MAX = 160 << 10
 
 /** Returns the refusals that the plan of no single group can see. @param records as the deploy would leave them */
 export function refusalsAcrossGroups(
-  whole: DeployInquiry,
+  whole: ProjectInquiry,
   records: readonly Project[],
   cluster: Cluster,
 ): readonly string[] {
+  if (records.length < 2) return []
   return [...lostData(whole, records), ...inTheWayOfPlain(whole, records, cluster), ...tooLarge(records)]
 }
 
 /** Data that get another name and another group look unused to the one group, and new to the other. */
-function lostData({ name, analysis }: DeployInquiry, records: readonly Project[]): readonly string[] {
+function lostData({ name, analysis }: ProjectInquiry, records: readonly Project[]): readonly string[] {
   const shapes = records.flatMap((each) => versionOf(each, each.current)?.shape ?? [])
   const before = {
     services: shapes.flatMap(({ services }) => services),
@@ -55,7 +56,7 @@ function lostData({ name, analysis }: DeployInquiry, records: readonly Project[]
 
 /** Only the main group stops the containers of plain Compose, and starts them again if the deploy fails. */
 function* inTheWayOfPlain(
-  { name, survey }: DeployInquiry,
+  { name, survey }: ProjectInquiry,
   records: readonly Project[],
   cluster: Cluster,
 ): Iterable<string> {

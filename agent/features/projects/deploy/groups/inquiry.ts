@@ -20,20 +20,17 @@ import { refusalsOfHosts } from '../../account/refusals.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
-import type { DeployInquiry } from '../inquiry.ts'
+import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../inquiry.ts'
 import { inquireStandby } from '../standby-inquiry.ts'
 import { surveyFor } from '../survey.ts'
 
-type WholeInquiry = Omit<DeployInquiry, 'standby'>
-
-/** Tells whether a deploy has to deal with groups, even if only to join them. */
-export function mayBeSplit(
+/** Tells whether this deploy or an earlier one gives any service hosts of its own. */
+export function placesServices(
   { store }: ProjectsContext,
   name: string,
   request: DeployRequest,
-  { relations, shape }: Analysis,
+  { relations }: Analysis,
 ): boolean {
-  if (shape.services.length === 0) return false
   return (
     Object.keys({ ...relations.wishes, ...request.services }).length > 0 ||
     groupsOf(name, store.projects.values.values()).some(isSplit) ||
@@ -41,42 +38,41 @@ export function mayBeSplit(
   )
 }
 
-/** Divides a project, and asks the hosts about each group. What keeps it from being divided becomes a refusal. */
+/** Divides a project into one or more groups, and asks the hosts about each. What keeps it from being divided becomes a refusal. */
 export async function inquireGroups(
   context: ProjectsContext,
   whole: WholeInquiry,
   signal: AbortSignal,
-): Promise<DeployInquiry> {
+): Promise<ProjectInquiry> {
   const { analysis } = whole
-  const base = { ...whole, standby: { id: '' } }
-  try {
-    const groups = partsOf(context, whole).map(async (part): Promise<DeployInquiry> => {
-      const survey = await surveyFor(context, part.name, part.analysis.shape, part.request, signal)
-      const group = {
-        ...part,
-        survey,
-        standby: await inquireStandby(context, part.name, part.request, survey, signal),
-      }
-      return { ...group, hostRefusals: await refusalsOfHosts(context, group, signal) }
-    })
-    return { ...base, groups: await Promise.all(groups) }
-  } catch (error) {
+  const parts = await partsOf(context, whole, signal).catch((error): readonly WholeInquiry[] => {
     if (!(error instanceof ProjectError)) throw error
+    const refusals = [...analysis.refusals, { where: '', message: error.message, remedy: '' }]
     // Without services the plan has only its refusals.
-    const shape = { ...analysis.shape, services: [] }
-    return {
-      ...base,
-      analysis: {
-        ...analysis,
-        shape,
-        refusals: [...analysis.refusals, { where: '', message: error.message, remedy: '' }],
-      },
-    }
-  }
+    return [{ ...whole, analysis: { ...analysis, shape: { ...analysis.shape, services: [] }, refusals } }]
+  })
+  const groups = parts.map(async (part): Promise<DeployInquiry> => {
+    const {
+      name,
+      request,
+      analysis: { shape },
+    } = part
+    const survey =
+      shape === analysis.shape ? whole.survey : await surveyFor(context, name, shape, request, signal)
+    const group = { ...part, survey, standby: await inquireStandby(context, name, request, survey, signal) }
+    return { ...group, hostRefusals: await refusalsOfHosts(context, group, signal) }
+  })
+  return { ...whole, groups: await Promise.all(groups) }
 }
 
-function partsOf(context: ProjectsContext, whole: WholeInquiry): readonly WholeInquiry[] {
+async function partsOf(
+  context: ProjectsContext,
+  whole: WholeInquiry,
+  signal: AbortSignal,
+): Promise<readonly WholeInquiry[]> {
   const { name: project, request, analysis, pinned } = whole
+  // Files that cannot be read have no services, and a refusal already.
+  if (analysis.shape.services.length === 0) return [whole]
   const records = groupsOf(project, context.store.projects.values.values())
   const living = records.filter((each) => !isRemoved(each))
   const before = living[0] && splitOf(living[0])
@@ -125,7 +121,7 @@ function partsOf(context: ProjectsContext, whole: WholeInquiry): readonly WholeI
   const healthyWithinMs = request.healthyWithinMs ?? living[0]?.healthyWithinMs
   const shared = {
     ...whole,
-    analysis: groups.length > 0 ? withSplitNetworks(analysis) : analysis,
+    analysis: groups.length > 0 ? await withSplitNetworks(context, analysis, signal) : analysis,
     request: { ...request, ...(healthyWithinMs && { healthyWithinMs }) },
   }
   return [...shapes].map(([name, shape]) => ({
@@ -143,8 +139,9 @@ function partOf(
 ): WholeInquiry {
   const { request, analysis, pinned, outlines } = whole
   const isUsed = (image: string): boolean => shape.services.some((each) => each.image === image)
-  const filledFolders = (request.filledFolders ?? []).filter(({ key }) =>
-    shape.data.some((item) => item.key === key),
+  const has = ({ data }: ProjectShape, key: string): boolean => data.some((item) => item.key === key)
+  const filledFolders = (request.filledFolders ?? []).filter(
+    ({ key }) => has(shape, key) || (name === whole.name && !has(analysis.shape, key)),
   )
   return {
     ...whole,

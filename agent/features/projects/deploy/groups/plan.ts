@@ -4,12 +4,7 @@ import { routingOf } from '../../../../../providers/projects/domains/claims.ts'
 import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import { asOneRollout } from '../../../../../providers/projects/groups/commands.ts'
 import type { FormedGroup } from '../../../../../providers/projects/groups/forming.ts'
-import {
-  groupsOf,
-  isSplit,
-  nextVersionOf,
-  projectOf,
-} from '../../../../../providers/projects/model/groups.ts'
+import { groupsOf, nextVersionOf, projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import { isRemoved, versionOf } from '../../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
@@ -17,7 +12,7 @@ import { place } from '../../../../../providers/projects/schedule/placing.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
 import { withCanaryNote } from '../../canary/plan.ts'
-import type { DeployInquiry } from '../inquiry.ts'
+import type { ProjectInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
 import { refusalsAcrossGroups } from './checks.ts'
@@ -25,18 +20,16 @@ import { refusalsAcrossGroups } from './checks.ts'
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
 export function planOf(
   context: ProjectsContext,
-  inquiry: DeployInquiry,
+  inquiry: ProjectInquiry,
   by: string,
 ): WriteDecision<DeployPlan> {
   const cluster = context.clusterOf()
-  const planned = inquiry.groups
-    ? planOfGroups(context, inquiry, inquiry.groups, by)
-    : planOfRecord(context, inquiry, by)
+  const planned = planOfGroups(context, inquiry, by)
   const decision = { ...planned, answer: withCanaryNote(planned.answer, inquiry.analysis.shape) }
   if (decision.answer.refusals.length > 0) return withRefusals(decision.answer, clashesOf(inquiry, cluster))
-  const known = (inquiry.groups ?? [inquiry]).map(({ name }) => name)
+  const known = inquiry.groups.map(({ name }) => name)
   const isOutdated = groupsOf(inquiry.name, cluster.projects).some(
-    (each) => !isRemoved(each) && (inquiry.groups ? !known.includes(each.name) : isSplit(each)),
+    (each) => !isRemoved(each) && !known.includes(each.name),
   )
   const routing = routingOf(context.store.projects.values.get(inquiry.name))
   const problems = [
@@ -51,12 +44,11 @@ export function planOf(
 
 function planOfGroups(
   context: ProjectsContext,
-  whole: DeployInquiry,
-  groups: readonly DeployInquiry[],
+  whole: ProjectInquiry,
   by: string,
   isForced = false,
 ): WriteDecision<DeployPlan> {
-  const { store } = context
+  const [{ store }, { groups }] = [context, whole]
   let cluster = context.clusterOf()
   const number = nextVersionOf(groupsOf(whole.name, cluster.projects))
   const decisions = groups.map((inquiry) => {
@@ -82,7 +74,7 @@ function planOfGroups(
   })
   const areNew = new Set(decisions.map(({ record }) => record?.rollout?.to === number))
   if (areNew.size > 1 && !isForced && decisions.every(({ answer }) => answer.refusals.length === 0))
-    return planOfGroups(context, whole, groups, by, true)
+    return planOfGroups(context, whole, by, true)
   const plan = joined(
     whole,
     decisions.map(({ answer }) => answer),
@@ -111,7 +103,7 @@ function planOfGroups(
 
 /** Joins the plans of the groups. Placement, hosts and survival of the result are those of the main group. */
 function joined(
-  whole: DeployInquiry,
+  whole: ProjectInquiry,
   plans: readonly DeployPlan[],
   formed: readonly FormedGroup[],
 ): DeployPlan {
@@ -137,7 +129,8 @@ function joined(
     version: Math.max(...plans.map(({ version }) => version)),
     changesNothing: plans.every(({ changesNothing }) => changesNothing),
     services: all((plan) => plan.services).filter(
-      ({ name, action }) => action !== 'remove' || !whole.outlines.has(name),
+      ({ name, action }) =>
+        action !== 'remove' || !whole.analysis.shape.services.some((each) => each.name === name),
     ),
     images: all((plan) => plan.images),
     data: all((plan) => plan.data),
@@ -175,12 +168,10 @@ function withRegrouping(plan: DeployPlan, records: readonly Project[]): DeployPl
 }
 
 /** Says which names belong to other projects. */
-function clashesOf(inquiry: DeployInquiry, { projects }: Cluster): readonly string[] {
+function clashesOf(inquiry: ProjectInquiry, { projects }: Cluster): readonly string[] {
   return projects
     .filter(
-      (each) =>
-        projectOf(each) !== inquiry.name &&
-        (inquiry.groups ?? [inquiry]).some(({ name }) => name === each.name),
+      (each) => projectOf(each) !== inquiry.name && inquiry.groups.some(({ name }) => name === each.name),
     )
     .map(
       (each) =>

@@ -17,7 +17,6 @@ import type { Node, SchedulerView } from '../../../../../providers/projects/sche
 import { promoted, removed, stopped } from '../../../../../providers/projects/schedule/commands.ts'
 import { type Deploy, deployed, rolledBack } from '../../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
-import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../../providers/projects/version.ts'
 import {
@@ -27,6 +26,7 @@ import {
   withRunEnded,
 } from '../../../../../providers/schedules/queue.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
+import { reconcile } from '../../../../providers/projects/schedule/reconcile.ts'
 import { closedServer, rules } from '../../../security/access/fixtures.ts'
 
 const MINUTE = 60_000

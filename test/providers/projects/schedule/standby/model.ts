@@ -8,7 +8,6 @@ import type { CopyReport, MoveReport } from '../../../../../providers/projects/r
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { deployed } from '../../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../../providers/projects/schedule/presence.ts'
-import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
 import {
   type StandbyStatus,
   standbyStatusOf,
@@ -18,6 +17,7 @@ import { Stopwatch } from '../../../../../providers/projects/schedule/stopwatch.
 import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { content, statusSeen, VOLUME } from '../model.ts'
 import type { ModelBackup } from '../model-backup.ts'
+import { reconcile } from '../reconcile.ts'
 import { Invariants } from './invariants.ts'
 import { type HostCondition, StandbyHost } from './model-host.ts'
 import { NO_WRITES, type Writes } from './model-pool.ts'

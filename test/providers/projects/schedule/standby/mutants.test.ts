@@ -20,7 +20,7 @@ async function simulationWith(
   const hooks = registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context)
-      return found.url.includes('/projects/schedule/') ? { ...found, url: found.url + query } : found
+      return /\/projects\/(schedule|groups)\//.test(found.url) ? { ...found, url: found.url + query } : found
     },
     load: (url, context, next) =>
       url === file.href + query
