@@ -69,3 +69,8 @@ export function withoutStandby(project: Project): Project {
   const retired = { pool: standby.pool, epoch: epochOf(project) }
   return { ...without(project, 'standby'), retiredPools: [...retiredPools, retired].slice(-RETIRED_KEPT) }
 }
+
+/** Returns the epoch that `rollback --with-data` has begun for a version. Its field `last` names the snapshot of the replaced data. */
+export function rollbackEpochOf({ standby }: Project, version: number | string): DataEpoch | undefined {
+  return standby?.epochs.findLast(({ rollback }) => rollback?.to === version)
+}

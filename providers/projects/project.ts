@@ -232,6 +232,8 @@ export interface Move {
   readonly snapshot?: string
   /** Of `rollback --with-data`: the version whose rollout waits for the restore. */
   readonly forVersion?: number
+  /** Of `rollback --with-data` in several groups: those that take each step together, including this one. */
+  readonly together?: readonly string[]
   /** The data come from this backup, not from the host `from`. With a standby, `kind` is `restore`. */
   readonly backup?: RestoredBackup
   /** Of `move --rejoin`: the items that are not copied, with the places at which another project has them on the target. */

@@ -36,7 +36,12 @@ export interface DataEpoch {
   readonly isCreated: boolean
   /** The holder makes the names of the Compose file lead to the data. An epoch of 0.7.0 has only names with the id of the pool. */
   readonly isNamed?: true
-  /** The epoch begins with a backup that has brought its own version. */
+  /** The epoch begins with `rollback --with-data`: the version that it leaves, its new version, and its `Move.together`. */
+  readonly rollback?: { readonly from: number; readonly to: number; readonly together?: readonly string[] }
+  /**
+   * The epoch begins with a backup that has brought its own version. In the epoch of a takeover, these are instead the versions of a
+   * `rollback --with-data` that the standby's copy has missed.
+   */
   readonly versions?: { readonly replaced: number; readonly restored: number }
 }
 

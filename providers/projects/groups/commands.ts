@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
-import { modeOf } from '../mode.ts'
 import { dataOfGroup, groupsOf, groupWith, projectOf } from '../model/groups.ts'
 import type { GroupData } from '../model/split.ts'
 import type { Project } from '../project.ts'
@@ -109,10 +108,6 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
     .map((each) => (each.name === next.name ? next : each))
   const target = next.rollout?.step === 'preparing' ? versionOf(next, next.rollout.to) : undefined
   if (target === undefined) return withFailureShared(groups, cluster.nowMs)
-  if (next.move !== null && groups.some((each) => each !== next && modeOf(each).hasLocalData))
-    throw refused(
-      `several groups of "${project}" have data; roll back without --with-data, and restore each with \`constellation projects restore ${project}/SERVICE\``,
-    )
   const { bundle, shape, secrets, by, cause } = target
   const versionIn = (record: Project | undefined): Version | undefined =>
     record?.versions.findLast(

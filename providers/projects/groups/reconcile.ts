@@ -17,7 +17,7 @@ import { advanceRelease } from '../schedule/releasing.ts'
 import { secretChanged } from '../schedule/versions.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
 import { judgeProbation } from './probation.ts'
-import { advanceRestoreOfGroups } from './restoring.ts'
+import { advanceRestoreOfGroups, withUndoneRestoreShared } from './restoring.ts'
 import { advanceReturnOfGroups } from './returning.ts'
 import { advanceTogether, type ViewOfGroup, withFailureShared, withJobs } from './rollout.ts'
 
@@ -33,6 +33,7 @@ const PASSES_MAX = 5
 const STEPS: readonly Step[] = [
   // A completed job is recorded before its host can lose its assignment.
   inEach((record, cluster) => decideBeforeRollout(withJobs(record, cluster), cluster)),
+  withUndoneRestoreShared,
   inAll((groups, { nowMs }) => withStopShared(withFailureShared(groups, nowMs))),
   advanceTogether,
   inAll(withoutEmptyGroups),

@@ -1,51 +1,71 @@
 /*
- * The scheduler's part in the restore of a split project. Each group has a move of its own, even one without data. They leave each
- * step together, so all groups stop before any switches, and one transaction gives all their data and their version.
+ * The scheduler's part in the restore of a split project. Each group that takes part has an operation of its own: for a backup all groups,
+ * and for `rollback --with-data` those with data. They leave each step together, so all stop before any switches, and one transaction
+ * gives all of them their data.
  */
 
-import { isRestoredTogether } from '../model/groups.ts'
-import type { Move, Project } from '../project.ts'
-import { versionOf } from '../record.ts'
+import { isRestoredTogether, restoredGroupsOf } from '../model/groups.ts'
+import type { ChangeOutcome, Move, Project } from '../project.ts'
+import { isRemoved, versionOf } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
 import { type Cluster, hasDone, isLost, type SchedulerView } from '../schedule/cluster.ts'
 import { removed } from '../schedule/commands.ts'
 import { abortOperation, advanceOperation } from '../schedule/operations/advance.ts'
 import { whoDoesNotStop } from '../schedule/operations/steps.ts'
+import { withVersionOfData } from '../schedule/standby/missed-rollback.ts'
 import { withCopyNumbers } from './copy-numbers.ts'
-import type { ViewOfGroup } from './rollout.ts'
+import { type ViewOfGroup, withFailureShared } from './rollout.ts'
 
 /** Takes a restore one step further in all groups. Returns `groups` itself if there is nothing to do. */
 export function advanceRestoreOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
   const restoring = groups.filter(isRestoredTogether)
   const move = restoring[0]?.move
-  if (!move) return withUndoneRestoreShared(groups, viewOf)
+  if (!move) return groups
   const tried = new Map(restoring.map((each) => [each, advanceGroup(each, viewOf(each))]))
   const inAll = (change: (record: Project, next: Project) => Project): readonly Project[] =>
     groups.map((each) => {
       const next = tried.get(each)
       return next ? assign(change(each, next), viewOf(each)) : each
     })
-  const cancelled = move.backup?.together?.find((name) => !restoring.some((each) => each.name === name))
+  const cancelled = restoredGroupsOf(move)?.find((name) => !restoring.some((each) => each.name === name))
   if (cancelled !== undefined)
     return inAll((each) =>
       abortOperation(each, { result: 'given-up', reason: `it has ended in "${cancelled}"` }, viewOf(each)),
     )
-  const failure = tried
-    .values()
-    .find((next) => next.move === null)
-    ?.outcomes.at(-1)
-  // The group that has failed may be a new one, whose record is about to go, so all groups keep its reason.
-  if (failure !== undefined)
-    return inAll((each) => {
-      const ended = abortOperation(each, { result: 'failed', reason: '' }, viewOf(each))
-      return { ...ended, outcomes: ended.outcomes.with(-1, { ...failure, of: each.move?.id ?? '' }) }
-    })
+  const failing = tried.values().find((next) => next.move === null)
+  if (failing !== undefined) return failedTogether(groups, failing, viewOf)
   if (tried.values().some((next) => next.move?.step === move.step)) return groups
   return inAll((each, next) => (move.step === 'copying' ? switchedGroup(each, next, viewOf(each)) : next))
 }
 
+/** Ends the restore, and a rollout that waits for it, in all groups. @param failing a group in which the restore has just failed */
+function failedTogether(
+  groups: readonly Project[],
+  failing: Project,
+  viewOf: ViewOfGroup,
+): readonly Project[] {
+  const failure = failing.outcomes.findLast(({ of }) => typeof of === 'string') as ChangeOutcome
+  const shared = withFailureShared(
+    groups.map((each) => (each.name === failing.name ? failing : each)),
+    viewOf(failing).nowMs,
+  )
+  return shared.map((each) => {
+    const cluster = viewOf(each)
+    if (!isRestoredTogether(each)) return assign(each, cluster)
+    const ended = abortOperation(each, { result: 'failed', reason: '' }, cluster)
+    // The group that has failed may be a new one, whose record is about to be deleted, so all groups keep its reason.
+    return assign(
+      { ...ended, outcomes: ended.outcomes.with(-1, { ...failure, of: each.move?.id ?? '' }) },
+      cluster,
+    )
+  })
+}
+
 /** As `advanceOperation`, but waits until all copies have stopped. */
 function advanceGroup(record: Project, cluster: SchedulerView): Project {
+  // A holder may die after its last report, while it waits for another group. Its standby can take over by itself only before the switch.
+  if (record.move?.together && isLost(cluster, record.move.to))
+    return abortOperation(record, { result: 'failed', reason: `${record.move.to} is away` }, cluster)
   const next = advanceOperation(record, cluster)
   if (record.move?.step !== 'stopping' || next.move === null) return next
   const busy = record.assignments.filter(
@@ -65,18 +85,28 @@ function switchedGroup(record: Project, next: Project, cluster: Cluster): Projec
 }
 
 /** When a takeover has returned one group to the version from before a restore, the others return to it too. */
-function withUndoneRestoreShared(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
+export function withUndoneRestoreShared(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
   const ahead = groups.find(({ standby, current }) =>
     standby?.epochs.some(({ versions }) => versions?.replaced === current),
   )
-  if (ahead === undefined) return groups
-  const { current, failed = [] } = ahead
+  if (ahead?.current == null) return groups
+  const { current, wanted, failed = [] } = ahead
   const isBehind = (each: Project): boolean =>
     each !== ahead &&
-    each.rollout === null &&
+    !isRemoved(each) &&
     each.current !== current &&
     failed.includes(each.current ?? 0) &&
     versionOf(each, current) !== undefined
   if (!groups.some(isBehind)) return groups
-  return groups.map((each) => (isBehind(each) ? assign({ ...each, current, failed }, viewOf(each)) : each))
+  return groups.map((each) =>
+    isBehind(each)
+      ? assign(
+          {
+            ...withVersionOfData(each, current, viewOf(each).nowMs),
+            ...(wanted === 'stopped' && { wanted }),
+          },
+          viewOf(each),
+        )
+      : each,
+  )
 }

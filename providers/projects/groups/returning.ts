@@ -1,21 +1,22 @@
 /* Groups that were restored together share one version, so they go back together if the start of one of them fails. */
 
-import { labelOf } from '../model/groups.ts'
+import { labelOf, restoredGroupsOf } from '../model/groups.ts'
+import { rollbackEpochOf } from '../pooled.ts'
 import type { Move, Project } from '../project.ts'
-import { without } from '../record.ts'
+import { isRemoved, without } from '../record.ts'
 import { assign } from '../schedule/assigning.ts'
 import { advanceOperation } from '../schedule/operations/advance.ts'
 import { whyNoReturn, withReturn } from '../schedule/operations/returning.ts'
 import type { Operation } from '../schedule/operations/rules.ts'
 import { whyStartFails } from '../schedule/operations/starting.ts'
 import { isOnProbation, isReturning } from '../schedule/operations/together.ts'
-import { endMove } from '../schedule/way-back.ts'
+import { endMove, restoreCommand } from '../schedule/way-back.ts'
 import type { ViewOfGroup } from './rollout.ts'
 
 /** Takes the step that `isMovedTogether` is about. Returns `groups` itself if there is nothing to do. */
 export function advanceReturnOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
   const [starting, returning] = [groups.filter(isOnProbation), groups.filter(isReturning)]
-  const changed = starting.length > 0 ? judged(starting, viewOf) : advanced(returning, viewOf)
+  const changed = starting.length > 0 ? judged(starting, viewOf) : advanced(returning, groups, viewOf)
   if (changed.size === 0) return groups
   return groups.map((each) => {
     const next = changed.get(each)
@@ -40,7 +41,7 @@ function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Pr
   })
   const canReturn = groups.every(
     (each) =>
-      moveOf(each).backup?.together?.length === groups.length && whyNoReturn(operationIn(each)) === null,
+      restoredGroupsOf(moveOf(each))?.length === groups.length && whyNoReturn(operationIn(each)) === null,
   )
   if (text !== undefined && canReturn)
     return inAll((each) => withReturn(operationIn(each), { of: moveOf(each).id, text, together }))
@@ -53,17 +54,64 @@ function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Pr
 }
 
 /** The groups stop one by one, and one transaction gives all of them their former data and version. */
-function advanced(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Project, Project> {
+function advanced(
+  groups: readonly Project[],
+  all: readonly Project[],
+  viewOf: ViewOfGroup,
+): ReadonlyMap<Project, Project> {
   const tried = new Map(groups.map((each) => [each, advanceOperation(each, viewOf(each))]))
   const results = [...tried.values()]
-  const isCut = groups.some(({ move }) => move?.undoes?.together?.length !== groups.length)
+  const { of, together = [] } = groups[0]?.move?.undoes ?? {}
+  // A group whose standby has taken over with a copy from before a rollback has its former data already.
+  const due = together.filter(
+    (name) =>
+      !all.some(
+        (each) =>
+          each.name === name && each.standby?.epochs.some(({ versions }) => versions?.restored === of),
+      ),
+  )
+  const isCut = due.length > groups.length
   const failure = isCut
     ? 'it has ended in another group'
     : results.find(({ move }) => move === null)?.outcomes.at(-1)?.text
-  if (failure !== undefined)
-    return new Map(
-      groups.map((each) => [each, endMove(each, each.move as Move, 'failed', failure, viewOf(each).nowMs)]),
-    )
+  if (failure !== undefined) return failedTogether(all, due, failure, viewOf)
   if (results.every(({ move }) => move?.step === 'starting')) return tried
   return new Map([...tried].filter(([each, next]) => next !== each && next.move?.step !== 'starting'))
+}
+
+/**
+ * Ends a return before its switch, so that all groups keep the restored data. After `rollback --with-data` the current version does not
+ * fit those, so the whole project stops.
+ * @param due the names of the groups that should have gone back
+ */
+function failedTogether(
+  all: readonly Project[],
+  due: readonly string[],
+  failure: string,
+  viewOf: ViewOfGroup,
+): ReadonlyMap<Project, Project> {
+  const end = (each: Project): Project =>
+    endMove(each, each.move as Move, 'failed', failure, viewOf(each).nowMs)
+  const first = all.find(isReturning) as Project
+  const of = first.move?.undoes?.of ?? ''
+  const outcome = end(first).outcomes.findLast((each) => each.of === of)
+  // Users see the outcome of only one group, so each outcome names the snapshots of all.
+  const commands = all
+    .filter((each) => each !== first && due.includes(each.name))
+    .flatMap((each) => {
+      const snapshot = each.move?.snapshot ?? rollbackEpochOf(each, of)?.last
+      return snapshot ? restoreCommand(each, snapshot) : []
+    })
+  const advice = commands.length > 0 ? `. For the other groups, first run ${commands.join(' and ')}` : ''
+  return new Map(
+    all
+      .filter((each) => !isRemoved(each))
+      .map((each) => {
+        const next = isReturning(each) ? end(each) : each
+        const outcomes = next.outcomes.map((own) =>
+          own.of === of && outcome ? { ...outcome, text: outcome.text + advice } : own,
+        )
+        return [each, { ...next, outcomes, ...(typeof of === 'number' && { wanted: 'stopped' }) }]
+      }),
+  )
 }

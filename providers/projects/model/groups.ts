@@ -1,5 +1,5 @@
 import { byName } from '../../../runtime/text.ts'
-import type { Project } from '../project.ts'
+import type { Move, Project } from '../project.ts'
 import { liveVersions } from '../record.ts'
 import type { ProjectShape } from '../version.ts'
 import type { GroupData, SplitShape } from './split.ts'
@@ -83,5 +83,10 @@ export function byProject(records: Iterable<Project>): readonly (readonly [Proje
 
 /** Tells whether a record takes the steps before the switch of a restore together with other groups. */
 export function isRestoredTogether({ move }: Project): boolean {
-  return move?.backup?.together !== undefined && move.step !== 'starting'
+  return move !== null && restoredGroupsOf(move) !== undefined && move.step !== 'starting'
+}
+
+/** Returns the names of the groups that restore a backup or their snapshots together; undefined for any other operation. */
+export function restoredGroupsOf({ together, backup }: Move): readonly string[] | undefined {
+  return together ?? backup?.together
 }

@@ -154,6 +154,8 @@ function prepare(
 ): Project {
   const hasPrepared = (copy: Assignment): boolean => {
     const report = currentReport(project, copy, cluster)
+    // After `rollback --with-data`, a group without data must have stopped before it could reach the restored data of another.
+    if (rollout.resumes && report?.state === 'working' && report.running !== null) return false
     return report?.state === 'ready' || report?.prepared?.includes(rollout.to) === true
   }
   const pending = copies.filter((copy) => !hasPrepared(copy))

@@ -2,7 +2,7 @@
 
 import { isGivenUp } from '../diagnosis.ts'
 import { kindOfMove } from '../operation.ts'
-import { dataHolderOf, isPooled } from '../pooled.ts'
+import { dataHolderOf, isPooled, rollbackEpochOf } from '../pooled.ts'
 import type { ChangeOutcome, FailedStart, Move, Project, Rollout } from '../project.ts'
 import { withOutcome } from '../record.ts'
 import { rolloutText } from '../wording.ts'
@@ -75,7 +75,7 @@ function withReturnEnded(
   const mustStop = !isUndone && typeof undone.of === 'number' && project.wanted === 'running'
   const way =
     !isUndone && snapshot !== undefined
-      ? `. The data from before are the snapshot ${snapshot}: run \`constellation projects restore ${project.name} --snapshot ${snapshot}\`${mustStop ? ', and then `projects start`' : ''}`
+      ? `. The data from before are the snapshot ${snapshot}: run ${restoreCommand(project, snapshot)}${mustStop ? ', and then `projects start`' : ''}`
       : ''
   const rest =
     result === 'done' ? text : isUndone ? `it has gone back, but ${text}` : `it could not go back: ${text}`
@@ -90,6 +90,11 @@ function withReturnEnded(
       : each,
   )
   return { ...project, outcomes, ...(mustStop && { wanted: 'stopped' }) }
+}
+
+/** Returns the command that restores a snapshot of a record, quoted for a message. */
+export function restoreCommand({ name }: Project, snapshot: string): string {
+  return `\`constellation projects restore ${name} --snapshot ${snapshot}\``
 }
 
 /** Says what runs after a return, and where the writes of the failed start are. */
@@ -125,6 +130,7 @@ export function withDataReturning(ended: Project, rollout: Rollout, nowMs: numbe
   })
   const aftermath = 'the data from before are being restored'
   const holder = dataHolderOf(ended)
+  const together = rollbackEpochOf(ended, of)?.rollback?.together
   return {
     ...idle,
     outcomes: idle.outcomes.map((each) =>
@@ -133,7 +139,7 @@ export function withDataReturning(ended: Project, rollout: Rollout, nowMs: numbe
     move: {
       ...{ id: returnIdOf(of, nowMs), from: holder, to: holder, step: 'preparing', sinceMs: nowMs },
       ...{ kind: 'restore', snapshot },
-      undoes: { of, text, replaced: { version: current } },
+      undoes: { of, text, replaced: { version: current }, ...(together && { together }) },
     },
   }
 }

@@ -4,6 +4,7 @@ import { RETURNS, UNFIT } from './failed-starts.ts'
 import { LEAVING } from './leaving.ts'
 import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
 import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
+import { TWO_POOLS } from './split.ts'
 
 /** For the command line, where it stands among the rows. */
 export const STANDBY = {
@@ -32,6 +33,11 @@ export const STANDBY_GROUPS: readonly Group[] = [
     scenes: [CONVERSION],
   },
   { name: 'standby-history', what: 'restore, and rollback --with-data', scenes: [HISTORY] },
+  {
+    name: 'standby-split',
+    what: 'rollback --with-data of two groups, and a drain during a canary',
+    scenes: [TWO_POOLS],
+  },
   { name: 'standby-failed-starts', what: 'an unfit standby, and starts that fail', scenes: [UNFIT, RETURNS] },
   { name: 'standby-blackout', what: 'a power cut of all hosts, and a late holder', scenes: [BLACKOUT] },
   {

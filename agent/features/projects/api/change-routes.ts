@@ -96,13 +96,16 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     'End a rollout, or deploy an earlier version with the present secrets.',
     ProjectRollbackRequest,
     async (body, reply) => {
-      const rolledBack: ProjectCommand = body.withData
-        ? await (await standbyChanges()).rollbackWithData(context, body, reply)
-        : (project, cluster) =>
-            deployModule().rolledBack(project, { to: body.to, by: authorOf(reply.request) }, cluster)
       const { rolledBackTogether } = await groupCommands()
+      const rolledBack = body.withData
+        ? await (await standbyChanges()).rollbackWithData(context, body, reply)
+        : (project: Project, cluster: Cluster) =>
+            rolledBackTogether(
+              deployModule().rolledBack(project, { to: body.to, by: authorOf(reply.request) }, cluster),
+              cluster,
+            )
       return (project, cluster) =>
-        rolledBackTogether(rolledBack(project, cluster), cluster).map((next) =>
+        rolledBack(project, cluster).map((next) =>
           followingModule().heldAt(
             requireRunnable(context, projectAt(context, next.name), next),
             next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),

@@ -1,11 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import type { FastifyReply } from 'fastify'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import {
-  restored,
-  rolledBackWithData,
-  takenOver,
-} from '../../../../providers/projects/schedule/standby/commands.ts'
+import { rolledBackWithAllData } from '../../../../providers/projects/groups/data-rollback.ts'
+import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { isPooled } from '../../../../providers/projects/pooled.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { isRemoved } from '../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { restored, takenOver } from '../../../../providers/projects/schedule/standby/commands.ts'
+import type { PoolSnapshot } from '../../../../providers/projects/snapshots.ts'
 import { authorOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
@@ -39,16 +42,31 @@ export async function restore(
     )
 }
 
+/** Asks the holders of all groups for their snapshots, and returns the command that answers the records of all groups. */
 export async function rollbackWithData(
   context: ProjectsContext,
   { to, snapshot }: ProjectRollbackRequest,
   reply: FastifyReply,
-): Promise<ProjectCommand> {
-  const listing = await listingFor(context, reply)
+): Promise<(project: Project, cluster: Cluster) => readonly Project[]> {
+  await refresh(context, leaderCall(reply))
+  const groups = groupsOf(projectOf(projectAt(context, nameIn(reply.request))), context.clusterOf().projects)
+  const listings = new Map(
+    await Promise.all(
+      groups
+        .filter((each) => isPooled(each) && !isRemoved(each))
+        .map(async (each) => [each.name, await listSnapshots(context, each, clientSignal(reply))] as const),
+    ),
+  )
+  const snapshotsOf = (group: Project): readonly PoolSnapshot[] =>
+    heldSnapshots(group, listings.get(group.name) ?? { holder: '', snapshots: [], silent: [] })
   return (project, cluster) => {
-    const order = { id: newId(), to, by: authorOf(reply.request), snapshots: heldSnapshots(project, listing) }
-    const next = rolledBackWithData(project, order, cluster)
-    if (snapshot !== undefined && snapshot !== next.move?.snapshot)
+    const next = rolledBackWithAllData(
+      project,
+      { id: newId(), to, by: authorOf(reply.request), snapshotsOf },
+      cluster,
+    )
+    // The snapshots of all groups are from before the same version, so one of them confirms all.
+    if (snapshot !== undefined && !next.some(({ move }) => move?.snapshot === snapshot))
       throw new ProjectError(
         'PRJ_BUSY',
         'the project has changed meanwhile, so nothing was rolled back; try again',

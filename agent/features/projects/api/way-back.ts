@@ -17,7 +17,9 @@ export async function allowWayBack(
   const mayBeUndone = ({ name, move, homes }: Project): boolean =>
     move !== null &&
     move.id !== store.projects.values.get(name)?.move?.id &&
-    (move.forVersion !== undefined || (move.before !== undefined && (homes.length > 0 || 'backup' in move)))
+    (move.forVersion !== undefined ||
+      move.together !== undefined ||
+      (move.before !== undefined && (homes.length > 0 || 'backup' in move)))
   if (records.some(mayBeUndone) && levels.refusal(LEVEL.dataNames) === null)
     await levels.require(LEVEL.dataNames, call)
 }

@@ -145,10 +145,14 @@ function joinedData(items: ProjectDetail['data']): ProjectDetail['data'] {
 function joinedOutcomes(groups: readonly GroupDetail[]): ProjectDetail['outcomes'] {
   // The order within one record is exact, while the times come from the clocks of several nodes.
   if (groups.length === 1) return groups.flatMap(({ outcomes }) => outcomes)
-  const all = groups.flatMap(({ label, outcomes }) => outcomes.map((outcome) => ({ label, outcome })))
+  const all = groups.flatMap(({ label, standby, outcomes }) =>
+    outcomes.map((outcome) => ({ label, standby, outcome })),
+  )
   return [...Map.groupBy(all, ({ outcome }) => outcome.of).values()]
     .flatMap((same) => {
-      const first = same[0]?.outcome
+      // A failure of one group is one of the project. Only a group with a standby can say that its data have come back.
+      const failures = same.filter(({ outcome }) => outcome.result !== 'done')
+      const first = (failures.find(({ standby }) => standby) ?? failures[0] ?? same[0])?.outcome
       if (first?.result !== 'done' || typeof first.of !== 'number' || same.length === 1) return first ?? []
       const parts = same.map(({ label, outcome }) => `${label} ${explanationOf(outcome)}`)
       const joined = { ...first, aftermath: `with ${parts.join('; ')}` }

@@ -81,13 +81,12 @@ function failedUpdate(groups: ProjectGroups, cluster: Cluster): readonly Finding
 
 function restoreCommands(groups: ProjectGroups, { backups = [], atMs }: UpdateAttempt): readonly string[] {
   const withData = groups.filter((each) => modeOf(each).hasLocalData)
+  if (withData.length > 0 && !withData.some(needsBackup)) return ['rollback NAME --with-data']
   return withData.flatMap((record) => {
     const restore = `restore ${addressOf(record)}`
     if (needsBackup(record))
       return backups.flatMap(({ group, id }) => (group === record.name ? `${restore} --backup ${id}` : []))
-    return withData.length === 1
-      ? 'rollback NAME --with-data'
-      : `${restore} --at ${new Date(atMs).toISOString()}`
+    return `${restore} --at ${new Date(atMs).toISOString()}`
   })
 }
 

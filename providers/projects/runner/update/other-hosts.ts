@@ -83,5 +83,6 @@ function startsOnOlderData({ project, assignment }: CopyContext, version: number
   const [base] = snapshotsIn([standby?.epochs.at(-1)?.base ?? ''])
   const endMs =
     rollout?.to === version ? Infinity : (outcomes.findLast(({ of }) => of === version)?.atMs ?? 0)
-  return move.kind !== 'release' && base !== undefined && base.atMs < endMs
+  // A switchover, which may happen while a rollout waits, brings all that the jobs have written.
+  return move.kind !== 'release' && move.kind !== 'switchover' && base !== undefined && base.atMs < endMs
 }

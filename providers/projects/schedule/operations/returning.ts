@@ -5,6 +5,7 @@
  */
 
 import { modeOf } from '../../mode.ts'
+import { restoredGroupsOf } from '../../model/groups.ts'
 import type { FailedStart, Move, Project } from '../../project.ts'
 import { withHostReplaced } from '../../record.ts'
 import { isLost } from '../cluster.ts'
@@ -19,7 +20,7 @@ export function beginReturn(operation: Operation): Project | null {
   const { project, move, cluster } = operation
   if (move.before === undefined || rulesOf(move).undo === null) return null
   // `groups/returning.ts` undoes the restore of several groups, and the rollout of `rollback --with-data` goes back by itself.
-  if (move.backup?.together || move.forVersion !== undefined) return null
+  if (restoredGroupsOf(move) || move.forVersion !== undefined) return null
   const reason = whyStartFails(operation)
   if (reason === null) return null
   const text = `it does not run on ${move.to}: ${reason}`

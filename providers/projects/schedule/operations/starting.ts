@@ -1,11 +1,13 @@
 /* The last step of every operation, in which the target starts the project. */
 
+import { operationOf } from '../../operation.ts'
 import type { Assignment, Project } from '../../project.ts'
 import { copiesOf } from '../../record.ts'
 import { LEASELESS_MS } from '../../standby.ts'
 import { awaitedBy } from '../assigning.ts'
 import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
 import { isOverdue } from '../rollout.ts'
+import { missedRollbackText } from '../standby/missed-rollback.ts'
 import { whyUnreadable } from '../unreadable.ts'
 import { endMove, returnedText } from '../way-back.ts'
 import type { Operation } from './rules.ts'
@@ -17,7 +19,8 @@ export function endOnceDecided(operation: Operation): Project {
   const copy = copiesOf(project).find(({ node }) => node === move.to)
   const shouldRun = project.wanted === 'running' && project.current !== null
   const report = reportOn(operation)
-  const kept = report && !move.undoes ? `; ${report.text}` : ''
+  const missed = operationOf(move) === 'takeover' ? missedRollbackText(project, cluster) : ''
+  const kept = report && !move.undoes ? `; ${report.text}${missed}` : ''
   const others = move.backup?.together && copiesOf(project).length > 1 ? ', and its other copies follow' : ''
   if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
     return endMove(

@@ -1,3 +1,4 @@
+import { restoredGroupsOf } from '../../model/groups.ts'
 import type { Project } from '../../project.ts'
 import { awaitsReturn } from '../way-back.ts'
 
@@ -8,7 +9,7 @@ export function isMovedTogether(record: Project): boolean {
 
 /** Tells whether a restored group may still have to go back, because not all groups have started yet. */
 export function isOnProbation({ move }: Project): boolean {
-  return move?.step === 'starting' && move.before !== undefined && move.backup?.together !== undefined
+  return move?.step === 'starting' && move.before !== undefined && restoredGroupsOf(move) !== undefined
 }
 
 /** Tells whether a group waits to go back to its former data together with other groups. */

@@ -62,7 +62,7 @@ export function restored(
   return withPoolMove(project, { id, kind: 'restore', snapshot, ...wayBack }, cluster)
 }
 
-interface DataRollback {
+export interface DataRollback {
   readonly id: string
   readonly to?: number | undefined
   readonly by: string
@@ -81,16 +81,10 @@ export function rolledBackWithData(
   cluster: Cluster,
 ): Project {
   requireRestorable(project, cluster)
-  const { name, current, failed = [], standby } = project
-  const ran = project.versions.map(({ number }) => number).filter((number) => !failed.includes(number))
-  const hasFailedSince = failed.some((number) => number > (current ?? 0) && hasTouchedData(project, number))
-  const target = to ?? (hasFailedSince ? ran.at(-1) : ran.at(-2))
+  const { name, current } = project
+  const target = to ?? defaultTargetOf(project)
   const next = target === current ? project : rolledBack(project, { to: target, by }, cluster)
-  // The target has run on after each failed deploy, perhaps for months, so only the deploy that came last counts.
-  const successor =
-    ran.find((number) => number > (target ?? 0)) ??
-    Math.max(0, ...failed.filter((number) => number > (target ?? 0) && hasTouchedData(project, number)))
-  const snapshot = snapshotBeforeVersion(snapshots, successor, standby.inheritedUntilMs)
+  const snapshot = snapshotLeftBy(project, target ?? 0, snapshots)
   if (snapshot === undefined)
     throw new ProjectError(
       'PRJ_NOT_FOUND',
@@ -108,6 +102,32 @@ export function rolledBackWithData(
     },
     cluster,
   )
+}
+
+/** Returns the version to which `rollback --with-data` goes back if the user names none; undefined if there is none. */
+export function defaultTargetOf(project: PooledProject): number | undefined {
+  return versionsThatRan(project).at(failedAfter(project, project.current ?? 0).length > 0 ? -1 : -2)
+}
+
+/** Returns the snapshot with the data as a version has left them, which is the one from before its successor started. */
+export function snapshotLeftBy(
+  project: PooledProject,
+  version: number,
+  snapshots: readonly PoolSnapshot[],
+): PoolSnapshot | undefined {
+  // The version has run on after each failed deploy, perhaps for months, so only the deploy that came last counts.
+  const successor =
+    versionsThatRan(project).find((number) => number > version) ??
+    Math.max(0, ...failedAfter(project, version))
+  return snapshotBeforeVersion(snapshots, successor, project.standby.inheritedUntilMs)
+}
+
+function versionsThatRan({ versions, failed = [] }: Project): readonly number[] {
+  return versions.map(({ number }) => number).filter((number) => !failed.includes(number))
+}
+
+function failedAfter(project: PooledProject, version: number): readonly number[] {
+  return (project.failed ?? []).filter((number) => number > version && hasTouchedData(project, number))
 }
 
 /** Tells whether a failed version may have changed the present data. That of an undone restore or rollback has only run on others. */

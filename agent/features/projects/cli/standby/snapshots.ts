@@ -13,6 +13,9 @@ import { resolveGroup } from '../groups.ts'
 import { show } from '../show.ts'
 import { SNAPSHOT_KINDS } from '../words.ts'
 
+const LOSS_LINE =
+  'The project stops briefly, and loses all later writes. The present data are kept as one more snapshot.'
+
 export interface PoolSnapshotsOptions extends ClientOptions {
   readonly delete?: string
 }
@@ -57,7 +60,8 @@ export async function restoreSnapshot(
       ? snapshot.version <= (summary.version ?? 0)
       : snapshot.version !== summary.version
   await warnAndConfirm(io, name, options, [
-    ...lossLines(name, snapshot),
+    goingBackLine(name, snapshot),
+    LOSS_LINE,
     ...(isOfOtherVersion
       ? [
           `Version ${summary.version} will run on data of another version; \`rollback --with-data\` sets both back.`,
@@ -75,19 +79,37 @@ export async function runDataRollback(
   options: AskingOptions,
 ): Promise<void> {
   const request = { withData: true, ...(to !== undefined && { to }) }
-  // The data need not be in the main group. If several groups have some, the agent refuses.
-  const { groups } = await call<ProjectDetail>(await connect(options, io), pathOf(name))
-  const record = groups?.find(({ standby }) => standby)?.summary.name ?? name
-  const [{ summary, rollout, history }, snapshot] = await preview(io, record, 'rollback', options, request)
+  const { groups = [] } = await call<ProjectDetail>(await connect(options, io), pathOf(name))
+  // Only the answer for the main record has all groups, but an agent before 0.8.0 must be asked for the group with the data.
+  const [only, second] = groups.filter(({ standby }) => standby)
+  const [plan, snapshot] = await preview(
+    io,
+    only && !second ? only.summary.name : name,
+    'rollback',
+    options,
+    request,
+  )
+  const { summary, rollout, history } = plan
+  const restored = (plan.groups ?? [plan]).flatMap(({ summary, move }) =>
+    snapshotsIn([move?.snapshot ?? '']).map((own) => ({ record: summary.name, own })),
+  )
+  const addressOf = (record: string): string =>
+    [name, ...groups.flatMap(({ summary, label }) => (summary.name === record ? label : []))].join('/')
+  const sparesGroups = rollout === null && groups.length > restored.length
   const version =
     rollout === null
       ? `${name} keeps version ${summary.version}`
       : `Version ${rollout.to} will be a ${history.at(-1)?.cause}`
   await warnAndConfirm(io, name, options, [
     `${version}, with the data from before version ${snapshot.version} started.`,
-    ...lossLines(name, snapshot),
+    ...restored.map(({ record, own }) => goingBackLine(addressOf(record), own)),
+    ...(sparesGroups ? ['The other groups have no such snapshot, and keep any data that they have.'] : []),
+    LOSS_LINE,
   ])
-  await runChange(io, record, 'rollback', options, { ...request, snapshot: snapshot.name })
+  await runChange(io, restored[0]?.record ?? name, 'rollback', options, {
+    ...request,
+    snapshot: snapshot.name,
+  })
 }
 
 /** Asks the agent which snapshot a request would restore. */
@@ -103,17 +125,16 @@ async function preview(
     method: 'POST',
     json,
   })
-  const [snapshot] = snapshotsIn([project.move?.snapshot ?? ''])
+  const [snapshot] = [project, ...(project.groups ?? [])].flatMap(({ move }) =>
+    snapshotsIn([move?.snapshot ?? '']),
+  )
   if (snapshot === undefined) throw new CliError('CLI_FAILED', 'the agent has named no snapshot')
   return [project, snapshot]
 }
 
-function lossLines(project: string, { name, atMs }: PoolSnapshot): readonly string[] {
+function goingBackLine(project: string, { name, atMs }: PoolSnapshot): string {
   const when = `${localTime(new Date(atMs).toISOString())}, ${lasting(Math.max(0, Date.now() - atMs))} ago`
-  return [
-    `The data of ${project} go back to ${when} (snapshot ${name}).`,
-    'The project stops briefly, and loses all later writes. The present data are kept as one more snapshot.',
-  ]
+  return `The data of ${project} go back to ${when} (snapshot ${name}).`
 }
 
 function listLines({ snapshots, silent }: PoolSnapshotList): readonly string[] {

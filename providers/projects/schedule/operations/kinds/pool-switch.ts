@@ -24,6 +24,7 @@ import type { Cluster } from '../../cluster.ts'
 import { withCopy } from '../../placing.ts'
 import { abortRollout } from '../../rollout.ts'
 import { poolReportOf } from '../../standby/choosing.ts'
+import { withMissedRollbackUndone } from '../../standby/missed-rollback.ts'
 import { endMove } from '../../way-back.ts'
 import type { Abort } from '../rules.ts'
 
@@ -68,7 +69,10 @@ export function switched(project: PooledProject, move: Move, report: MoveReport,
   const versions = replaced &&
     current !== null &&
     current !== replaced.version && { versions: { replaced: current, restored: replaced.version } }
-  const next = withEpoch(starting, { ...report.epoch, ...versions, number, isCreated: false })
+  const { forVersion, together } = move
+  const rollback = forVersion !== undefined &&
+    current !== null && { rollback: { from: current, to: forVersion, ...(together && { together }) } }
+  const next = withEpoch(starting, { ...report.epoch, ...versions, ...rollback, number, isCreated: false })
   if (from === to) return next
   const swapped = withStandby(next, {
     node: standby.node !== to && standby.isChosen ? standby.node : from,
@@ -76,7 +80,10 @@ export function switched(project: PooledProject, move: Move, report: MoveReport,
   })
   // The old holder has stopped, is fenced, or was written off by a user, so the new holder does not wait for its answer.
   const demoted = withAssignment(swapped, { ...newAssignment(from, cluster.nowMs), role: 'spare' })
-  return withCopy(withHostReplaced(demoted, from, to), to, cluster.nowMs)
+  const placed = withCopy(withHostReplaced(demoted, from, to), to, cluster.nowMs)
+  return operationOf(move) === 'takeover' && isPooled(placed)
+    ? withMissedRollbackUndone(placed, cluster.nowMs)
+    : placed
 }
 
 /** Ends an operation on a pool before it has changed the epoch, and takes back the request that has led to it. */
@@ -92,7 +99,15 @@ export function withPoolMoveAborted(
   if (!isPooled(next)) return withoutStandby(next)
   if (move.kind === 'release') return withStandby(without(next, 'release'), { isWanted: true })
   if (move.kind === 'takeover' && result === 'failed') return withStandby(next, { state: 'declined' })
-  return rollout !== null && rollout.to === move.forVersion ? abortRollout(next, rollout, text, nowMs) : next
+  if (move.forVersion === undefined) return next
+  const ended = rollout?.to === move.forVersion ? abortRollout(next, rollout, text, nowMs) : next
+  // Without this mark, the next `rollback --with-data` would take the version for a failed deploy that has changed the data.
+  return {
+    ...ended,
+    outcomes: ended.outcomes.map((each) =>
+      each.of === move.forVersion ? { ...each, isUndone: true } : each,
+    ),
+  }
 }
 
 /**

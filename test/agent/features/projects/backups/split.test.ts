@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import { backupTasksOf } from '../../../../../providers/projects/backups/tasks.ts'
-import { advanceRestoreOfGroups } from '../../../../../providers/projects/groups/restoring.ts'
+import { withUndoneRestoreShared } from '../../../../../providers/projects/groups/restoring.ts'
 import { switched } from '../../../../../providers/projects/schedule/operations/kinds/pool-switch.ts'
 import { NEW_QUEUE } from '../../../../../providers/schedules/queue.ts'
 import { host } from '../api/fixtures.ts'
@@ -210,7 +210,7 @@ t.test('all groups follow a takeover that undoes a restore', async (t) => {
   const report = { places: {}, epoch: { number: 3, base: '1-20261227T203000123Z-v2-copy' } }
   const taken = switched({ ...main, standby }, move, report, context.clusterOf())
   t.same(
-    advanceRestoreOfGroups([taken, ...others], context.clusterOf).map(({ current }) => current),
+    withUndoneRestoreShared([taken, ...others], context.clusterOf).map(({ current }) => current),
     [2, 2, 2],
   )
 })

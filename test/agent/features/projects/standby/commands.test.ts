@@ -1,9 +1,11 @@
 import t from 'tap'
 import { pastMoment } from '../../../../../agent/features/projects/cli/moment.ts'
 import { endLines } from '../../../../../agent/features/projects/cli/watching/ending.ts'
+import { runInProcess } from '../../../cli/run.ts'
 import { clientOf } from '../../../security/access/fixtures.ts'
 import { requestOf, WITH_DB } from '../api/server.ts'
 import { rolling, shop } from '../cli/scripted.ts'
+import { on, SHOP, splitSite } from '../groups/site.ts'
 import { poolWith, site } from './site.ts'
 
 const EARLY = '1-20200101T100000500Z-v1-copy'
@@ -148,4 +150,21 @@ t.test('times are read as people type them', async (t) => {
   for (const text of ['', '10', '10ms', '25:00', '2026-02-30 10:00', '2026-02-30', 'noon'])
     t.throws(() => pastMoment(text, nowMs), /It must be/, text)
   t.throws(() => pastMoment('2026-12-27 15:01', nowMs), /future/)
+})
+
+t.test('rollback --with-data shows and restores a snapshot for each group with data', async (t) => {
+  const { deploy, root, world, groups } = await splitSite(t)
+  const env = { CONSTELLATION_HTTP_ADDR: `unix://${root.socketPath}`, HOME: t.testdir() }
+  const compose = SHOP.replace('  db: { image', '  files: { image: nginx, volumes: [files:/data] }\n$&')
+  await deploy(compose, { services: { db: on('n1'), files: on('n2') }, standby: { on: 'n3' } })
+  await deploy(compose.replace('postgres', 'postgres:2'))
+  const other = DEPLOY.replace('T11', 'T12')
+  world.pools = { n1: poolWith([DEPLOY]), n2: poolWith([other]) }
+  const { code, err } = await runInProcess('projects rollback shop --with-data -y -d'.split(' '), { env })
+  t.equal(code, 0)
+  t.match(err, new RegExp(`shop/files go back.*${other}.*\n.*shop/db go back.*${DEPLOY}`))
+  t.same(
+    groups().flatMap(({ move }) => (move?.together ? move.snapshot : [])),
+    [other, DEPLOY],
+  )
 })

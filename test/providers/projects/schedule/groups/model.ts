@@ -13,6 +13,7 @@ import type { Cluster } from '../../../../../providers/projects/schedule/cluster
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import { Presence } from '../../../../../providers/projects/schedule/presence.ts'
 import { Stopwatch } from '../../../../../providers/projects/schedule/stopwatch.ts'
+import { snapshotName } from '../../../../../providers/projects/snapshots.ts'
 import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { projectsOver } from '../../../../agent/features/projects/api/fixtures.ts'
 import { requestOf } from '../../../../agent/features/projects/api/server.ts'
@@ -33,6 +34,11 @@ export class GroupsModel {
   readonly leases = new Map<string, ModelCopy>()
   readonly history: string[] = []
   readonly context: ReturnType<typeof projectsOver>['context']
+  readonly cordoned = new Set<string>()
+  /** The epoch of the copy that a standby takes over with, if that is not the current one. */
+  staleEpoch: number | undefined
+  /** Called after each tick. */
+  observe = (): void => {}
   copies: ModelCopy[] = []
   groups: readonly Project[] = []
   nowMs = 0
@@ -73,7 +79,8 @@ export class GroupsModel {
       canRead: () => true,
       reportsOf: (name) => this.#reports.get(name) ?? new Map(),
       poolsOf: (name) => poolsOf(this.record(name)),
-      moveOf: (name) => (this.isUp(this.record(name)?.move?.to ?? '') ? moveOf(this.record(name)) : null),
+      moveOf: (name) =>
+        this.isUp(this.record(name)?.move?.to ?? '') ? moveOf(this.record(name), this.staleEpoch) : null,
       holderOf: (name) => this.leases.get(name)?.node ?? null,
     }
   }
@@ -159,7 +166,11 @@ export class GroupsModel {
       const { condition = 'up', sinceMs = 0 } = this.#faults.get(name) ?? {}
       return { name, meta: { projects: 'linux/amd64' }, status: statusSeen(condition, this.nowMs - sinceMs) }
     })
-    this.#nodes = this.#presence.nodes(members, () => ({ isCordoned: false, meta: {} }), this.nowMs)
+    this.#nodes = this.#presence.nodes(
+      members,
+      ({ name }) => ({ isCordoned: this.cordoned.has(name), meta: {} }),
+      this.nowMs,
+    )
   }
 
   async #tick(): Promise<void> {
@@ -176,6 +187,7 @@ export class GroupsModel {
     const reports = [...this.#reports.values()].flatMap((each) => [...each.values()])
     const seen = JSON.stringify([
       this.writes,
+      [...this.cordoned],
       [...this.leases.keys(), ...this.#faults.keys(), ...this.#nodes.map(({ status }) => status)],
       reports.map(({ generation, state, progress, prepared }) => [generation, state, progress, prepared]),
     ])
@@ -184,6 +196,7 @@ export class GroupsModel {
       this.nowMs % TIMER_ROUND_MS === 0 && this.#stopwatches.values().some(({ isRunning }) => isRunning)
     if (seen !== this.#seen || isDue) await this.#schedule()
     this.#seen = seen
+    this.observe()
   }
 
   #run(copy: ModelCopy): void {
@@ -242,11 +255,17 @@ function poolsOf(record: Project | undefined): ReadonlyMap<string, PoolReport> {
   return new Map(record.assignments.map(({ node }) => [node, { ...report, node } as PoolReport]))
 }
 
-function moveOf(record: Project | undefined): MoveReport | null {
+function moveOf(record: Project | undefined, staleEpoch?: number): MoveReport | null {
   if (!record?.move) return null
-  const { id, step, from } = record.move
+  const { id, step, from, to, sinceMs, snapshot } = record.move
   const { places = {} } = record.homes.find(({ node }) => node === from) ?? {}
-  const epoch = { number: epochOf(record) + 1, base: 'copy', last: 'copy' }
+  const last = snapshotName({
+    epoch: (from !== to && staleEpoch) || epochOf(record),
+    atMs: sinceMs,
+    version: 0,
+    kind: 'copy',
+  })
+  const epoch = { number: epochOf(record) + 1, base: snapshot ?? last, last }
   return { id, state: step === 'copying' ? 'equal' : 'checked', text: '', bytes: 0, places, epoch }
 }
 

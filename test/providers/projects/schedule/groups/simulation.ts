@@ -116,6 +116,7 @@ export class GroupsSimulation {
 
   #repair(): void {
     this.#model.history.push('all hosts are up')
+    this.#model.cordoned.clear()
     for (const node of NODES) this.#model.set(node, 'up')
   }
 
@@ -158,6 +159,7 @@ export class GroupsSimulation {
     const order = { id: `m${model.writes}`, to, from: group && this.#pick(group.homes)?.node }
     const actions: Record<string, () => unknown> = {
       deploy: () => this.#deploy(),
+      [`drain ${to}`]: () => model.cordoned.add(to),
       secret: () => model.changeSecret(),
       rollback: () => rollBack(model),
       promote: () => forAll(model, promoted),

@@ -1,7 +1,11 @@
 import t from 'tap'
 import { stopped } from '../../../../../providers/projects/schedule/commands.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
-import { restored, rolledBackWithData } from '../../../../../providers/projects/schedule/standby/commands.ts'
+import {
+  restored,
+  rolledBackWithData,
+  takenOver,
+} from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { backupOf } from '../model-backup.ts'
 import { StandbyModel } from './model.ts'
 import { failNextStart } from './trials.ts'
@@ -111,3 +115,28 @@ t.test(
     )
   },
 )
+
+t.test(
+  'a standby that has missed `rollback --with-data` takes over with the version that fits its copy',
+  async (t) => {
+    for (const hasBase of [true, false])
+      for (const seconds of [0, 2, 4, 30]) {
+        const model = running()
+        const standby = Object.assign(model.host('n2'), { fault: 'full' })
+        const { snapshots } = standby.keeper.poolOf(model.record)
+        if (!hasBase) snapshots.splice(0, snapshots.length - 1)
+        rollBack(model).reaches(() => model.record.move?.step === 'starting', 30)
+        model.pass(seconds).set('n1', 'off').pass(40)
+        model.command((old, cluster) => takenOver(old, 't', cluster)).pass(40)
+        t.equal(model.running, hasBase ? 'n2:3' : 'n2:2')
+        t.equal(/copy is from before the rollback/.test(outcomeOf(model, 't').text), !hasBase)
+      }
+  },
+)
+
+t.test('`rollback --with-data` can be repeated after it has failed before its restore', async (t) => {
+  const model = running()
+  model.holder.fault = 'full'
+  rollBack(model).pass(20).holder.fault = null
+  t.equal(rollBack(model, 'again').pass(30).running, 'n1:4')
+})

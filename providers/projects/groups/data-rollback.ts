@@ -1,0 +1,67 @@
+/* Begins `rollback --with-data` in all groups. `restoring.ts` takes its steps, and `returning.ts` undoes it if the start fails. */
+
+import { modeOf } from '../mode.ts'
+import { addressOf, groupsOf, projectOf } from '../model/groups.ts'
+import { isPooled } from '../pooled.ts'
+import type { Move, Project } from '../project.ts'
+import { isRemoved, without } from '../record.ts'
+import type { Cluster } from '../schedule/cluster.ts'
+import { refused } from '../schedule/placement-change.ts'
+import {
+  type DataRollback,
+  defaultTargetOf,
+  requirePooled,
+  rolledBackWithData,
+  snapshotLeftBy,
+} from '../schedule/standby/commands.ts'
+import type { PoolSnapshot } from '../snapshots.ts'
+import { rolledBackTogether } from './commands.ts'
+
+interface GroupsDataRollback extends Omit<DataRollback, 'snapshots'> {
+  /** Returns the snapshots on the holder of a group with a standby. */
+  readonly snapshotsOf: (group: Project) => readonly PoolSnapshot[]
+}
+
+/**
+ * As `rolledBackWithData`, for all groups of the record's project. Returns all their records.
+ * @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function rolledBackWithAllData(
+  record: Project,
+  { snapshotsOf, ...order }: GroupsDataRollback,
+  cluster: Cluster,
+): readonly Project[] {
+  const groups = groupsOf(projectOf(record), cluster.projects).filter((each) => !isRemoved(each))
+  const pooled = groups.filter(isPooled)
+  const first = pooled[0] ?? record
+  requirePooled(first)
+  const to = order.to ?? defaultTargetOf(first)
+  const keepsVersion = to === first.current
+  const unpooled = groups.find((each) => modeOf(each).hasLocalData && !isPooled(each))
+  if (unpooled !== undefined && !keepsVersion)
+    throw refused(
+      `"${addressOf(unpooled)}" has data but no standby, and therefore no snapshots; roll back without --with-data, or restore a backup with \`constellation projects restore ${projectOf(record)}\``,
+    )
+  // A deploy that has failed may not have reached every group. The others have no snapshot from before it, and keep their data.
+  const reached = keepsVersion ? pooled.filter((each) => snapshotLeftBy(each, to, snapshotsOf(each))) : pooled
+  const begin = (each: Project): Project =>
+    rolledBackWithData(each, { ...order, to, snapshots: snapshotsOf(each) }, cluster)
+  const leading = begin(reached[0] ?? first)
+  const records = rolledBackTogether(leading, cluster)
+  if (reached.length === 1) return records
+  // The scheduler of an earlier release would restore each group by itself.
+  if (!cluster.undoesFailedStarts)
+    throw refused(
+      'several groups have data, and restoring them together needs 0.8.0 or later on all members; upgrade them first',
+    )
+  const moves = new Map(
+    [leading, ...reached.slice(1).map(begin)].map(({ name, move }) => [name, move as Move]),
+  )
+  const hasWayBack = moves.values().every(({ before }) => before !== undefined)
+  return records.map((each) => {
+    const move = moves.get(each.name)
+    return move
+      ? { ...each, move: { ...(hasWayBack ? move : without(move, 'before')), together: [...moves.keys()] } }
+      : each
+  })
+}

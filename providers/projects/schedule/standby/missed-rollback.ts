@@ -1,0 +1,75 @@
+/*
+ * A forced takeover after `rollback --with-data`, by a standby that has neither the restored snapshot nor a copy of the new epoch.
+ * Its copy has the data of the newer version, which the older version may damage, so the takeover undoes the rollback.
+ */
+
+import { groupsOf, projectOf } from '../../model/groups.ts'
+import { type PooledProject, rollbackEpochOf, withStandby } from '../../pooled.ts'
+import type { Project } from '../../project.ts'
+import { versionOf, without } from '../../record.ts'
+import { snapshotsIn } from '../../snapshots.ts'
+import type { Cluster } from '../cluster.ts'
+import { abortRollout } from '../rollout.ts'
+import { restoreCommand } from '../way-back.ts'
+
+/**
+ * Returns to the version that has written the standby's copy, if that copy has missed a rollback.
+ * @param project has just got the epoch of the takeover
+ */
+export function withMissedRollbackUndone(project: PooledProject, nowMs: number): Project {
+  const {
+    standby: { epochs },
+    rollout,
+    failed = [],
+  } = project
+  const taken = epochs.at(-1)
+  const [copy] = snapshotsIn([taken?.base ?? ''])
+  if (taken === undefined || copy === undefined || copy.name === epochs.at(-2)?.base) return project
+  const isOlderThanCopy = (base: string | null): boolean =>
+    snapshotsIn([copy.name, base ?? ''])[0]?.name !== copy.name
+  const missed = epochs.find(
+    ({ number, base, rollback }) =>
+      rollback && number > copy.epoch && isOlderThanCopy(base) && !failed.includes(rollback.to),
+  )?.rollback
+  if (missed === undefined || versionOf(project, missed.from) === undefined) return project
+  const versions = { replaced: missed.from, restored: missed.to }
+  const next = withVersionOfData(
+    withStandby(project, { epochs: epochs.with(-1, { ...taken, versions }) }),
+    missed.from,
+    nowMs,
+  )
+  // The other groups return with the aborted rollout. After its end they have new writes, which only a user may give up.
+  return missed.together && rollout?.to !== missed.to ? { ...next, wanted: 'stopped' } : next
+}
+
+/** Makes an earlier version current, because a takeover has brought its data. All later versions count as failed, and a rollout ends. */
+export function withVersionOfData(project: Project, version: number, nowMs: number): Project {
+  const { versions, rollout, failed = [] } = project
+  const later = versions.flatMap(({ number }) => (number > version && number !== rollout?.to ? number : []))
+  const next = {
+    ...project,
+    current: version,
+    failed: [...new Set([...failed, ...later])].filter((number) => number !== version),
+  }
+  if (rollout === null) return next
+  const reason = `a standby has taken over with the data of version ${version}`
+  return abortRollout(next, { ...without(rollout, 'replacedData'), from: version }, reason, nowMs)
+}
+
+/** Returns the end of a takeover's outcome, which says that it has undone a rollback; "" if it has not. */
+export function missedRollbackText(project: Project, cluster: Cluster): string {
+  const { replaced, restored = 0 } = project.standby?.epochs.at(-1)?.versions ?? {}
+  if (replaced === undefined) return ''
+  const others = groupsOf(projectOf(project), cluster.projects).filter(({ name }) => name !== project.name)
+  const commands = others.flatMap((each) => {
+    const isUndone =
+      each.move?.undoes || each.outcomes.some(({ of, isUndone }) => of === restored && isUndone)
+    const snapshot = !isUndone && rollbackEpochOf(each, restored)?.last
+    return snapshot ? restoreCommand(each, snapshot) : []
+  })
+  const advice =
+    project.wanted === 'stopped' && commands.length > 0
+      ? `. The project is stopped, because other groups have the older data: run ${commands.join(' and ')}, and then \`projects start\``
+      : ''
+  return `; the copy is from before the rollback, so version ${replaced} is current again${advice}`
+}
