@@ -13,6 +13,8 @@ export interface ConfigProblem {
   readonly what: string
   /** What would be accepted; null if there is nothing to list. */
   readonly allowed: string | null
+  /** The setting is well formed, but the file that it names cannot be used. */
+  readonly isOfFile?: true
 }
 
 /**
@@ -44,11 +46,6 @@ export function formatProblem(problem: ConfigProblem): string {
   const line = [...parts, `${problem.what}${allowed}`].join(': ')
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what must not reach a terminal
   return line.replace(/[\u0000-\u001f\u007f]/g, (char) => JSON.stringify(char).slice(1, -1))
-}
-
-/** Tells a problem with a given value, which begins with that value in quotes, from other problems such as a missing setting. */
-export function isAboutValue({ what }: ConfigProblem): boolean {
-  return what.startsWith('"')
 }
 
 /** A value in quotes, shortened so that a message stays one readable line. */

@@ -1,6 +1,7 @@
 import { isObject } from '../../runtime/json.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
+import { fieldsInOldNotes, fieldsInOldProblem } from './old-records.ts'
 import type {
   CheckStatus,
   Endpoint,
@@ -121,6 +122,7 @@ export function readCheck(value: unknown): HealthCheck {
     type: readText(fields.type, 0, LIMITS.durationChars, `${what} type`),
     interval: readText(fields.interval, 0, LIMITS.durationChars, `${what} interval`),
     timeout: readText(fields.timeout, 0, LIMITS.durationChars, `${what} timeout`),
+    ...(fields.isSetAside === true ? { isSetAside: true as const } : fieldsInOldNotes(fields.notes)),
   })
 }
 
@@ -184,10 +186,17 @@ function readEndpoint(value: unknown, list: string): Endpoint {
     containerPort: readInteger(fields.containerPort, PORT_MAX, `${what} containerPort`),
     address: readText(fields.address, 0, LIMITS.addressChars, `${what} address`),
     port: readInteger(fields.port, PORT_MAX, `${what} port`),
-    ...(fields.problem === undefined
-      ? {}
-      : { problem: readText(fields.problem, 1, LIMITS.textChars, `${what} problem`) }),
+    ...(fields.problem === undefined ? {} : readProblem(fields, what)),
   })
+}
+
+function readProblem(fields: UncheckedFields, what: string): Partial<Endpoint> {
+  const problem = readText(fields.problem, 1, LIMITS.textChars, `${what} problem`)
+  if (fields.isUnpublished === true) return { problem, isUnpublished: true }
+  if (fields.loopback === undefined) return { problem, ...fieldsInOldProblem(problem) }
+  const loopback = readFields(fields.loopback, `${what} loopback`)
+  const host = readText(loopback.host, 0, LIMITS.addressChars, `${what} loopback host`)
+  return { problem, loopback: { host, port: readInteger(loopback.port, PORT_MAX, `${what} loopback port`) } }
 }
 
 function readTunnels(value: unknown, what: string): readonly Tunnel[] {

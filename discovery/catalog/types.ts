@@ -18,6 +18,8 @@ export interface HealthCheck {
   /** As registered, in Go's duration format; "" if none. */
   readonly interval: string
   readonly timeout: string
+  /** Of a maintenance check: a project has begun it to send the requests to another version, and no operator has. */
+  readonly isSetAside?: true
   /** The definition of a declared check. This agent does not run it. */
   readonly definition?: Readonly<Record<string, unknown>>
 }
@@ -35,6 +37,10 @@ export interface Endpoint {
   readonly port: number
   /** Why nobody but its own host can reach it, for people to read. */
   readonly problem?: string
+  /** With `problem`: the port is not published at all. */
+  readonly isUnpublished?: true
+  /** With `problem`: the port is published only on this loopback address. */
+  readonly loopback?: { readonly host: string; readonly port: number }
 }
 
 /** A local address at which the agent of every host takes connections to one TCP port of an instance. Its owner chooses it. */

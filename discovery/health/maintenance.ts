@@ -6,7 +6,7 @@ const MAINTENANCE_TYPE = 'maintenance'
 export const NODE_MAINTENANCE = '_node_maintenance'
 /** Prefix of the ids of checks that put one service into maintenance. */
 export const SERVICE_MAINTENANCE = '_service_maintenance:'
-/** The reason that marks a maintenance which a project has begun, and not an operator. Other agents compare it, so it must not change. */
+/** The reason of a maintenance check with `isSetAside`. Agents up to 0.7.0 recognise such a check by these words. */
 export const SET_ASIDE = 'Its project sends the requests to another version.'
 
 /** Id of the check that puts this service into maintenance. */

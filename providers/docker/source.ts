@@ -26,7 +26,6 @@ import { nameInstances } from './catalog/naming.ts'
 import type { Share } from './catalog/shares.ts'
 import { Starts } from './catalog/starts.ts'
 import { type Translation, translate } from './catalog/translate.ts'
-import { stateIn } from './check-output.ts'
 import type { EngineEvent } from './engine/events.ts'
 import type { ContainerEngine } from './engine/types.ts'
 import { COMPOSE_LABELS } from './labels/compose-labels.ts'
@@ -225,7 +224,11 @@ export class DockerSource {
     for (const { id, source } of before.values()) {
       if (source?.kind === 'docker' && !kept.has(id)) dropRegistration(this.#with, id)
     }
-    this.#fates = translations.map((translation) => this.#put(translation, ids.get(translation.container.id)))
+    const fates = new Map(this.#fates.map((fate) => [fate.instance, fate]))
+    this.#fates = translations.map((translation) => {
+      const id = ids.get(translation.container.id)
+      return this.#put(translation, id, fates.get(id ?? ''))
+    })
     this.#withheld = new Set(
       translations.flatMap(({ container }) => (container.mask === WITHHOLD ? [container.id] : [])),
     )
@@ -247,7 +250,7 @@ export class DockerSource {
     return [...containers.values()].sort(byName).map((container) => translate(container, options))
   }
 
-  #put(translation: Translation, id: string | undefined): ContainerFate {
+  #put(translation: Translation, id: string | undefined, before: ContainerFate | undefined): ContainerFate {
     const { container, service, problems } = translation
     const stopping = this.#watcher.isStopping(container.id)
     if (service === null || id === undefined) return { translation, instance: null, problems, stopping }
@@ -265,7 +268,7 @@ export class DockerSource {
       this.#setAside(id, share === 'none')
       const check = engineCheck(instance, stopping ? STOPPING : translation)
       // What a HEALTHCHECK prints can wait. That a container has ended after all, or runs again, cannot.
-      const isNews = stateIn(check.output) !== stateIn(local.record().checks.get(check.id)?.output ?? '')
+      const isNews = stopping !== before?.stopping || translation.condition !== before.translation.condition
       const isReleased = this.#withheld.has(container.id) && container.mask !== WITHHOLD
       local.putCheck(check, { isNews: isNews || isReleased })
       this.#putProbe(instance, translation)
@@ -287,9 +290,9 @@ export class DockerSource {
   #setAside(instance: string, isAside: boolean): void {
     const { local } = this.#with
     const check = maintenanceCheck(instance, SET_ASIDE)
-    const notes = local.record().checks.get(check.id)?.notes
-    if (isAside && notes === undefined) local.putCheck(check)
-    else if (!isAside && notes === SET_ASIDE) local.removeCheck(check.id)
+    const present = local.record().checks.get(check.id)
+    if (isAside && present === undefined) local.putCheck({ ...check, isSetAside: true })
+    else if (!isAside && present?.isSetAside) local.removeCheck(check.id)
   }
 
   #putProbe(instance: ServiceInstance, { probe }: Translation): void {

@@ -1,10 +1,10 @@
-import { CodedError, messageOf } from '../../runtime/errors.ts'
+import { CodedError } from '../../runtime/errors.ts'
 import type { HelperError, HelperErrorCode } from '../helpers/errors.ts'
 
 /**
  * `POOL_UNSUPPORTED`: this host cannot have pools. `POOL_MISSING`: the pool does not exist. `POOL_NO_ROOM`: the disk is too full.
  * `POOL_BAD_INCREMENT`: a stream does not fit its parent. `POOL_AWAY`: the helper container has ended or does not answer, so another
- * try may succeed. `POOL_FAILED`: a program has failed.
+ * try may succeed. `POOL_DISCARDED`: a pool snapshot may not be of one moment, and was deleted. `POOL_FAILED`: a program has failed.
  */
 export type PoolErrorCode =
   | 'POOL_UNSUPPORTED'
@@ -12,6 +12,7 @@ export type PoolErrorCode =
   | 'POOL_NO_ROOM'
   | 'POOL_BAD_INCREMENT'
   | 'POOL_AWAY'
+  | 'POOL_DISCARDED'
   | 'POOL_FAILED'
 
 /** Its message is one line for the operator, with the remedy if there is one. */
@@ -31,10 +32,10 @@ export function asPoolError({ code, message, cause }: HelperError): PoolError {
   return new PoolError(CODES_OF_HELPER[code] ?? (code as PoolErrorCode), message, { cause })
 }
 
-/** Begins the message about a snapshot that may not be of one moment. It reaches a standby of any release as text, so do not reword it. */
+/** Begins the message of `POOL_DISCARDED`. A standby up to 0.7.0 recognises these words. */
 export const DISCARDED = 'the snapshot was discarded'
 
-/** Tells whether an error is about such a snapshot, so that another attempt may succeed. */
+/** Tells whether an error is about a discarded pool snapshot, so that another attempt may succeed. */
 export function isDiscarded(error: unknown): boolean {
-  return messageOf(error).includes(DISCARDED)
+  return error instanceof PoolError && error.code === 'POOL_DISCARDED'
 }

@@ -65,6 +65,13 @@ export function upgradeBackupResults(state: QueueState): QueueState {
   return { ...state, tasks: Object.fromEntries(tasks) }
 }
 
+/** Completes an error that another host has sent during a transfer of data. */
+export function upgradeWireError(
+  fields: Readonly<Record<string, unknown>>,
+): Readonly<Record<string, unknown>> {
+  return { isDiscarded: /the snapshot was discarded/.test(String(fields.message)), ...fields }
+}
+
 function withBackupId(result: TaskResult | null): TaskResult | null {
   if (!result?.isOk || result.facts?.backupId !== undefined) return result
   const [, backupId] = /^backup (\w+) has /.exec(result.text) ?? []

@@ -138,6 +138,8 @@ export interface TargetReport {
   readonly revision: string | null
   /** Why that is not the revision of its host. */
   readonly error: string | null
+  /** `error` comes from the command of `files sync`, and not from writing the files. */
+  readonly isOfCommand?: boolean
   /** How many files of the current release were found changed by hand, and the first few. */
   readonly drift: { readonly count: number; readonly paths: readonly string[] } | null
   /** Nothing follows the source there any more. `stopped`: on purpose, which is no error. `silent`: it has crashed or hangs. */
@@ -152,6 +154,8 @@ export interface HostReport {
   readonly progress: { readonly bytes: number; readonly bytesInAll: number } | null
   /** Why it lacks the current one. */
   readonly error: string | null
+  /** `error` says that no reachable host had the files at the last attempt. */
+  readonly isNowhere?: boolean
   readonly targets: readonly TargetReport[]
 }
 

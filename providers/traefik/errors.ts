@@ -1,13 +1,23 @@
+/** What findings and the web UI need to know about a mistake in a label, besides its message. */
+export interface LabelHints {
+  /** Neither the label nor the service has a port. */
+  readonly isPortMissing?: true
+  /** A shorter form of the message, in which the likely field replaces the list of all fields. */
+  readonly brief?: string
+}
+
 /** The labels of one instance are wrong. The message says what is allowed. This error never leaves the folder. */
 export class LabelError extends Error {
   readonly code = 'TRK_BAD_LABEL'
   /** The label at fault. */
   readonly label: string
+  readonly hints: LabelHints
 
-  constructor(label: string, message: string) {
+  constructor(label: string, message: string, hints: LabelHints = {}) {
     super(message)
     this.name = 'LabelError'
     this.label = label
+    this.hints = hints
   }
 }
 

@@ -1,5 +1,5 @@
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
-import { suggest } from '../../runtime/suggest.ts'
+import type { LabelHints } from './errors.ts'
 
 /**
  * Why the document lacks something that an operator may expect. `label`: a label has a mistake.
@@ -28,7 +28,7 @@ type TraefikProblemCode =
   | 'unencrypted'
 
 /** A problem with the labels of one instance. */
-export interface TraefikProblem {
+export interface TraefikProblem extends LabelHints {
   readonly code: TraefikProblemCode
   readonly service: string
   readonly node: string
@@ -45,15 +45,19 @@ export function problem(
   instance: CatalogInstance,
   label: string,
   what: string,
+  { brief, ...hints }: LabelHints = {},
 ): TraefikProblem {
   const { service, node } = instance
+  const start = `${instancePrefix(service.name, node.record.name)}${label} `
   return {
     code,
     service: service.name,
     node: node.record.name,
     instance: service.id,
     label,
-    message: `${instancePrefix(service.name, node.record.name)}${label} ${what}`,
+    message: start + what,
+    ...hints,
+    ...(brief && { brief: start + brief }),
   }
 }
 
@@ -66,30 +70,7 @@ export function messageWithoutInstance({ service, node, message }: TraefikProble
   return message.slice(instancePrefix(service, node).length)
 }
 
-// The API returns problems as they are, and the two mistakes below have the code `label` there, like all other mistakes in labels. So
-// they are recognised by their text, and only in this file.
-
-/** What is wrong with the port label if neither the label nor the service has a port. */
-export const PORT_MISSING = 'is missing and the service has no port: give one of the two'
-
-/** Tells whether a problem reports `PORT_MISSING`. */
-export function isPortMissing({ message }: TraefikProblem): boolean {
-  return message.includes(PORT_MISSING)
-}
-
-const NO_FIELD = 'has no field'
-const ALLOWED = 'allowed are'
-const UNKNOWN_FIELD = new RegExp(String.raw`${NO_FIELD} "(\w+)"; ${ALLOWED} ([\w, ]+)\.`)
-
-/** Says what is wrong with a label that names an unknown field. */
-export function unknownFieldText(field: string, allowed: readonly string[]): string {
-  return `${NO_FIELD} ${JSON.stringify(field)}; ${ALLOWED} ${allowed.join(', ')}`
-}
-
-/** Shortens a message with an `unknownFieldText` for findings and the web UI: the likely field replaces the list of all fields. */
-export function withGuess(message: string): string {
-  return message.replace(UNKNOWN_FIELD, (whole, field: string, allowed: string) => {
-    const meant = suggest(field, allowed.split(', '))
-    return meant === null ? whole : `${NO_FIELD} "${field}"; did you mean "${meant}"?`
-  })
+/** Returns the problem with its shorter message, if it has one. Findings and the web UI show that. */
+export function briefly(full: TraefikProblem): TraefikProblem {
+  return { ...full, message: full.brief ?? full.message }
 }

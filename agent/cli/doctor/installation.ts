@@ -8,7 +8,7 @@ import { argument } from '../../../runtime/words.ts'
 import { followed } from '../../cluster/own-address/record.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { readSeen } from '../../cluster/settings/record.ts'
-import { ConfigError, type ConfigProblem, formatProblem, isAboutValue } from '../../config/errors.ts'
+import { ConfigError, type ConfigProblem, formatProblem } from '../../config/errors.ts'
 import { loadConfig, readText } from '../../config/load.ts'
 import { schemaOf } from '../../config/schema.ts'
 import type { Config, Schema } from '../../config/types.ts'
@@ -113,13 +113,16 @@ function isForbidden(file: string): boolean {
 }
 
 function refusal(node: string, problem: ConfigProblem): Finding {
-  if (problem.key === 'cluster.key_file' && isAboutValue(problem))
+  if (problem.key === 'cluster.key_file' && problem.isOfFile)
     return finding('bad-key-file', {
       node,
       seen: formatProblem({ ...problem, where: null, key: null, allowed: null }),
     })
-  const line = formatProblem(problem)
-  return finding('bad-config', { node, subject: line.split(': ', 2).join(':'), seen: line })
+  const subject = [problem.where, problem.key, problem.what]
+    .filter((part) => part !== null)
+    .slice(0, 2)
+    .join(':')
+  return finding('bad-config', { node, subject, seen: formatProblem(problem) })
 }
 
 /** The agent refuses a key that everybody can read. This also finds one that the wrong people can change. */

@@ -112,7 +112,7 @@ function clusterKey(given: Given, named: string | null): string | null {
   } catch (error) {
     const where = given.where('cluster.key_file') ?? 'CREDENTIALS_DIRECTORY'
     const what = (error as Error).message
-    given.problems.push({ where, key: 'cluster.key_file', what, allowed: KEY_FILE_ALLOWED })
+    given.problems.push({ where, key: 'cluster.key_file', what, allowed: KEY_FILE_ALLOWED, isOfFile: true })
   }
   return file
 }

@@ -81,6 +81,7 @@ function causeOf(found: Finding, hidden: readonly Finding[], { catalog }: Cluste
     node,
     service,
     seen: visible(seenOf(found)),
+    ...(code === 'check-failing' && found.summary && { headline: visible(found.summary) }),
     remedy: visible(remedy),
     effects,
     lagMs: found.toldBy === undefined ? 0 : VIEW_LAG_MS,

@@ -6,7 +6,6 @@ import {
   serviceMaintenanceId,
 } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
-import { loopbackBindingIn, withoutPortAdvice } from '../../../providers/docker/check-output.ts'
 import { isLoopback } from '../../config/host-port.ts'
 import { OR_TUNNEL, PAST_FIREWALL } from '../codes/services.ts'
 import { explained, type Finding, finding } from '../finding.ts'
@@ -65,18 +64,17 @@ function closedPort({ node: { record }, check }: NodeCheck): Finding | undefined
   if (instance === undefined || main?.problem !== check.output) return undefined
   const about = { node: record.name, service: instance.name, subject: instance.id }
   const who = `"${instance.name}" on ${record.name}`
-  const binding = loopbackBindingIn(check.output)
-  if (binding === null)
+  if (main.loopback === undefined)
     return finding('port-not-published', {
       ...about,
-      ...explained(who, withoutPortAdvice(check.output)),
+      ...explained(who, main.isUnpublished ? `port ${main.name} is not published` : check.output),
     })
-  const { address, port } = binding
+  const { host, port } = main.loopback
   const ports = `${port}:${main.containerPort}`
   const remedy = `Publish it as \`${formatHostPort({ host: record.address, port })}:${main.containerPort}\` or \`${ports}\`. ${PAST_FIREWALL} ${OR_TUNNEL}`
   return finding('port-on-loopback', {
     ...about,
-    seen: `${who} is published on ${address}, so other hosts cannot use it`,
+    seen: `${who} is published on ${host}:${port}, so other hosts cannot use it`,
     remedy,
   })
 }

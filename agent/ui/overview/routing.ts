@@ -2,7 +2,7 @@ import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { sentence, whyNoServer } from '../../../providers/traefik/explain.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
 import type { DocumentPart } from '../../../providers/traefik/parts/part.ts'
-import { type TraefikProblem, withGuess } from '../../../providers/traefik/problem.ts'
+import { briefly, type TraefikProblem } from '../../../providers/traefik/problem.ts'
 import { type JsonObject, objectAt } from '../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
@@ -59,7 +59,7 @@ function firstBreak(
   const { instance, excluded, servers } = own
   const by = (link: Break['link'], ...codes: readonly TraefikProblem['code'][]): Break | null => {
     const found = problems.find(({ code }) => codes.includes(code))
-    return found === undefined ? null : { link, why: `${found.label} ${withGuess(sentence(found))}` }
+    return found === undefined ? null : { link, why: `${found.label} ${sentence(briefly(found))}` }
   }
   const hasServer = [...servers.values()].some((list) => list.length > 0)
   const early =

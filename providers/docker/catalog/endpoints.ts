@@ -2,7 +2,6 @@ import { LIMITS } from '../../../discovery/catalog/limits.ts'
 import type { Endpoint } from '../../../discovery/catalog/types.ts'
 import { isLoopback } from '../../../discovery/host-port.ts'
 import { openPorts } from '../../reach/tunnels/ports.ts'
-import { loopbackPortProblem, unpublishedPortProblem } from '../check-output.ts'
 import { byPort, type Container, type ContainerPort, type PortBinding } from '../engine/container.ts'
 import type { ContainerWishes } from '../labels/labels.ts'
 
@@ -168,18 +167,27 @@ function endpointOf(
   const routable = routableAddress(owner, wishes.traefikNetwork, reach.routableNetworks)
   if (routable !== null) return at(routable, port.port)
   if (owner.networkMode === 'host') return at(reach.nodeAddress, port.port)
-  return problem(why(port, bindings, owner))
+  return { ...base, address: '', port: 0, ...whyClosed(port, bindings, owner) }
 }
 
 function bindingsOf({ bindings }: Container, { port, protocol }: ContainerPort): PortBinding[] {
   return bindings.filter((binding) => binding.port === port && binding.protocol === protocol)
 }
 
-function why(port: ContainerPort, bindings: readonly PortBinding[], owner: Container): string {
-  const [loopback] = bindings
-  if (loopback !== undefined) return loopbackPortProblem(nameOf(port), loopback.hostIp, loopback.hostPort)
-  if (owner.networkMode === 'none') return `port ${nameOf(port)} cannot be reached: it has no network`
-  return unpublishedPortProblem(nameOf(port))
+/** Says why other hosts cannot reach a port. Agents up to 0.7.0 choose their finding by the wording of `problem`. */
+function whyClosed(
+  port: ContainerPort,
+  [binding]: readonly PortBinding[],
+  owner: Container,
+): Pick<Endpoint, 'problem' | 'loopback' | 'isUnpublished'> {
+  if (binding !== undefined)
+    return {
+      problem: `port ${nameOf(port)} is published on ${binding.hostIp}:${binding.hostPort}, which is for its own host only: publish it on all addresses or on one others reach`,
+      loopback: { host: binding.hostIp, port: binding.hostPort },
+    }
+  if (owner.networkMode === 'none')
+    return { problem: `port ${nameOf(port)} cannot be reached: it has no network` }
+  return { problem: `port ${nameOf(port)} is not published: publish it`, isUnpublished: true }
 }
 
 /**

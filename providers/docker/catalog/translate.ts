@@ -1,7 +1,6 @@
 import { LIMITS } from '../../../discovery/catalog/limits.ts'
 import type { CheckStatus, Endpoint, ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { openPorts } from '../../reach/tunnels/ports.ts'
-import { checkOutput } from '../check-output.ts'
 import type { Container, ContainerState } from '../engine/container.ts'
 import { COMPOSE_LABELS } from '../labels/compose-labels.ts'
 import { type ContainerWishes, hasRoutes, type RestartWish, readLabels } from '../labels/labels.ts'
@@ -32,6 +31,8 @@ export interface Translation {
   /** Its health as the engine reports it. */
   readonly status: CheckStatus
   readonly output: string
+  /** The beginning of `output`, without what the HEALTHCHECK has printed. */
+  readonly condition: string
   /** Where this host reaches its main port; null if there is none, or nowhere. */
   readonly place: ContainerPlace | null
   /** Where this host reaches its TCP ports while it runs, by the port in the container. */
@@ -56,6 +57,7 @@ export function translate(container: Container, options: TranslateOptions): Tran
     reason,
     status: 'critical',
     output: '',
+    condition: '',
     place: null,
     places: new Map(),
     probe: null,
@@ -83,7 +85,7 @@ export function translate(container: Container, options: TranslateOptions): Tran
       : endpoint,
   )
   const [main = null] = endpoints
-  const { status, output } = healthOf(container, main)
+  const { status, condition, printed } = healthOf(container, main)
   const { probe, problems: ofProbe } = isRunning
     ? probeTarget(container, wishes, [main, endpoints], options)
     : { probe: null, problems: [] }
@@ -109,7 +111,8 @@ export function translate(container: Container, options: TranslateOptions): Tran
     isComplete: isRunning,
     reason: 'it is in the catalog',
     status,
-    output,
+    output: printed ? `${condition}: ${printed}` : condition,
+    condition,
     place:
       main === null || (!isRunning && main.port === 0)
         ? null
@@ -253,16 +256,16 @@ function unreachable(endpoints: readonly Endpoint[], main: Endpoint | null): Doc
 function healthOf(
   container: Container,
   main: Endpoint | null,
-): { readonly status: CheckStatus; readonly output: string } {
-  const critical = (output: string) => ({ status: 'critical' as const, output })
+): { readonly status: CheckStatus; readonly condition: string; readonly printed?: string } {
+  const critical = (condition: string, printed = '') => ({ status: 'critical' as const, condition, printed })
   const { state, health, exitCode } = container
   if (state === 'exited' || state === 'dead') return critical(`it has ended with exit code ${exitCode}`)
   if (state === 'restarting') return critical(`the engine restarts it; it ended with exit code ${exitCode}`)
   if (state !== 'running') return critical(`it is ${state}`)
   if (main?.problem !== undefined) return critical(main.problem)
-  if (health === null) return { status: 'passing', output: 'running; it has no HEALTHCHECK' }
-  if (health.status === 'healthy') return { status: 'passing', output: checkOutput('healthy', health.output) }
+  if (health === null) return { status: 'passing', condition: 'running; it has no HEALTHCHECK' }
+  if (health.status === 'healthy') return { status: 'passing', condition: 'healthy', printed: health.output }
   if (health.status === 'starting')
-    return critical(checkOutput('starting', checkOutput('its HEALTHCHECK has not passed yet', health.output)))
-  return critical(checkOutput('unhealthy', health.output))
+    return critical('starting: its HEALTHCHECK has not passed yet', health.output)
+  return critical('unhealthy', health.output)
 }

@@ -10,6 +10,7 @@ const CALM_FACTOR = 10
 const FINDINGS_MAX = 1000
 /** A silence ends without a sign. */
 const SILENCE_LOOK_MS = 5000
+const REMOVED = '(removed, not repaired)'
 
 /** Something to tell, with the changes that note it as told. Without a notice there is only something to note. */
 interface News {
@@ -120,7 +121,7 @@ export class Tracker {
     const until = Math.max(...ended.map(({ endedAt = wall }) => endedAt))
     const worded = ended.map((each) =>
       situation.standing(each) === 'removed'
-        ? { ...each, seen: `(removed, not repaired) ${each.seen}` }
+        ? { ...each, seen: `${REMOVED} ${each.seen}`, headline: `${REMOVED} ${each.headline ?? each.seen}` }
         : each,
     )
     return {
@@ -154,6 +155,14 @@ function noted(incident: Incident): OutboxChange {
   return ['incidents', incident.thread, incident.findings.length === 0 ? null : incident]
 }
 
-function toldOf({ id, code, severity, node, service, seen }: Cause): Told {
-  return { id, code, severity, node, service, seen: cut(seen, 200) }
+function toldOf({ id, code, severity, node, service, seen, headline }: Cause): Told {
+  return {
+    id,
+    code,
+    severity,
+    node,
+    service,
+    seen: cut(seen, 200),
+    ...(headline && { headline: cut(headline, 120) }),
+  }
 }

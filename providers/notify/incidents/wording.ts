@@ -77,9 +77,7 @@ function noticeOf(
 }
 
 function headline(findings: readonly Told[]): string {
-  // What follows the first colon outside of quotes is detail, such as the output of a check.
-  const { seen = '', code } = findings[0] ?? {}
-  const first = cut((code === 'check-failing' && /^(?:"[^"]*"|[^":])+(?=: )/.exec(seen)?.[0]) || seen, 120)
+  const first = cut(findings[0]?.headline ?? findings[0]?.seen ?? '', 120)
   return findings.length > 1 ? `${first} (and ${findings.length - 1} more)` : first
 }
 

@@ -32,6 +32,8 @@ export interface Told {
   readonly node: string | null
   readonly service: string | null
   readonly seen: string
+  /** Replaces `seen` in a title, if that has details such as the output of a check. */
+  readonly headline?: string
   /** When a sender saw it end. That is told only after a while, perhaps by another sender. */
   readonly endedAt?: number
 }

@@ -73,7 +73,7 @@ export async function whileFrozen(
     const checkTime = (): void => {
       if (performance.now() < deadline) return
       throw new PoolError(
-        'POOL_FAILED',
+        'POOL_DISCARDED',
         `${DISCARDED}, because it would have paused the containers for over 2 s; the disk or the CPU may be overloaded`,
       )
     }
@@ -95,7 +95,7 @@ export async function whileFrozen(
       await work()
       checkTime()
       if (freezers.some(isThawed))
-        throw new PoolError('POOL_FAILED', `${DISCARDED}, because another program has thawed a container`)
+        throw new PoolError('POOL_DISCARDED', `${DISCARDED}, because another program has thawed a container`)
       return Math.round(performance.now() - frozenAt)
     } finally {
       clearTimeout(timer)

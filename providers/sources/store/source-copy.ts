@@ -53,6 +53,7 @@ export class SourceCopy {
   #attempt: { readonly id: string; readonly begunAt: number; readonly abort: AbortController } | null = null
   #progress: HostReport['progress'] = null
   #error: string | null = null
+  #isNowhere = false
   #failures = 0
   #isBusy = false
   #superseded = 0
@@ -88,7 +89,12 @@ export class SourceCopy {
   }
 
   report(): Omit<HostReport, 'targets'> {
-    return { revision: this.current?.id ?? null, progress: this.#progress, error: this.#error }
+    return {
+      revision: this.current?.id ?? null,
+      progress: this.#progress,
+      error: this.#error,
+      ...(this.#error !== null && { isNowhere: this.#isNowhere }),
+    }
   }
 
   start(): void {
@@ -210,6 +216,7 @@ export class SourceCopy {
 
   #failed(error: unknown): void {
     this.#failures += 1
+    this.#isNowhere = error instanceof SourceError && error.code === 'SRC_NOT_FOUND'
     this.#isBusy = error instanceof SourceError && error.code === 'SRC_BUSY'
     if (this.#isBusy) {
       this.#setError(null)

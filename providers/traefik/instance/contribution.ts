@@ -100,8 +100,12 @@ function contribute(work: InstanceContext): Contribution {
 
   reportUnused(work)
   for (const { label, message } of tooNew) report('version', label, `${message}. It is left out.`)
-  for (const each of work.mistakes)
-    report(each.code ?? 'label', each.label, `${each.message}. ${costOf(each, lost)}`)
+  for (const each of work.mistakes) {
+    const { code = 'label', label, message, hints } = each
+    const cost = costOf(each, lost)
+    const brief = hints?.brief && { brief: `${hints.brief} ${cost}` }
+    problems.push(problem(code, instance, label, `${message}. ${cost}`, { ...hints, ...brief }))
+  }
   for (const each of errors) {
     report(
       'label',

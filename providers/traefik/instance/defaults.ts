@@ -94,7 +94,7 @@ function completeServices(
       service.loadBalancer = takeServers(protocol, key, service.loadBalancer, work)
     } catch (error) {
       if (!(error instanceof LabelError)) throw error
-      work.mistakes.push({ label: error.label, message: error.message, spoils: key })
+      work.mistakes.push({ label: error.label, message: error.message, hints: error.hints, spoils: key })
     }
   }
 }

@@ -1,4 +1,4 @@
-import { LabelError } from '../errors.ts'
+import { LabelError, type LabelHints } from '../errors.ts'
 import { childObject, type JsonObject, objectAt } from '../syntax/json.ts'
 import { isConfigLabel, type Labels, parseLabels } from '../syntax/labels.ts'
 import { dynamicConfiguration } from '../syntax/schema.ts'
@@ -10,6 +10,7 @@ export interface Mistake {
   readonly code?: 'forbidden' | 'unencrypted'
   readonly label: string
   readonly message: string
+  readonly hints?: LabelHints
   /**
    * What cannot stand without the label: an object ("http.routers.web"), or a protocol ("http") if the label does not show
    * which object it means. Null if the label goes alone.
@@ -51,7 +52,7 @@ export function readLabels(labels: Labels, release: string): Reading {
   for (const [label, value] of all) {
     const alone = attempt(new Map([[label, value]]), release)
     if (!(alone instanceof LabelError)) continue
-    errors.push({ label, message: alone.message })
+    errors.push({ label, message: alone.message, hints: alone.hints })
     all.delete(label)
   }
   // Labels that are right one by one may contradict each other, but only within their object.

@@ -1,7 +1,6 @@
 import type { CatalogInstance, Endpoint, Tunnel } from '../../../discovery/catalog/types.ts'
 import { formatHostPort, type HostPort, hostOf } from '../../../discovery/host-port.ts'
 import { LabelError } from '../errors.ts'
-import { PORT_MISSING } from '../problem.ts'
 import { isObject, type Json, type JsonObject, newObject, objectAt } from '../syntax/json.ts'
 
 /** The protocols for which Traefik has routers and services. */
@@ -153,7 +152,9 @@ function place(
   }
   if (number !== undefined) return { host: own, port: number }
   if (service.port > 0 && service.port <= 65_535) return { host: own, port: service.port }
-  throw new LabelError(`${path}.server.port`, PORT_MISSING)
+  throw new LabelError(`${path}.server.port`, 'is missing and the service has no port: give one of the two', {
+    isPortMissing: true,
+  })
 }
 
 function tunnelTo({ tunnels }: CatalogInstance['service'], port: number): Tunnel | undefined {

@@ -1,7 +1,7 @@
 import { formatGoDuration } from '../../../runtime/duration.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { parseBool } from '../../../runtime/text.ts'
 import { LabelError } from '../errors.ts'
-import { unknownFieldText } from '../problem.ts'
 import { type Json, type JsonObject, newObject } from './json.ts'
 import { ALLOWED, ALLOWED_IN_HTTP, parseDuration, parseHttp, parseInteger } from './scalars.ts'
 import { dynamicConfiguration, NEWEST_RELEASE } from './schema.ts'
@@ -150,7 +150,10 @@ function lookUp(node: Node, schema: StructSchema) {
   const allowed = [...schema.fields.values()].map(({ name, schema }) =>
     schema.kind === 'list' && schema.single !== undefined ? schema.single : name,
   )
-  throw new LabelError(node.label, unknownFieldText(node.name, allowed))
+  const lack = `has no field ${JSON.stringify(node.name)}`
+  const meant = suggest(node.name, allowed)
+  const hints = meant === null ? {} : { brief: `${lack}; did you mean "${meant}"?` }
+  throw new LabelError(node.label, `${lack}; allowed are ${allowed.join(', ')}`, hints)
 }
 
 function fill(node: Node, schema: SchemaNode, target: Target): Json | undefined {

@@ -1,4 +1,8 @@
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
 import t from 'tap'
+import { PoolError } from '../../../providers/pools/errors.ts'
+import { Wire } from '../../../providers/projects/data/move/wire.ts'
 import {
   upgradeBackupResults,
   upgradeOutcome,
@@ -12,6 +16,7 @@ import { rolledBack } from '../../../providers/projects/schedule/deploy.ts'
 import { abortRollout, advanceRollout } from '../../../providers/projects/schedule/rollout.ts'
 import { whyUntried } from '../../../providers/projects/updates/images.ts'
 import { notAdmittedText, secretCause } from '../../../providers/projects/wording.ts'
+import { FRAMES } from '../../../runtime/framed-socket.ts'
 import { content, Model } from './schedule/model.ts'
 
 const REFUSED = notAdmittedText('app:1', 'the admission command has ended with exit code 1: bad; very bad')
@@ -105,4 +110,22 @@ t.test('old restores, versions and backups get their fields', async (t) => {
     last,
     lastOk: { ...lastOk, facts: { version: '1', backupId: '0a1b' } },
   })
+})
+
+t.test('a standby learns from a holder of any release that a pool snapshot was discarded', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1')
+  t.teardown(() => server.close())
+  await once(server, 'listening')
+  const message = 'the snapshot was discarded, because the disk was busy'
+  for (const [code, send] of [
+    ['POOL_DISCARDED', (wire: Wire) => wire.writeError(new PoolError('POOL_DISCARDED', 'too slow'))],
+    ['POOL_DISCARDED', (wire: Wire) => wire.writeJson(FRAMES.error, { message, isLasting: false })],
+    ['PRJ_FAILED', (wire: Wire) => wire.writeError(new Error(message))],
+  ] as const) {
+    const standby = connect(server.address().port, '127.0.0.1')
+    const [holder] = await once(server, 'connection')
+    await send(new Wire(holder))
+    await t.rejects(new Wire(standby).readJson(), { code })
+    for (const socket of [standby, holder]) socket.destroy()
+  }
 })

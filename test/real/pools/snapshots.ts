@@ -131,7 +131,7 @@ export async function snapshotScenarios(t: Test, site: PoolSite): Promise<void> 
       t.equal(ticks(), before, 'the label is enough to be frozen')
       await thawed().finally(() => process.kill(pid, 'SIGCONT'))
     })
-    t.match(hung, { code: 'POOL_FAILED', message: /2 s/ })
+    t.match(hung, { code: 'POOL_DISCARDED', message: /2 s/ })
     let removal: Promise<void> | undefined
     const killed = await stuck('killed', async () => {
       removal = site.remove(...(await site.helpers('holder')))

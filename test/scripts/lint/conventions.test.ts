@@ -22,3 +22,15 @@ t.test('a key of the cluster must be in the list that protects it from users', a
   t.strictSame(problemsOf('agent/a.ts', "// such as 'constellation/new'"), [])
   for (const key of CLUSTER_KEYS) t.strictSame(problemsOf('agent/a.ts', `get('${key}')`), [], key)
 })
+
+t.test('only the readers of old records search a sentence for words', async (t) => {
+  for (const text of [
+    "error.message.includes(' has ended')",
+    'reason?.startsWith(GIVEN_UP)',
+    '/^backup/.exec(last.text)',
+  ]) {
+    t.match(problemsOf('agent/a.ts', text), [/decide by a field/], text)
+    t.strictSame(problemsOf('providers/projects/old-records.ts', text), [], text)
+  }
+  t.strictSame(problemsOf('agent/a.ts', 'message.includes(node)'), [])
+})

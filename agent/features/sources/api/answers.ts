@@ -81,6 +81,9 @@ const TargetSchema = Type.Unsafe<TargetReport>(
     folder: Type.String(),
     revision: nullable(Id),
     error: nullable(Type.String()),
+    isOfCommand: Type.Optional(
+      Type.Boolean({ description: 'The error comes from the command of `files sync`' }),
+    ),
     drift: nullable(
       Type.Object(
         { count: Count, paths: Type.Array(Type.String()) },

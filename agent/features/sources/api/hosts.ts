@@ -1,6 +1,7 @@
 import { isLike } from '../../../../consensus/records/json.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { MeshError } from '../../../../discovery/mesh/errors.ts'
+import { upgradeHostReport } from '../../../../providers/sources/old-records.ts'
 import { type HostReport, SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { compareText } from '../../../../runtime/text.ts'
@@ -70,7 +71,7 @@ function namesIn(question: unknown): readonly string[] {
 function reportsIn(answer: unknown, names: readonly string[]): ReadonlyMap<string, HostReport> {
   if (!Array.isArray(answer) || answer.length !== names.length || !answer.every(isReport))
     throw new Error('the answer is no list of reports')
-  return new Map(answer.map((report, i) => [names[i] ?? '', report]))
+  return new Map(answer.map((report, i) => [names[i] ?? '', upgradeHostReport(report)]))
 }
 
 function isReport(value: unknown): value is HostReport {

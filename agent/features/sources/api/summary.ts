@@ -1,4 +1,3 @@
-import { saysNoHostHas } from '../../../../providers/sources/errors.ts'
 import {
   type FetchReport,
   type HostReport,
@@ -93,19 +92,20 @@ export function fetchOf(
 export function hostStateOf({ name, revisions }: Source, { node, reports }: HostAnswer): HostState {
   if (typeof reports === 'string')
     return { node, state: reports, text: ABSENT[reports], ...NOTHING, targets: [] }
-  const { revision, progress, error, targets } = reports.get(name) ?? NOTHING
-  const [state, text] = judged({ revision, progress, error, targets }, revisions.at(-1)?.id)
+  const report = reports.get(name) ?? NOTHING
+  const { revision, progress, error, targets } = report
+  const [state, text] = judged(report, revisions.at(-1)?.id)
   return { node, state, text, revision, progress, error, targets: [...targets] }
 }
 
 function judged(
-  { revision, progress, error, targets }: HostReport,
+  { revision, progress, error, isNowhere, targets }: HostReport,
   wanted: string | undefined,
 ): readonly [HostState['state'], string] {
   const on = (id: string | null): string => (id === null ? 'has no files' : `is on ${short(id)}`)
   if (revision !== wanted) {
     // A host keeps the error of its last try while it copies. That the files are nowhere is then no longer true.
-    const isOutdated = Boolean(progress?.bytes) && saysNoHostHas(error)
+    const isOutdated = Boolean(progress?.bytes) && isNowhere
     if (error !== null && !isOutdated) return ['failed', `${on(revision)}: ${error}`]
     const copied = progress && `, has copied ${sizeText(progress.bytes)} of ${sizeText(progress.bytesInAll)}`
     return ['behind', `${on(revision)}${copied ?? ''}`]

@@ -28,6 +28,9 @@ export const TargetRequest = Type.Object(
     error: nullable(
       Type.String({ maxLength: 1000, description: 'Why that is not the revision of its host' }),
     ),
+    isOfCommand: Type.Optional(
+      Type.Boolean({ description: 'The error comes from the command of `files sync`' }),
+    ),
     drift: nullable(
       Type.Object(
         {

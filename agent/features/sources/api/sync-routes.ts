@@ -5,6 +5,7 @@ import type { ConsensusClient } from '../../../../consensus/client.ts'
 import type { Copies } from '../../../../providers/sources/copies.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { hashOf } from '../../../../providers/sources/manifest.ts'
+import { upgradeTargetReport } from '../../../../providers/sources/old-records.ts'
 import type { SourceRecords } from '../../../../providers/sources/records.ts'
 import { bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { bodyBytes } from '../../../http/base/body.ts'
@@ -95,7 +96,7 @@ export function addSyncRoutes(routes: Routes, context: SyncContext): void {
     answer: answering(async (request) => {
       const { hasStopped = false, ...report } = await bodyOf(request, TargetRequest)
       context.targets.keepOnly((name) => exists(context, name))
-      context.targets.hear(knownName(context, request), report, hasStopped)
+      context.targets.hear(knownName(context, request), upgradeTargetReport(report), hasStopped)
     }),
   })
   routes.add({

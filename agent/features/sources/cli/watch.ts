@@ -1,4 +1,3 @@
-import { saysUnknownWithoutLeader } from '../../../../providers/sources/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
@@ -6,8 +5,8 @@ import type { ClientOptions } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { untilSignal } from '../../../process/signals.ts'
-import type { HostState, SourceDetail } from '../api/answers.ts'
-import { pathOf, refusalOf } from './calls.ts'
+import type { HostState, SourceDetail, SourceList } from '../api/answers.ts'
+import { call, FILES_PATH, pathOf, refusalOf } from './calls.ts'
 import { onAllHosts, type SourceWatchGoal, type SourceWatchVerdict } from './goals.ts'
 import { ProgressFilter } from './progress-filter.ts'
 
@@ -130,7 +129,12 @@ async function look(api: ApiClient, name: string, signal: AbortSignal): Promise<
     throw error
   })
   if (response === null || response.status >= 500 || response.status === 429) return away
-  if (response.status === 404 && saysUnknownWithoutLeader(response.body)) return noLeader
+  if (response.status === 404) {
+    // A node without a leader may have missed the source, and only the list says whether it has one.
+    const list = await call<SourceList>(api, FILES_PATH, { signal }).catch(() => null)
+    if (list === null) return away
+    if (list.mayBeStale || list.sources.some((each) => each.name === name)) return noLeader
+  }
   if (response.status !== 200) throw refusalOf(api, response)
   const source = api.parse(response.body) as SourceDetail
   return source.mayBeStale ? noLeader : source

@@ -66,7 +66,10 @@ export class AgentLink implements BlobReader {
       yield* this.#read(hashes.slice(at, at + HASHES_AT_ONCE), false, signal)
   }
 
-  async report({ folder, revision, error, drift }: TargetReport, hasStopped: boolean): Promise<void> {
+  async report(
+    { folder, revision, error, isOfCommand, drift }: TargetReport,
+    hasStopped: boolean,
+  ): Promise<void> {
     const json: TargetRequest = {
       folder,
       revision,
@@ -74,7 +77,11 @@ export class AgentLink implements BlobReader {
       drift: drift && { count: drift.count, paths: drift.paths.map((path) => shorten(path, 200)) },
       hasStopped,
     }
-    await call(this.#api, pathOf(this.#source, 'targets'), { method: 'PUT', json, timeoutMs: REPORT_MS })
+    const send = (body: TargetRequest) =>
+      call(this.#api, pathOf(this.#source, 'targets'), { method: 'PUT', json: body, timeoutMs: REPORT_MS })
+    // An agent up to 0.7.0 refuses a field that it does not know.
+    if (error !== null && isOfCommand) await send({ ...json, isOfCommand }).catch(() => send(json))
+    else await send(json)
   }
 
   async forget(folder: string): Promise<void> {

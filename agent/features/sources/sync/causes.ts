@@ -1,17 +1,13 @@
 import { short, type TargetReport } from '../../../../providers/sources/source.ts'
 
-/** `files sync` reports its error as text, and may be of another release than the reader, so these words must not change. */
-const commandFailurePrefix = (release: string): string => `for ${release} the command `
-const COMMAND_FAILURE = new RegExp(`^${commandFailurePrefix('\\S+')}`)
-
-/** Writes the error of a folder whose command has failed for a release, in the form that `hasCommandFailed` recognises. */
+/** Writes the error of a folder whose command has failed for a release. Agents up to 0.7.0 recognise its beginning. */
 export function commandFailureText(release: string, failure: string, outcome: string): string {
-  return `${commandFailurePrefix(short(release))}${failure}; ${outcome}`
+  return `for ${short(release)} the command ${failure}; ${outcome}`
 }
 
 /** Whether the error of a folder comes from its command, and not from writing the files. */
-export function hasCommandFailed({ error }: TargetReport): boolean {
-  return error !== null && COMMAND_FAILURE.test(error)
+export function hasCommandFailed({ error, isOfCommand, sync }: TargetReport): boolean {
+  return error !== null && isOfCommand === true && sync === undefined
 }
 
 /** Where the output of a failed command is. */

@@ -132,7 +132,7 @@ export class SyncFollower {
       const count = this.#failure?.isCommand === isCommand ? this.#failure.count : 0
       const retryAtMs = this.#with.timers.now() + backoffMs(isCommand ? COMMAND_RETRY : WRITE_RETRY, count)
       this.#failure = { count: count + 1, isCommand, retryAtMs, id: isCommand ? error.revision : wanted?.id }
-      this.#tell({ revision: await currentId().catch(() => null), error: text })
+      this.#tell({ revision: await currentId().catch(() => null), error: text, isOfCommand: isCommand })
       return false
     }
   }

@@ -1,7 +1,7 @@
 import { hostOf } from '../../../../discovery/catalog/node-view.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { sentence } from '../../../../providers/traefik/explain.ts'
-import { isPortMissing, type TraefikProblem, withGuess } from '../../../../providers/traefik/problem.ts'
+import { briefly, type TraefikProblem } from '../../../../providers/traefik/problem.ts'
 import { argument, counted } from '../../../../runtime/words.ts'
 import { finding as coreFinding, type Finding } from '../../../findings/finding.ts'
 import { finding } from './codes.ts'
@@ -23,7 +23,7 @@ export function routeFindings(
     const { code, node, service, instance, label, message: seen } = problem
     // A refused label takes its object along, which the other labels of the instance then miss.
     if (['link', 'reference', 'unused'].includes(code) && misspelt.has(instanceOf(problem))) return []
-    if (isPortMissing(problem) && isContainer(problem))
+    if (problem.isPortMissing && isContainer(problem))
       return coreFinding('port-not-published', {
         node,
         service,
@@ -31,7 +31,7 @@ export function routeFindings(
         seen: `"${service}" on ${node} publishes no port`,
       })
     const about = { node, service, subject: `${instance}:${label}`, seen }
-    const detail = `${label} ${withGuess(sentence(problem))}`
+    const detail = `${label} ${sentence(briefly(problem))}`
     if (code === 'conflict')
       return finding('route-conflict', {
         ...about,
@@ -43,7 +43,7 @@ export function routeFindings(
     if (code === 'loopback') return finding('route-to-loopback', about)
     const severity = ['unused', 'doubt', 'version'].includes(code) ? 'warn' : 'fail'
     const remedy = `Correct the label; \`constellation traefik explain ${argument(service, 'SERVICE')}\` shows what became of each.`
-    return finding('route-label', { ...about, seen: withGuess(seen), detail, severity, remedy })
+    return finding('route-label', { ...about, seen: briefly(problem).message, detail, severity, remedy })
   })
 }
 

@@ -1,4 +1,4 @@
-import { isMaintenance, SET_ASIDE } from '../../../../discovery/health/maintenance.ts'
+import { isMaintenance } from '../../../../discovery/health/maintenance.ts'
 import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { mayConnect } from '../../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../../providers/traefik/instance/contribution.ts'
@@ -49,9 +49,7 @@ function isWithdrawn({ gone, placement, instance }: Contribution): boolean {
 }
 
 function isWithdrawnByProject({ gone, labels, instance }: Contribution): boolean {
-  return (
-    labels.has('constellation.project') && (gone || instance.checks.some(({ notes }) => notes === SET_ASIDE))
-  )
+  return labels.has('constellation.project') && (gone || instance.checks.some(({ isSetAside }) => isSetAside))
 }
 
 function placeOf({ host, port }: Server): string {

@@ -1,9 +1,10 @@
 import type { Socket } from 'node:net'
 import { CodedError, messageOf } from '../../../../runtime/errors.ts'
 import { FRAMES, FramedSocket } from '../../../../runtime/framed-socket.ts'
-import { PoolError } from '../../../pools/errors.ts'
+import { isDiscarded, PoolError } from '../../../pools/errors.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import { ProjectError } from '../../errors.ts'
+import { upgradeWireError } from '../../old-records.ts'
 import type { DataPlace } from '../../project.ts'
 import { STALL_MS } from '../storage.ts'
 
@@ -59,14 +60,10 @@ export class HelperFailure extends CodedError<'PRJ_HELPER'> {
   }
 }
 
-/** One end of the socket of a move. Its reads throw ProjectError or HelperFailure for an error frame. */
+/** One end of the socket of a move. Its reads throw ProjectError, HelperFailure or PoolError for an error frame. */
 export class Wire extends FramedSocket {
   constructor(socket: Socket, stallMs = STALL_MS) {
-    super(socket, stallMs, ({ message, isLasting, isOfHelper }) =>
-      isOfHelper === true
-        ? new HelperFailure(String(message))
-        : new ProjectError(isLasting === true ? 'PRJ_REFUSED' : 'PRJ_FAILED', String(message)),
-    )
+    super(socket, stallMs, (fields) => errorOf(upgradeWireError(fields)))
   }
 
   /** Tells the other end what was thrown, and whether another try could help. */
@@ -74,9 +71,17 @@ export class Wire extends FramedSocket {
     return this.writeJson(FRAMES.error, {
       message: messageOf(error),
       isLasting: isLasting(error),
+      isDiscarded: isDiscarded(error),
       isOfHelper: error instanceof HelperFailure,
     })
   }
+}
+
+function errorOf(fields: Readonly<Record<string, unknown>>): Error {
+  const message = String(fields.message)
+  if (fields.isOfHelper === true) return new HelperFailure(message)
+  if (fields.isDiscarded === true) return new PoolError('POOL_DISCARDED', message)
+  return new ProjectError(fields.isLasting === true ? 'PRJ_REFUSED' : 'PRJ_FAILED', message)
 }
 
 /** Whether another try would end the same way. */

@@ -6,7 +6,7 @@ import {
   serverSources,
 } from '../../../../agent/features/traefik/findings/server-findings.ts'
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
-import { maintenanceCheck, SET_ASIDE } from '../../../../discovery/health/maintenance.ts'
+import { maintenanceCheck } from '../../../../discovery/health/maintenance.ts'
 import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
 import { ImmutableMap } from '../../../../runtime/immutable-map.ts'
 import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
@@ -125,15 +125,15 @@ t.test('routes without a server are named if every copy was taken out', async (t
   t.same(seen(copy({ cordoned: true, labels: {} })), [], 'it has no route')
   t.match(seen({ ...out, gone: true }), [/it has ended/])
   t.same(seen({ ...copy({}, { 'constellation.project': 'shop' }), gone: true }), [], 'its project tells')
-  const aside = (reason) => {
+  const aside = (reason, fields = {}) => {
     const own = copy({}, { 'constellation.project': 'shop' })
     return {
       ...own,
       excluded: reason,
-      instance: { ...own.instance, checks: [maintenanceCheck('web', reason)] },
+      instance: { ...own.instance, checks: [{ ...maintenanceCheck('web', reason), ...fields }] },
     }
   }
-  t.same(seen(aside(SET_ASIDE)), [], 'its project drains it before a stop')
+  t.same(seen(aside('draining', { isSetAside: true })), [], 'its project drains it before a stop')
   t.match(seen(aside('by hand')), [/it is taken out/])
 })
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { DISCARDED } from '../../../../providers/pools/errors.ts'
+import { PoolError } from '../../../../providers/pools/errors.ts'
 import { transferMeter } from '../../../../providers/projects/backups/progress.ts'
 import { untilKept } from '../../../../providers/projects/backups/save/sources.ts'
 import { backupTasksOf, methodOf } from '../../../../providers/projects/backups/tasks.ts'
@@ -82,14 +82,14 @@ t.test('a verification waits for the first or a requested backup', async (t) => 
 })
 
 t.test('a snapshot that was discarded is taken again, but no other failure is', async (t) => {
-  const attempts = async (...failures: string[]) => {
-    const take = async () => (failures.length > 0 ? Promise.reject(new Error(failures.shift())) : 'kept')
+  const attempts = async (...failures: Error[]) => {
+    const take = async () => (failures.length > 0 ? Promise.reject(failures.shift()) : 'kept')
     return untilKept(take, new AbortController().signal, [1, 1]).catch(({ message }) => message)
   }
-  const discarded = `n1: ${DISCARDED}, because the disk was busy`
+  const discarded = new PoolError('POOL_DISCARDED', 'the disk was busy')
   t.equal(await attempts(discarded, discarded), 'kept')
-  t.equal(await attempts(discarded, discarded, discarded), discarded)
-  t.equal(await attempts('the pool is full'), 'the pool is full')
+  t.equal(await attempts(discarded, discarded, discarded), discarded.message)
+  t.equal(await attempts(new PoolError('POOL_FAILED', 'the pool is full')), 'the pool is full')
 })
 
 t.test('only a running project with data is dumped', async (t) => {

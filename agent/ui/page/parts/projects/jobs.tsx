@@ -101,7 +101,8 @@ function nextText({ next, node, obstacle, requested }: JobDetail): string {
 
 function entryText({ exitCode, text, run, missed }: JobEntry): string {
   return joined([
-    exitCode !== null && !text.includes(`code ${exitCode}`) && `exit code ${exitCode}`,
+    // The text of a failed run names its exit code.
+    exitCode !== null && text === '' && `exit code ${exitCode}`,
     missed && missed.count > 1 && `${counted(missed.count, 'time')} until ${clock(missed.lastTime)}`,
     text,
     run &&

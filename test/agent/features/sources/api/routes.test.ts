@@ -156,7 +156,8 @@ t.test('a host counts only if its folders are on the revision too', async (t) =>
   t.match((await operator(`GET ${PATH}`)).json().text, /^no host has \w{7}: push again$/)
   world.hosts.n1 = {
     revision: null,
-    error: 'no host that answers has it',
+    error: 'nobody has it',
+    isNowhere: true,
     progress: { bytes: 1, bytesInAll: 9 },
   }
   t.equal((await operator(`GET ${PATH}`)).json().hosts[0].state, 'behind', 'until it has found them')

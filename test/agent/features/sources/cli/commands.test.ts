@@ -177,7 +177,7 @@ t.test('what several hosts say is said once, and a sync that was stopped fails n
   const first = await record('site', { a: '1' })
   await record('site', { a: '2' })
   const folder = { folder: '/srv', revision: first, error: null, drift: null }
-  const targets = [{ ...folder, error: 'for abc the command ended with exit code 1' }]
+  const targets = [{ ...folder, error: 'it ended with exit code 1', isOfCommand: true }]
   world.hosts = { n1: { targets }, n2: { targets }, n3: { targets } }
   const { out } = await files('list site')
   t.equal(out.match(/exit code 1/g)?.length, 1)

@@ -124,7 +124,7 @@ t.test('a folder that fails, lags for long, or was changed by hand', async (t) =
   t.match(await pass(30 * MINUTE_MS), [
     { code: 'source-folder-fails', seen: /"\/srv" has lagged for 30 min/ },
   ])
-  t.match(await folder({ error: 'for abc the command has failed' }), [
+  t.match(await folder({ error: 'for abc the command has failed', isOfCommand: true }), [
     {
       code: 'source-folder-fails',
       seen: /command/,

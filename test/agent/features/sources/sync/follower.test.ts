@@ -59,6 +59,7 @@ t.test(
     t.strictSame(runs(), [good, bad, good])
     t.match(follower.report, {
       revision: good,
+      isOfCommand: true,
       error: `the command ended with exit code 1; went back to ${good.slice(0, 7)}`,
     })
     await pass(29_000)
