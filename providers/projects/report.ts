@@ -37,7 +37,7 @@ export interface CopyReport {
    * While a version is on probation: how its first container has crashed, or null. The field is absent if the host cannot tell whether
    * the version is to blame, as after a reboot.
    */
-  readonly probation?: { readonly version: number; readonly crash: string | null }
+  readonly probation?: { readonly version: number; readonly crash: string | null; readonly service?: string }
   /** The version that all its services run; null if none does. */
   readonly running: number | null
   /** The versions whose files and images it has ready, whatever `state` says about what runs. */

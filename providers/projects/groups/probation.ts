@@ -5,6 +5,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
+import type { RolloutAbort } from '../diagnosis.ts'
 import { modeOf } from '../mode.ts'
 import { projectOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
@@ -22,6 +23,11 @@ const PROBATION_MS = 60_000
 const PROBATION_MS_MAX = 300_000
 /** An application often crashes before anybody knows that its database was stopped or has lost its host. */
 const CONFIRMATION_MS = 5_000
+
+interface Crash {
+  readonly reason: string
+  readonly abort: RolloutAbort
+}
 
 /** Ends the probation of a project, or begins its rollback. Returns `records` itself if neither is due. */
 export function judgeProbation(records: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
@@ -89,14 +95,18 @@ function isTaken(domain: string, record: Project, { projects }: Cluster): boolea
  * Describes a crash that counts against the version. A copy may need the other groups, and the other copies if they form a cluster with
  * their data, so all of those must have run undisturbed.
  */
-function crashIn(groups: readonly Project[], cluster: Cluster): string | undefined {
+function crashIn(groups: readonly Project[], cluster: Cluster): Crash | undefined {
   const isDisturbed = (record: Project): boolean =>
     copiesOf(record).some(({ node }) => probationReport(record, node, cluster) === undefined)
   for (const record of groups) {
     if (groups.some((each) => (each !== record || modeOf(each).hasDataPerCopy) && isDisturbed(each))) continue
     for (const { node } of copiesOf(record)) {
-      const crash = probationReport(record, node, cluster)?.crash
-      if (crash) return `${node}: ${crash} soon after the update`
+      const { crash, service } = probationReport(record, node, cluster) ?? {}
+      if (crash)
+        return {
+          reason: `${node}: ${crash} soon after the update`,
+          abort: { code: 'failure', node, ...(service && { service }) },
+        }
     }
   }
   return undefined
@@ -111,11 +121,11 @@ function probationReport(
   return statusOf(cluster, node) === 'up' && report?.version === current ? report : undefined
 }
 
-function reopened(record: Project, reason: string, cluster: Cluster): Project {
+function reopened(record: Project, { reason, abort }: Crash, cluster: Cluster): Project {
   if (record.probation === undefined) return record
   const { placement: _, ...ended } = record.probation
   const outcomes = record.outcomes.filter(({ of }) => of !== ended.to)
   const before = { ...without(record, 'probation'), current: ended.from, outcomes }
   const rollout = { ...ended, strategy: ROLLING, step: 'updating', reason: null } as const
-  return assign(abortRollout(before, rollout, reason, cluster.nowMs), cluster)
+  return assign(abortRollout(before, rollout, reason, cluster.nowMs, abort), cluster)
 }

@@ -172,3 +172,12 @@ t.test('deprecated and recent fields count from their release on', async (t) => 
   ] as const)
     t.same([codes(field, before), codes(field, first)], [['version'], []], field)
 })
+
+t.test('a problem has fields for a missing port and for the likely name of a field', async (t) => {
+  const problemOf = (tag: string, port: number) =>
+    renderHttp([tagged([tag], { port })]).problems.find(({ code }) => code === 'label')
+  t.equal(problemOf('routers.a.rule=Host(`a`)', 0).isPortMissing, true)
+  const { isPortMissing, message, brief } = problemOf('routers.a.rul=Host(`a`)', 80)
+  t.equal(isPortMissing, undefined)
+  t.equal(brief, message.replace(/allowed are [^.]+\./, 'did you mean "rule"?'))
+})

@@ -17,10 +17,16 @@ export async function rolling(t: Test, bench: Bench): Promise<void> {
 
   const { id, startedAt } = await bench.of('web')
   const bad = await bench.add(web(3, script('echo no such table; exit 7')))
-  t.has(await bench.run(bad), { state: 'failed', text: '"web" has ended with exit code 7', running: 2 })
+  t.has(await bench.run(bad), {
+    state: 'failed',
+    text: '"web" has ended with exit code 7',
+    code: 'failure',
+    service: 'web',
+    running: 2,
+  })
   t.match(readFileSync(join(bench.roots.durable, 'rolling/failed.log'), 'utf8'), /"version":3.*no such table/)
   const sick = await bench.add(web(4, { healthcheck: { test: 'exit 1', interval: '200ms', retries: 1 } }))
-  t.has(await bench.run(sick), { state: 'failed', text: '"web" is unhealthy', running: 2 })
+  t.has(await bench.run(sick), { state: 'failed', text: '"web" is unhealthy', service: 'web', running: 2 })
   t.has(await bench.run(2), { state: 'ready', running: 2 })
   t.has(await bench.containers(), [{ id, startedAt, isUp: true }], 'the old container was never touched')
 
@@ -77,7 +83,7 @@ export async function lateCrash(t: Test, bench: Bench): Promise<void> {
     bench.reported(({ state }) => state === 'ready'),
     'the worker is not new',
   )
-  t.has(await crash('web'), { state: 'sick', text: '"web" has ended with exit code 3' })
+  t.has(await crash('web'), { state: 'sick', service: 'web', text: '"web" has ended with exit code 3' })
   await bench.change({ rollout: null, current: 2 })
   await t.resolves(
     bench.reported(({ state }) => state === 'ready'),

@@ -58,7 +58,7 @@ export class ProbationWatch {
     const isExempt = services.some(({ name, skipsProbation }) => name === service && skipsProbation)
     // A rollback would not replace a container that the update has left alone.
     if (isExempt || Number(labels[LABELS.version]) !== report.version) this.end()
-    else this.#seen = { ...report, crash: `"${service}" ${endOf(container)}` }
+    else this.#seen = { ...report, service, crash: `"${service}" ${endOf(container)}` }
   }
 
   /** Ends the watch, and withdraws a crash that it has reported. */
