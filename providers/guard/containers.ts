@@ -1,13 +1,11 @@
-import { Readable } from 'node:stream'
-import { text } from 'node:stream/consumers'
-import type Docker from 'dockerode'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
-import { unlessStatus } from '../docker/engine/refusals.ts'
 import type { EngineAddress } from '../docker/engine/types.ts'
 import type { DockerSource } from '../docker/source.ts'
-import { EMPTY_IMAGE } from '../helpers/definition.ts'
+import { HelperContainers } from '../helpers/containers.ts'
+import type { HelperDefinition } from '../helpers/definition.ts'
 import type { HelperProgram } from '../helpers/program.ts'
-import { GUARD_LABELS, type GuardDefinition, guardDefinition } from './definition.ts'
+import { keepResident } from '../helpers/resident.ts'
+import { GUARD_LABELS, guardDefinition } from './definition.ts'
 import { GuardError } from './errors.ts'
 
 interface GuardContainersOptions {
@@ -25,22 +23,20 @@ interface GuardContainersCollaborators {
   readonly source: Pick<DockerSource, 'fates' | 'standing'>
 }
 
-const CHANGE_MS = 30_000
-/** Two blocks of zeros end a tar file. */
-const EMPTY_TAR_BYTES = 1024
-
 /** The containers of this host's guards. There are two only while one replaces the other. All calls may throw DockerError. */
 export class GuardContainers {
   readonly #options: GuardContainersOptions
   readonly #with: GuardContainersCollaborators
-  #definition: GuardDefinition | null = null
+  readonly #containers: HelperContainers
+  #definition: HelperDefinition | null = null
 
   constructor(options: GuardContainersOptions, collaborators: GuardContainersCollaborators) {
     this.#options = options
     this.#with = collaborators
+    this.#containers = new HelperContainers(collaborators.engine)
   }
 
-  /** The names of those that exist, also from earlier releases. */
+  /** Returns the names of this host's guards, including those of earlier releases. */
   names(): string[] {
     const { node, folder } = this.#options
     return this.#with.source
@@ -50,32 +46,21 @@ export class GuardContainers {
       .map(({ name }) => name)
   }
 
-  /** The name of the guard that this agent makes. @throws GuardError `GRD_UNSUPPORTED` */
+  /** Returns the name of the guard that this agent creates. @throws GuardError `GRD_UNSUPPORTED` */
   async name(signal: AbortSignal): Promise<string> {
     return (await this.#define(signal)).name
   }
 
-  /** Creates and starts that guard, as far as it needs that. */
+  /** Makes that guard run. An older guard runs on beside it, until `Guard` has seen the new one's heartbeat. */
   async start(signal: AbortSignal): Promise<void> {
-    const definition = await this.#define(signal)
-    await this.#use(signal, async (client, abortSignal) => {
-      const container = client.getContainer(definition.name)
-      const found = await container.inspect({ abortSignal }).catch(unlessStatus(404))
-      if (found?.State.Paused) await container.unpause({ abortSignal })
-      if (found?.State.Running) return
-      if (found === null) await createFromEmptyImage(client, definition, abortSignal)
-      await container.start({ abortSignal }).catch(unlessStatus(304))
-    })
+    await keepResident(this.#containers, await this.#define(signal), signal)
   }
 
-  async remove(name: string, signal: AbortSignal): Promise<void> {
-    await this.#use(signal, (client, abortSignal) => {
-      const options = { force: true, v: true, abortSignal }
-      return client.getContainer(name).remove(options).catch(unlessStatus(404, 409))
-    })
+  remove(name: string, signal: AbortSignal): Promise<void> {
+    return this.#containers.remove(name, signal, { withImageVolumes: true })
   }
 
-  async #define(signal: AbortSignal): Promise<GuardDefinition> {
+  async #define(signal: AbortSignal): Promise<HelperDefinition> {
     const { socket, ownContainer, program } = this.#options
     if (socket.kind !== 'unix')
       throw new GuardError('GRD_UNSUPPORTED', 'the engine is reached over TCP, and the guard has no network')
@@ -83,30 +68,8 @@ export class GuardContainers {
       throw new GuardError('GRD_UNSUPPORTED', 'Podman has no daemon that would start the guard again')
     if (this.#definition !== null) return this.#definition
     // An engine that does not know the agent's container runs inside it.
-    const own =
-      ownContainer === ''
-        ? null
-        : await this.#use(signal, (client, abortSignal) =>
-            client.getContainer(ownContainer).inspect({ abortSignal }).catch(unlessStatus(404)),
-          )
+    const own = ownContainer === '' ? null : await this.#containers.inspect(ownContainer, signal)
     this.#definition = guardDefinition({ ...this.#options, socket: socket.path, program: program(), own })
     return this.#definition
   }
-
-  #use<T>(signal: AbortSignal, call: (client: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<T> {
-    return this.#with.engine.use(signal, call, CHANGE_MS)
-  }
-}
-
-/** Creates a container, and first the empty image if the engine lacks it. */
-export async function createFromEmptyImage(
-  client: Docker,
-  definition: Docker.ContainerCreateOptions,
-  abortSignal: AbortSignal,
-): Promise<void> {
-  const attempt = () => client.createContainer({ ...definition, abortSignal })
-  if ((await attempt().catch(unlessStatus(404))) !== null) return
-  const tar = Readable.from([Buffer.alloc(EMPTY_TAR_BYTES)])
-  await text(await client.importImage(tar, { ...EMPTY_IMAGE, abortSignal }))
-  await attempt()
 }

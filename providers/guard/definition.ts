@@ -1,8 +1,9 @@
-import { hash } from 'node:crypto'
-import { dirname, join, relative } from 'node:path'
-import type Docker from 'dockerode'
-import { EMPTY_IMAGE } from '../helpers/definition.ts'
+import { join, relative } from 'node:path'
+import { type HelperDefinition, type HelperSpec, helperDefinition } from '../helpers/definition.ts'
+import { mountOf } from '../helpers/mounts.ts'
 import type { HelperProgram } from '../helpers/program.ts'
+import { libraryPath } from '../helpers/program.ts'
+import { residentName } from '../helpers/resident.ts'
 import { GuardError } from './errors.ts'
 import { GUARD_ARGUMENT, INSIDE, WITH_RUN_ONCE } from './invocation.ts'
 
@@ -26,15 +27,12 @@ export interface GuardPlan {
   } | null
 }
 
-/** The request that creates a guard. Its name changes with anything else in it. */
-export type GuardDefinition = Docker.ContainerCreateOptions & { readonly name: string }
-
 /**
- * The guard's container: no network, no capabilities, nothing to write but its heartbeat. It is root only because root owns the
- * socket. An agent in a container lends it its own image.
+ * Returns the request that creates the guard. The guard has no network and no capabilities, and can write only to the shared folder.
+ * It is root only because root owns the engine's socket. If the agent runs in a container, the guard uses the agent's image.
  * @throws GuardError `GRD_UNSUPPORTED` if the engine cannot reach the folder or the socket of such an agent
  */
-export function guardDefinition(plan: GuardPlan): GuardDefinition {
+export function guardDefinition(plan: GuardPlan): HelperDefinition {
   const { node, folder, socket, withRunOnce, program, own } = plan
   const shared = (path: string): string => {
     const source = onHost(path, own)
@@ -44,48 +42,26 @@ export function guardDefinition(plan: GuardPlan): GuardDefinition {
       `the agent runs in a container, where ${path} is in no volume or mount`,
     )
   }
-  const bind = (Source: string, Target: string, ReadOnly = true) => ({
-    Type: 'bind' as const,
-    Source,
-    Target,
-    ReadOnly,
-  })
   const files = [...program.paths, ...program.libraries].flatMap((path) => {
     const source = onHost(path, own)
-    return source === null ? [] : [bind(source, path)]
+    return source === null ? [] : [mountOf({ path: source }, path, true)]
   })
-  const definition = {
-    Image: own?.Image ?? `${EMPTY_IMAGE.repo}:${EMPTY_IMAGE.tag}`,
-    Entrypoint: [...program.command, GUARD_ARGUMENT],
-    User: '0:0',
-    WorkingDir: '/',
-    Env: [
-      `LD_LIBRARY_PATH=${[...new Set(program.libraries.map(dirname))].join(':')}`,
-      'UV_THREADPOOL_SIZE=2',
+  const spec: HelperSpec = {
+    lifetime: 'resident',
+    labels: { [GUARD_LABELS.node]: node, [GUARD_LABELS.folder]: folder },
+    image: own?.Image,
+    entrypoint: [...program.command, GUARD_ARGUMENT],
+    env: [libraryPath(program.libraries), 'UV_THREADPOOL_SIZE=2'],
+    mounts: [
+      mountOf({ path: shared(folder) }, INSIDE.folder),
+      mountOf({ path: shared(socket) }, INSIDE.socket, true),
+      ...files,
     ],
-    Labels: {
-      [GUARD_LABELS.node]: node,
-      [GUARD_LABELS.folder]: folder,
-      'constellation.enable': 'false',
-      'traefik.enable': 'false',
-    },
-    Healthcheck: { Test: ['NONE'] },
-    HostConfig: {
-      Mounts: [bind(shared(folder), INSIDE.folder, false), bind(shared(socket), INSIDE.socket), ...files],
-      NetworkMode: 'none',
-      ReadonlyRootfs: true,
-      CapDrop: ['ALL'],
-      // SELinux and remapped users would each keep it from the socket.
-      SecurityOpt: ['no-new-privileges', 'label=disable'],
-      UsernsMode: 'host',
-      RestartPolicy: { Name: 'always' },
-      LogConfig: { Type: 'json-file', Config: { 'max-size': '1m' } },
-      Ulimits: [{ Name: 'nofile', Soft: 1024, Hard: 1024 }],
-    },
+    // The guard must not inherit these two settings from the agent's image.
+    config: { WorkingDir: '/', Healthcheck: { Test: ['NONE'] } },
   }
-  const digest = hash('sha256', JSON.stringify([definition, withRunOnce, program.revision]))
-  const name = `constellation-guard-${digest.slice(0, 8)}`
-  return { ...definition, name, Cmd: withRunOnce ? [name, WITH_RUN_ONCE] : [name] }
+  const name = residentName('guard', spec, withRunOnce, program.revision)
+  return helperDefinition(name, { ...spec, args: withRunOnce ? [name, WITH_RUN_ONCE] : [name] })
 }
 
 /** Where the engine finds a path of the agent; null if it is part of the agent's image. */

@@ -37,7 +37,7 @@ export class Guard {
   readonly #with: GuardCollaborators
   readonly #listeners = new Listeners()
   readonly #users = new Set<string>()
-  /** Two loops, so that a slow engine holds up no deadline. */
+  /** The files and the container each have a loop, so that a slow engine delays no deadline. */
   readonly #files: Loop
   readonly #container: Loop
   #problem: string | null = null
@@ -128,7 +128,7 @@ export class Guard {
 
   #isNeeded(): boolean {
     if (this.#users.size > 0 || !this.deadlines.isEmpty) return true
-    // A guard that is there stays until it has ended these.
+    // An existing guard stays until it has ended all containers that run under a lease.
     return (
       this.#with.containers.names().length > 0 && this.#running().some(({ labels }) => LEASE_LABEL in labels)
     )
@@ -174,7 +174,7 @@ export class Guard {
     if (isRunning && this.deadlines.isAtWork(name)) {
       if (this.#startedAtMs !== null) log.info({ container: name }, 'the guard is at work')
       this.#settle()
-      // Only now, so that an upgrade leaves no gap.
+      // An older guard is removed only now that the new one works, so that an upgrade leaves no copy unguarded.
       await this.#removeOthers(name, signal)
       return WRITE_MS
     }

@@ -1,16 +1,16 @@
 /* What a container of the empty image needs to run the programs of its host. */
 
 import { existsSync } from 'node:fs'
-import { dirname } from 'node:path'
 import type Docker from 'dockerode'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { ownContainerId } from '../docker/engine/own-container.ts'
-import { unlessStatus } from '../docker/engine/refusals.ts'
+import { HelperContainers } from './containers.ts'
+import { mountOf } from './mounts.ts'
 import type { HelperProgram } from './program.ts'
+import { libraryPath } from './program.ts'
 
 export const HOST_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const PROGRAM_FOLDERS = ['/usr', '/bin', '/sbin', '/lib', '/lib64']
-const INSPECT_MS = 30_000
 
 /** Returns the mounts and variables for the host's programs, and for these further files. */
 export function hostPrograms({ paths, libraries }: Pick<HelperProgram, 'paths' | 'libraries'>): {
@@ -21,12 +21,8 @@ export function hostPrograms({ paths, libraries }: Pick<HelperProgram, 'paths' |
   const isElsewhere = (path: string): boolean => !folders.some((folder) => path.startsWith(`${folder}/`))
   const all = [...folders, ...[...paths, ...libraries].filter(isElsewhere)]
   return {
-    mounts: all.map((path) => ({ Type: 'bind', Source: path, Target: path, ReadOnly: true })),
-    env: [
-      `PATH=${HOST_PATH}`,
-      `LD_LIBRARY_PATH=${[...new Set(libraries.map(dirname))].join(':')}`,
-      'LC_ALL=C',
-    ],
+    mounts: all.map((path) => mountOf({ path }, path, true)),
+    env: [`PATH=${HOST_PATH}`, libraryPath(libraries), 'LC_ALL=C'],
   }
 }
 
@@ -40,10 +36,6 @@ export async function hostProgramsProblem(
   const id = ownContainerId()
   if (id === '') return null
   // An engine that does not know the agent's container runs inside it.
-  const own = await engine.use(
-    signal,
-    (client, abortSignal) => client.getContainer(id).inspect({ abortSignal }).catch(unlessStatus(404)),
-    INSPECT_MS,
-  )
+  const own = await new HelperContainers(engine).inspect(id, signal)
   return own === null ? null : 'the agent runs in a container; install it on the host itself'
 }

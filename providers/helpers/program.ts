@@ -41,3 +41,8 @@ export function ownProgram(
   ]
   return { command, paths, libraries, revision }
 }
+
+/** Returns the variable with which the loader finds these libraries. The empty image has no `ld.so.cache`. */
+export function libraryPath(libraries: readonly string[]): string {
+  return `LD_LIBRARY_PATH=${[...new Set(libraries.map(dirname))].join(':')}`
+}

@@ -7,8 +7,8 @@ import type { HelperArguments, HelperResult } from '../helpers/protocol.ts'
 import { containersOf, pathOfPlace } from './engine-view.ts'
 import { PoolError } from './errors.ts'
 import type { StoredPool } from './helper/stored-pool.ts'
-import type { HelperContainer } from './helper-container.ts'
 import type { CopyOrder, Pool, PoolContents, PoolSpace, SnapshotOrder } from './pool.ts'
+import type { PoolHelper } from './pool-helper.ts'
 import { checkedName, MOUNT_NAME, POOL_NAME, sliceOf } from './protocol.ts'
 
 const SNAPSHOT_TRIES = 3
@@ -16,10 +16,10 @@ const SNAPSHOT_TRIES = 3
 /** The agent's side of a pool. `StoredPool` is the helper's side. */
 export class HostPool implements Pool {
   readonly #name: string
-  readonly #helper: HelperContainer
+  readonly #helper: PoolHelper
   readonly #engine: Pick<DockerEngine, 'use'>
 
-  constructor(name: string, helper: HelperContainer, engine: Pick<DockerEngine, 'use'>) {
+  constructor(name: string, helper: PoolHelper, engine: Pick<DockerEngine, 'use'>) {
     this.#name = checkedName(name, POOL_NAME)
     this.#helper = helper
     this.#engine = engine

@@ -28,18 +28,18 @@ import type { HelperArguments, HelperResult } from '../helpers/protocol.ts'
 import { pathOfPlace } from './engine-view.ts'
 import { PoolError } from './errors.ts'
 import type { PoolFolder } from './helper/pool-folder.ts'
-import { HelperContainer, type HostPoolsCollaborators, type HostPoolsOptions } from './helper-container.ts'
 import { HostPool } from './host-pool.ts'
 import type { Pool, PoolSupport, Pools } from './pool.ts'
+import { type HostPoolsCollaborators, type HostPoolsOptions, PoolHelper } from './pool-helper.ts'
 import { POOL_NAME } from './protocol.ts'
 
 /** The pools of this host. `support` and `measure` also start the helper, which then stays for up to 30 s. */
 export class HostPools implements Pools {
-  readonly #helper: HelperContainer
+  readonly #helper: PoolHelper
   readonly #engine: HostPoolsCollaborators['engine']
 
   constructor(options: HostPoolsOptions, collaborators: HostPoolsCollaborators) {
-    this.#helper = new HelperContainer(options, collaborators)
+    this.#helper = new PoolHelper(options, collaborators)
     this.#engine = collaborators.engine
   }
 

@@ -4,9 +4,9 @@ import { byLine } from '../../runtime/by-line.ts'
 import { Garbage } from '../../runtime/garbage.ts'
 import { parseJson } from '../../runtime/json.ts'
 import { abortable } from '../../runtime/wait.ts'
-import type { RootContainers } from './containers.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 import type { FileLook } from './file-entry.ts'
+import type { BackupHelpers } from './helpers.ts'
 import { argumentsFor, lookInSnapshot } from './listing.ts'
 import { demandProgram, multicastHostsOf, sftpCleanup, shownHostKey } from './logins.ts'
 import {
@@ -46,15 +46,15 @@ const LIST_BYTES_MAX = 16 * 1024 * 1024
 export class HostRepository implements Repository {
   readonly #access: RepositoryAccess
   readonly #runner: ResticRunner
-  readonly #containers: RootContainers
+  readonly #helpers: BackupHelpers
   readonly #isProof: boolean
 
   /** @param isProof as in `Restic.open` */
-  constructor(access: RepositoryAccess, runner: ResticRunner, containers: RootContainers, isProof: boolean) {
+  constructor(access: RepositoryAccess, runner: ResticRunner, helpers: BackupHelpers, isProof: boolean) {
     this.#isProof = isProof
     this.#access = access
     this.#runner = runner
-    this.#containers = containers
+    this.#helpers = helpers
   }
 
   probe(signal: AbortSignal): Promise<RepositoryProbe> {
@@ -121,7 +121,7 @@ export class HostRepository implements Repository {
       const isFull = (await run({ args, isBackground: true }).catch(unless('RESTIC_FULL'))) === null
       const target = parseTarget(this.#access.address)
       if (target.kind === 'sftp')
-        await this.#containers.demand(
+        await this.#helpers.demand(
           { ...sftpCleanup(target, this.#access), hosts: await multicastHostsOf(target) },
           signal,
         )
@@ -188,7 +188,7 @@ export class HostRepository implements Repository {
     const paths = parts.flatMap(({ place, isFile = false }) =>
       'path' in place ? { path: place.path, isFile } : [],
     )
-    if (paths.length > 0) await this.#containers.demand(this.#containers.helper('createPaths', paths), signal)
+    if (paths.length > 0) await this.#helpers.demand(this.#helpers.commandFor('createPaths', paths), signal)
     const flags = restoreFlags(await resticVersion(), this.#isProof)
     await this.#work(signal, async (run) => {
       const results = await Promise.allSettled([

@@ -6,12 +6,12 @@
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { abortable } from '../../runtime/wait.ts'
-import type { RootCommand } from '../helpers/command.ts'
+import type { CommandHelpersCollaborators, CommandHelpersOptions } from '../helpers/commands.ts'
 import type { HostPlace } from '../helpers/mounts.ts'
 import { mountOf } from '../helpers/mounts.ts'
-import { RootContainers, type RootContainersCollaborators, type RootContainersOptions } from './containers.ts'
 import { encodeError } from './errors.ts'
 import { type FileLook, PLACE_PATH } from './file-entry.ts'
+import { BackupHelpers, resticKind } from './helpers.ts'
 import { HostRepository } from './host-repository.ts'
 import { watchMappedWrites } from './mapped-writes.ts'
 import { splice } from './relay.ts'
@@ -28,9 +28,12 @@ import { ResticRunner } from './runner.ts'
 import { RepositoryStore, type StoreOptions } from './store.ts'
 import { resticVersion } from './version.ts'
 
-type HostResticOptions = RootContainersOptions & StoreOptions
+interface HostResticOptions extends CommandHelpersOptions, StoreOptions {
+  /** The folder for restic's cache. The agent may write it, and the engine sees it under the same path. */
+  readonly stateDir: string
+}
 
-interface HostResticCollaborators extends RootContainersCollaborators {
+interface HostResticCollaborators extends CommandHelpersCollaborators {
   /** Opens a socket to `serve` of another host. */
   readonly connect: (node: string, signal: AbortSignal) => Promise<Socket>
 }
@@ -38,20 +41,23 @@ interface HostResticCollaborators extends RootContainersCollaborators {
 const REFUSAL_MS = 10_000
 
 export class HostRestic implements Restic {
-  readonly #containers: RootContainers
+  readonly #helpers: BackupHelpers
   readonly #store: RepositoryStore
   readonly #runner: ResticRunner
 
   constructor(options: HostResticOptions, collaborators: HostResticCollaborators) {
-    this.#containers = new RootContainers(options, collaborators)
-    this.#store = new RepositoryStore(this.#containers, options)
-    this.#runner = new ResticRunner(options.node, this.#containers, (node, signal) =>
-      node === options.node ? this.#store.connect() : collaborators.connect(node, signal),
+    this.#helpers = new BackupHelpers(resticKind(options.node), options, collaborators)
+    this.#store = new RepositoryStore(this.#helpers, options)
+    this.#runner = new ResticRunner(
+      options.node,
+      join(options.stateDir, 'cache'),
+      this.#helpers,
+      (node, signal) => (node === options.node ? this.#store.connect() : collaborators.connect(node, signal)),
     )
   }
 
   open(access: RepositoryAccess, isProof = false): Repository {
-    return new HostRepository(access, this.#runner, this.#containers, isProof)
+    return new HostRepository(access, this.#runner, this.#helpers, isProof)
   }
 
   version(): Promise<string | null> {
@@ -64,13 +70,13 @@ export class HostRestic implements Restic {
     signal: AbortSignal,
   ): Promise<PartsSurvey> {
     const mounts = parts.map(({ place, path }) => mountOf(place, join(SNAPSHOT_ROOT, path), true))
-    const command = this.#containers.helper('surveyParts', excludes)
-    return this.#resultOf({ ...command, mounts, capabilities: [], isBackground: true }, signal)
+    const command = this.#helpers.commandFor('surveyParts', excludes)
+    return this.#helpers.resultOf({ ...command, mounts, capabilities: [], isBackground: true }, signal)
   }
 
   lookAt(place: HostPlace, subpath: string, isListed: boolean, signal: AbortSignal): Promise<FileLook> {
-    const command = this.#containers.helper('lookAt', subpath, isListed)
-    return this.#resultOf(
+    const command = this.#helpers.commandFor('lookAt', subpath, isListed)
+    return this.#helpers.resultOf(
       { ...command, mounts: [mountOf(place, PLACE_PATH, true)], capabilities: [] },
       signal,
     )
@@ -79,32 +85,32 @@ export class HostRestic implements Restic {
   putInPlace(
     ...[place, { staged, subpath, takesOwners }, signal]: Parameters<Restic['putInPlace']>
   ): Promise<void> {
-    const command = this.#containers.helper('putInPlace', staged, subpath, takesOwners)
+    const command = this.#helpers.commandFor('putInPlace', staged, subpath, takesOwners)
     const capabilities = ['CHOWN', 'FOWNER', 'FSETID']
-    return this.#containers.demand({ ...command, mounts: [mountOf(place, PLACE_PATH)], capabilities }, signal)
+    return this.#helpers.demand({ ...command, mounts: [mountOf(place, PLACE_PATH)], capabilities }, signal)
   }
 
   sweep(signal: AbortSignal): Promise<void> {
-    return abortable(this.#containers.prepare(), signal)
+    return abortable(this.#helpers.prepare(), signal)
   }
 
   watchWrites(
     places: readonly HostPlace[],
     signal: AbortSignal,
   ): Promise<(signal: AbortSignal) => Promise<boolean>> {
-    return watchMappedWrites(this.#containers, places, signal)
+    return watchMappedWrites(this.#helpers, places, signal)
   }
 
   planSwap(path: string, id: string, signal: AbortSignal): Promise<PathSwap> {
-    return this.#resultOf(this.#containers.helper('planSwap', path, id), signal)
+    return this.#helpers.resultOf(this.#helpers.commandFor('planSwap', path, id), signal)
   }
 
   completeSwap(swap: PathSwap, signal: AbortSignal): Promise<void> {
-    return this.#containers.demand(this.#containers.helper('completeSwap', swap), signal)
+    return this.#helpers.demand(this.#helpers.commandFor('completeSwap', swap), signal)
   }
 
   discardSwap(swap: PathSwap, signal: AbortSignal): Promise<void> {
-    return this.#containers.demand(this.#containers.helper('discardSwap', swap), signal)
+    return this.#helpers.demand(this.#helpers.commandFor('discardSwap', swap), signal)
   }
 
   /** Serves a connection of a host that stores its backups here, until it closes. Never rejects. */
@@ -124,12 +130,6 @@ export class HostRestic implements Restic {
 
   /** Ends all calls, and waits until their containers are gone. */
   stop(): Promise<void> {
-    return this.#containers.stop()
-  }
-
-  async #resultOf<Result>(task: RootCommand, signal: AbortSignal): Promise<Result> {
-    const lines: string[] = []
-    await this.#containers.demand(task, signal, (line) => lines.push(line))
-    return JSON.parse(lines.join(''))
+    return this.#helpers.stop()
   }
 }

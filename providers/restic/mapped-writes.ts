@@ -6,7 +6,7 @@
 
 import type { HostPlace } from '../helpers/mounts.ts'
 import { mountOf } from '../helpers/mounts.ts'
-import type { RootContainers } from './containers.ts'
+import type { BackupHelpers } from './helpers.ts'
 
 /** Covers file systems that store times in steps of up to two seconds. */
 const MARGIN_S = 2
@@ -26,7 +26,7 @@ const TOUCH_WRITTEN = String.raw`{ ${LIST} -type f \( -newerct "@$1" -o -fstype 
 
 /** As `Restic.watchWrites`. */
 export async function watchMappedWrites(
-  containers: RootContainers,
+  helpers: BackupHelpers,
   places: readonly HostPlace[],
   signal: AbortSignal,
 ): Promise<(signal: AbortSignal) => Promise<boolean>> {
@@ -36,9 +36,7 @@ export async function watchMappedWrites(
     const command = ['sh', '-c', script, 'sh', since]
     const lines: string[] = []
     if (mounts.length > 0)
-      await containers.demand({ command, mounts, capabilities: ['FOWNER'] }, ended, (line) =>
-        lines.push(line),
-      )
+      await helpers.demand({ command, mounts, capabilities: ['FOWNER'] }, ended, (line) => lines.push(line))
     return lines.join()
   }
   const before = await run(`${CLEAN_PAGES}\n${HASH_FILES}`, signal)

@@ -1,13 +1,14 @@
 import { hash, randomBytes } from 'node:crypto'
+import { mkdir } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { systemClock } from '../../runtime/clock.ts'
 import { readOrEmpty } from '../../runtime/read.ts'
 import { pause } from '../../runtime/wait.ts'
-import { type RootCommand, USAGE_LINE } from '../helpers/command.ts'
 import { mountOf } from '../helpers/mounts.ts'
+import { type RootCommand, USAGE_LINE } from '../helpers/root-command.ts'
 import { complaintIn, failureOf, ResticLockedError } from './complaints.ts'
-import type { RootContainers } from './containers.ts'
 import { ResticError } from './errors.ts'
+import type { BackupHelpers } from './helpers.ts'
 import { demandProgram, multicastHostsOf, type ResticLogin, s3Login, sftpLogin } from './logins.ts'
 import { withRelay } from './relay.ts'
 import type { RepositoryAccess } from './repository.ts'
@@ -49,18 +50,20 @@ const COMPLAINTS_MAX = 50
 /** Runs restic against any kind of target, and deals with the locks that it meets. */
 export class ResticRunner {
   readonly node: string
-  readonly #containers: RootContainers
+  readonly #cacheFolder: string
+  readonly #helpers: BackupHelpers
   readonly #dial: DialStore
   /** restic writes its host name into its locks. Each run has a name of its own, which begins with this. */
   readonly #prefix: string
   readonly #liveHostnames = new Set<string>()
 
-  constructor(node: string, containers: RootContainers, dial: DialStore) {
+  constructor(node: string, cacheFolder: string, helpers: BackupHelpers, dial: DialStore) {
     this.node = node
-    this.#containers = containers
+    this.#cacheFolder = cacheFolder
+    this.#helpers = helpers
     this.#dial = dial
     // Another cluster may have a node of the same name.
-    const identity = hash('sha256', [readOrEmpty('/etc/machine-id'), node, containers.cacheFolder].join())
+    const identity = hash('sha256', [readOrEmpty('/etc/machine-id'), node, cacheFolder].join())
     this.#prefix = `${node.slice(0, 40)}-${identity.slice(0, 8)}-`
   }
 
@@ -112,6 +115,7 @@ export class ResticRunner {
     call: ResticCall,
     signal: AbortSignal,
   ): Promise<number> {
+    await mkdir(this.#cacheFolder, { recursive: true, mode: 0o700 })
     const hostname = this.#prefix + randomBytes(4).toString('hex')
     const cache = call.skipsCache ? `${FRESH_CACHE}${randomBytes(4).toString('hex')}` : CACHE
     const order: RootCommand = {
@@ -120,7 +124,7 @@ export class ResticRunner {
       command: ['restic', `--cache-dir=${cache}`, ...(login.args ?? []), ...call.args],
       before: [login.before, call.before, call.skipsCache ? deletingAtExit(cache) : ''].join('\n'),
       env: { ...login.env, RESTIC_PASSWORD: password, RESTIC_PROGRESS_FPS: '1', TZ: 'UTC' },
-      mounts: [mountOf({ path: this.#containers.cacheFolder }, CACHE), ...(call.mounts ?? [])],
+      mounts: [mountOf({ path: this.#cacheFolder }, CACHE), ...(call.mounts ?? [])],
       hasNetwork: true,
     }
     const watchdog = new TargetWatchdog(call.isUrgent ?? false)
@@ -147,7 +151,7 @@ export class ResticRunner {
     this.#liveHostnames.add(hostname)
     try {
       const ended = AbortSignal.any([signal, watchdog.signal])
-      const code = await this.#containers.run(order, { onOutput, onComplaint }, ended)
+      const code = await this.#helpers.run(order, { onOutput, onComplaint }, ended)
       const isHarmless = code === 1 && complaints.includes(`Fatal: There were ${harmlessErrors} errors`)
       if ((isHarmless || [0, call.tolerated].includes(code)) && !call.fatal?.test(complaints.join('\n')))
         return code

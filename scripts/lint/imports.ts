@@ -21,6 +21,8 @@ const PROJECT_FLOORS: readonly (readonly string[])[] = [
   ['backups', 'figures'],
   ['admission', 'builds', 'canary', 'files', 'forecast', 'jobs', 'updates', 'scheduler.ts'],
 ]
+const HELPERS = 'providers/helpers/'
+const OPEN_TO_HELPERS: readonly string[] = [HELPERS, 'providers/docker/engine/', 'runtime/']
 const ETCD_BACKEND = 'consensus/etcd/'
 const STATIC_IMPORT = /^(?:import|export) (?<type>type )?(?:[\w\s{},*]+ from )?'(?<path>\.[^']+)'/gm
 const LATE_IMPORT = /\b(?<late>import)\(\s*'(?<path>\.[^']+)'/g
@@ -39,6 +41,7 @@ export function importProblems(sources: ReadonlyMap<string, string>): readonly s
     ...cyclesIn(graph),
     ...upwardImportsIn(graph),
     ...upstairsImportsIn(graph),
+    ...importsOfHelperUsersIn(graph),
     ...staticEtcdImportsIn(graph),
   ]
 }
@@ -90,6 +93,14 @@ function* upstairsImportsIn(graph: ImportGraph): Iterable<string> {
       if (target.startsWith(PROJECTS) && partOf(target) !== partOf(file) && floorOf(target) >= floorOf(file))
         yield `${file} imports ${target}, which is not on a lower floor: move the code down, or pass it in`
   }
+}
+
+/** The library for helper containers must know none of its users, not even their types. */
+function* importsOfHelperUsersIn(graph: ImportGraph): Iterable<string> {
+  for (const [file, imports] of graph)
+    for (const { target } of imports)
+      if (file.startsWith(HELPERS) && !OPEN_TO_HELPERS.some((folder) => target.startsWith(folder)))
+        yield `${file} imports ${target}: the library for helper containers may import only ${OPEN_TO_HELPERS.join(', ')}`
 }
 
 function* staticEtcdImportsIn(graph: ImportGraph): Iterable<string> {

@@ -2,18 +2,19 @@ import { randomBytes } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { posix } from 'node:path'
 import { Readable } from 'node:stream'
-import { text } from 'node:stream/consumers'
 import type Docker from 'dockerode'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Garbage } from '../../../runtime/garbage.ts'
 import { agree, type DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { refusalIn, unlessStatus } from '../../docker/engine/refusals.ts'
 import { DockerError } from '../../docker/errors.ts'
+import { HelperContainers } from '../../helpers/containers.ts'
+import { OneOffHelpers, type OneOffSpec, oneOffName } from '../../helpers/one-off.ts'
 import { ProjectError } from '../errors.ts'
 import type { DataPlace } from '../project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import { Anchor } from './anchor/anchor.ts'
-import { EMPTY_TAR, entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
+import { entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
 
 /** What lies at a path of the host. */
 export type PathContent = 'missing' | 'empty' | 'filled' | 'file'
@@ -36,8 +37,7 @@ export const POOL_LABEL = 'io.constellation.pool'
 /** The label of a blocker: a volume that stands where data were, and at which every use fails. Its value is the host that has the data. */
 export const BLOCKER_LABEL = 'io.constellation.moved-to'
 
-const IMAGE = { repo: 'localhost/constellation-empty', tag: '1' }
-/** Its value is the name of the node. */
+/** Marks the containers through which `Storage` reads and writes. Its value is the name of the node. */
 const LABEL = 'io.constellation.data-access'
 const CALL_MS = 60_000
 const DELETE_MS = 30 * 60_000
@@ -52,18 +52,17 @@ const GO_MODE = { types: 0x8f280000, folder: 0x80000000, link: 0x08000000 } as c
  */
 export class Storage {
   readonly anchor: Anchor
+  readonly containers: HelperContainers
   readonly #engine: Pick<DockerEngine, 'use'>
-  readonly #node: string
+  readonly #helpers: OneOffHelpers
   readonly #beforeCreating: PathHook | undefined
-  /** The names of the containers that are in use. */
-  readonly #inUse = new Set<string>()
-  #mayHaveLeftovers = true
 
   /** @param beforeCreating is awaited before a folder is created */
   constructor(engine: Pick<DockerEngine, 'use'>, node: string, beforeCreating?: PathHook) {
     this.#beforeCreating = beforeCreating
     this.#engine = engine
-    this.#node = node
+    this.containers = new HelperContainers(engine, CALL_MS)
+    this.#helpers = new OneOffHelpers({ label: LABEL, owner: node }, this.containers)
     this.anchor = new Anchor(engine, node)
   }
 
@@ -203,7 +202,7 @@ export class Storage {
 
   /** Deletes a volume. False if a container other than the anchor uses it. */
   async deleteVolume(name: string, signal: AbortSignal): Promise<boolean> {
-    await this.#sweep(signal)
+    await this.#helpers.sweep(signal)
     const remove = (docker: Docker, abortSignal: AbortSignal) =>
       docker.getVolume(encodeURIComponent(name)).remove({ abortSignal })
     const attempt = async (): Promise<boolean> => {
@@ -326,56 +325,14 @@ export class Storage {
     }
   }
 
-  async #mounting<T>(
-    mounts: Docker.HostConfig,
+  /** Gives `use` a container that has these mounts and never starts. */
+  #mounting<T>(
+    { Mounts: mounts = [], ...hostConfig }: Docker.HostConfig,
     signal: AbortSignal,
     use: (id: string) => Promise<T>,
   ): Promise<T> {
-    await this.#sweep(signal)
-    const name = `constellation-data-${randomBytes(6).toString('hex')}`
-    const options = {
-      name,
-      Image: `${IMAGE.repo}:${IMAGE.tag}`,
-      Cmd: ['/never-started'],
-      Labels: { [LABEL]: this.#node },
-      HostConfig: { ...mounts, NetworkMode: 'none' },
-    }
-    const create = () =>
-      this.call(signal, (docker, abortSignal) => docker.createContainer({ ...options, abortSignal }))
-    this.#inUse.add(name)
-    try {
-      if ((await create().catch(unlessStatus(404))) === null) {
-        await this.call(signal, async (docker, abortSignal) =>
-          text(await docker.importImage(Readable.from([EMPTY_TAR]), { ...IMAGE, abortSignal })),
-        )
-        await create()
-      }
-      return await use(name)
-    } finally {
-      // Also after an abort: the container would keep its volume from being deleted.
-      await this.#remove(name, AbortSignal.timeout(signal.aborted ? 2_000 : CALL_MS)).catch(() => {
-        this.#mayHaveLeftovers = true
-      })
-      this.#inUse.delete(name)
-    }
-  }
-
-  /** Removes the containers of an agent that was killed. The engine first ends what they were writing. */
-  async #sweep(signal: AbortSignal): Promise<void> {
-    if (!this.#mayHaveLeftovers) return
-    const filters = { label: [`${LABEL}=${this.#node}`] }
-    const all = await this.call(signal, (docker, abortSignal) =>
-      docker.listContainers({ all: true, filters, abortSignal }),
-    )
-    for (const { Id, Names } of all)
-      if (!this.#inUse.has(Names[0]?.slice(1) ?? '')) await this.#remove(Id, signal).catch(unlessStatus(409))
-    this.#mayHaveLeftovers = false
-  }
-
-  async #remove(id: string, signal: AbortSignal): Promise<void> {
-    await this.call(signal, (docker, abortSignal) =>
-      docker.getContainer(id).remove({ force: true, abortSignal } as Docker.ContainerRemoveOptions),
-    ).catch(unlessStatus(404))
+    const spec: OneOffSpec = { lifetime: 'never-started', args: ['/never-started'], mounts, hostConfig }
+    return this.#helpers.use(oneOffName('data'), spec, signal, use)
   }
 }
 

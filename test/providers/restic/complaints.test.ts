@@ -46,14 +46,13 @@ t.test(
   async (t) => {
     const errorAt = (name: string) =>
       `ignoring error for /backup/a: xattr.LRemove /tmp/restore/backup/a ${name}: permission denied`
+    const cache = t.testdir()
     const restore = (...lines: string[]) => {
       const run = async (_order, { onComplaint }) => {
         for (const line of lines) onComplaint(line)
         return 1
       }
-      const runner = new ResticRunner('n1', { cacheFolder: '/cache', run }, () =>
-        Promise.reject(new Error('unused')),
-      )
+      const runner = new ResticRunner('n1', cache, { run }, () => Promise.reject(new Error('unused')))
       const access = { address: 's3:http://127.0.0.1:1/b', name: 'shop', password: 'p', credential: 'id:key' }
       const parts = [{ place: { volume: 'v' }, path: 'a' }]
       return writeParts(

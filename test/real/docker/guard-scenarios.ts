@@ -115,43 +115,59 @@ t.test('the guard on a real Docker engine', { timeout: 240_000 }, async (t) => {
     },
   )
 
-  await t.test(
-    'a guard that is removed is replaced, and so is that of another release, without a gap',
-    async (t) => {
-      await allow(600_000, 600_000)
-      await real.ask('POST /containers/deaf/start')
-      await real.ask(`DELETE /containers/${first}?force=true`)
-      const second = await until(async () => (await guards())[0], { ...WITHIN, why: 'there is a new guard' })
-      await guard.stop()
-      guard = await agent('2')
-      const counts = new Set<number>()
-      await until(
-        async () => {
-          const ids = await guards()
-          counts.add(ids.length)
-          return !ids.includes(second)
-        },
-        { ...WITHIN, why: 'the old guard is gone' },
-      )
-      t.notOk(counts.has(0), safety('there always was a guard'))
-      t.ok(await runs('deaf'), 'and the copy ran on')
-    },
-  )
+  await t.test('a guard that is removed is replaced', async (t) => {
+    await allow(600_000, 600_000)
+    await real.ask('POST /containers/deaf/start')
+    await real.ask(`DELETE /containers/${first}?force=true`)
+    await until(async () => (await guards())[0], { ...WITHIN, why: 'there is a new guard' })
+    t.ok(await runs('deaf'), 'the copy ran on')
+  })
+
+  await t.test('an upgrade replaces an armed guard without a gap, and the new guard fences', async (t) => {
+    const [old = ''] = await guards()
+    const copy = await real.stateOf('deaf')
+    const events: string[] = []
+    const stream = await engine.events(({ container, action }) => {
+      if (['start', 'die'].includes(action)) events.push(`${container === old ? 'old' : 'new'} ${action}`)
+    }, new AbortController().signal)
+    t.teardown(() => stream.close())
+    await guard.stop()
+    guard = await agent('2')
+    await until(() => events.includes('old die'), { ...WITHIN, why: 'the old guard is gone' })
+    t.same(
+      events.filter((event) => event !== 'old start'),
+      ['new start', 'old die'],
+      safety('there always was a guard'),
+    )
+    t.same(await real.stateOf('deaf'), copy, 'the copy was neither stopped nor restarted')
+
+    await guard.stop()
+    await allow(500, 1000)
+    await ends('deaf')
+    t.equal(
+      (await inspect('deaf')).State.ExitCode,
+      137,
+      safety('the new guard kills the copy without an agent'),
+    )
+    guard = await agent('2')
+    await allow(600_000, 600_000)
+    await real.ask('POST /containers/deaf/start')
+  })
 
   await t.test(
     'without its agent it outlasts a restart of the engine, and ends a copy that would be restarted',
     async (t) => {
-      await allow(600_000, 600_000, 'run-once/job', ['/job'])
-      await real.run('job', { labels: { 'constellation.run-once': 'true' }, restartPolicy: 'always' })
+      await allow(600_000, 600_000, 'run-once/single', ['/single'])
+      await real.run('single', { labels: { 'constellation.run-once': 'true' }, restartPolicy: 'always' })
       await guard.stop()
       await real.end()
       await real.start()
-      await allow(0, 0, 'run-once/job', ['/job'])
-      await ends('job')
+      await allow(0, 0, 'run-once/single', ['/single'])
+      await ends('single')
       t.ok(await runs('deaf'), 'the other lease still holds')
       writeFileSync(join(folder, DEADLINES_FILE), 'damaged')
       await ends('deaf')
-      t.equal(await runs('job'), false, 'the engine has not restarted the copy')
+      t.equal(await runs('single'), false, 'the engine has not restarted the copy')
       t.equal(await runs('other'), true, 'a container without a lease runs on')
     },
   )

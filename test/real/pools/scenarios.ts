@@ -4,6 +4,7 @@ import { fileScenarios } from './files.ts'
 import { PoolSite } from './site.ts'
 import { snapshotScenarios } from './snapshots.ts'
 import { streamScenarios } from './streams.ts'
+import { upgradeScenario } from './upgrade.ts'
 
 t.setTimeout(240_000)
 t.test('pools on a real Docker engine', { timeout: 240_000 }, async (t) => {
@@ -13,5 +14,6 @@ t.test('pools on a real Docker engine', { timeout: 240_000 }, async (t) => {
   await streamScenarios(t, site)
   await snapshotScenarios(t, site)
   await fileScenarios(t, site)
+  await upgradeScenario(t, site)
   await faultScenarios(t, site)
 })

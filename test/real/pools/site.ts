@@ -9,7 +9,7 @@ import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { RealEngine } from '../docker/engine.ts'
 
 export const signal = new AbortController().signal
-const sources = resolve(import.meta.dirname, '../../..')
+export const SOURCES = resolve(import.meta.dirname, '../../..')
 
 /** Runs a shell script in a folder, and returns its trimmed output. */
 export async function sh(cwd: string, script: string, ...args: string[]): Promise<string> {
@@ -73,7 +73,7 @@ export class PoolSite {
   }
 
   /** Returns one run of a node's agent. Its `data_dir` is the folder with the node's name. */
-  agent(node: string, state = 'state'): HostPools {
+  agent(node: string, state = 'state', sources = SOURCES): HostPools {
     const engine = new DockerEngine({ address: { kind: 'unix', path: this.real.socket } })
     const options = {
       node,

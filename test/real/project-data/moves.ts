@@ -52,7 +52,6 @@ export class Moves {
       const helpers = new MoveHelpers(
         {
           node: host.node,
-          stateDir: folder,
           runtimeDir: folder,
           sources: join(import.meta.dirname, '../../..'),
         },

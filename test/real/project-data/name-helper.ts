@@ -9,7 +9,7 @@ import { log } from './hosts.ts'
 export function namingOf(t: Test, node: string, engine: RealEngine) {
   const folder = join(engine.folder, 'names')
   const helper = new NameHelper(
-    { node, stateDir: folder, runtimeDir: folder, sources: join(import.meta.dirname, '../../..') },
+    { node, runtimeDir: folder, sources: join(import.meta.dirname, '../../..') },
     { engine: new DockerEngine({ address: { kind: 'unix', path: engine.socket } }), log },
   )
   t.teardown(() => helper.stop())

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join, resolve } from 'node:path'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
-import { RESTIC_LABEL } from '../../../providers/helpers/command.ts'
+import { COMMAND_LABEL } from '../../../providers/helpers/root-command.ts'
 import { HostRestic } from '../../../providers/restic/host-restic.ts'
 import type { RepositoryAccess, ResticPart, SaveOrder } from '../../../providers/restic/repository.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
@@ -111,7 +111,7 @@ export class ResticSite {
   async containers(node: string): Promise<string[]> {
     const query = new URLSearchParams({
       all: 'true',
-      filters: JSON.stringify({ label: [`${RESTIC_LABEL}=${node}`] }),
+      filters: JSON.stringify({ label: [`${COMMAND_LABEL}=${node}`] }),
     })
     return ((await this.real.ask(`GET /containers/json?${query}`)) as { Id: string }[]).map(({ Id }) => Id)
   }

@@ -42,6 +42,13 @@ t.test('a part of projects imports only from itself and from lower floors, also 
   t.match(problemsOf({ 'providers/projects/new/a.ts': '' }), [/is on no floor/])
 })
 
+t.test('the library for helper containers imports none of its users', async (t) => {
+  for (const text of [...valueImports('../pools/a.ts'), "import type { X } from '../guard/a.ts'"])
+    t.match(problemsOf({ 'providers/helpers/b.ts': text }), [/may import only/], text)
+  for (const text of ['./a.ts', '../docker/engine/a.ts', '../../runtime/a.ts'].flatMap(valueImports))
+    t.strictSame(problemsOf({ 'providers/helpers/b.ts': text }), [], text)
+})
+
 t.test('the backend for etcd is imported only on demand', async (t) => {
   t.match(problemsOf({ 'consensus/a.ts': "import { x } from './etcd/b.ts'" }), [/use import\(\)/])
   t.strictSame(problemsOf({ 'consensus/a.ts': "await import('./etcd/b.ts')" }), [])

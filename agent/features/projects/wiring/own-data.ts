@@ -82,10 +82,7 @@ export function setUpOwnData(
     isNeeded: () => false,
     start: () => {
       const folder = join(runtimeDirectory(process.env) ?? host.config().dataDir, 'moves')
-      return new (helpersModule().MoveHelpers)(
-        { node, stateDir: folder, runtimeDir: folder },
-        { engine, log, store },
-      )
+      return new (helpersModule().MoveHelpers)({ node, runtimeDir: folder }, { engine, log, store })
     },
   })
   const { get: names } = onDemand(host, store, {
@@ -93,7 +90,7 @@ export function setUpOwnData(
     isNeeded: () => false,
     start: () => {
       const folder = join(runtimeDirectory(process.env) ?? host.config().dataDir, 'names')
-      return new (namesModule().NameHelper)({ node, stateDir: folder, runtimeDir: folder }, { engine, log })
+      return new (namesModule().NameHelper)({ node, runtimeDir: folder }, { engine, log })
     },
   })
   const mayName = async (signal: AbortSignal): Promise<boolean> => {

@@ -1,19 +1,18 @@
 import { hash } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
-import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { abortable } from '../../../../runtime/wait.ts'
-import { HelperError } from '../../../helpers/errors.ts'
-import { connectHelper, exchange } from '../../../helpers/exchange.ts'
-import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
-import { ownProgram } from '../../../helpers/program.ts'
 import {
-  RootContainers,
-  type RootContainersCollaborators,
-  type RootContainersOptions,
-} from '../../../restic/containers.ts'
+  CommandHelpers,
+  type CommandHelpersCollaborators,
+  type CommandHelpersOptions,
+} from '../../../helpers/commands.ts'
+import { HelperError } from '../../../helpers/errors.ts'
+import { exchange } from '../../../helpers/exchange.ts'
+import { mountOf } from '../../../helpers/mounts.ts'
+import { ownProgram } from '../../../helpers/program.ts'
+import type { RootCommand } from '../../../helpers/root-command.ts'
+import { SocketHelper } from '../../../helpers/socket-helper.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataLocations } from '../places.ts'
 import type { InfoClient } from '../storage.ts'
@@ -24,7 +23,7 @@ import { HelperFailure } from './wire.ts'
 /** The data that a helper works on. */
 export interface HelperOrder {
   readonly project: string
-  /** Of the move. */
+  /** The id of the move. */
   readonly id: string
   readonly places: DataLocations
   readonly isSource: boolean
@@ -37,16 +36,14 @@ export interface TreeCall {
   readonly input?: AsyncIterable<Buffer>
 }
 
-interface HelpersCollaborators extends RootContainersCollaborators {
+interface HelpersCollaborators extends CommandHelpersCollaborators {
   readonly store: Pick<ProjectStore, 'projects' | 'onChange'>
 }
 
 interface Helper {
   readonly order: HelperOrder
-  /** Resolves with the folder of the socket when the helper listens. */
-  readonly folder: Promise<string>
-  readonly abort: AbortController
-  /** Resolves when the container is gone. */
+  readonly container: SocketHelper
+  /** Resolves when this container and the earlier ones of the project are gone. */
   readonly ended: Promise<void>
 }
 
@@ -59,19 +56,23 @@ const DEMAND_GNU_TAR = `case $(tar --version) in *GNU*) ;; *) echo 'GNU tar is n
  * remembers what it has read, so the last pass neither starts a container nor reads unchanged files.
  */
 export class MoveHelpers {
-  readonly #options: RootContainersOptions
+  readonly #options: CommandHelpersOptions
   readonly #with: HelpersCollaborators
-  readonly #containers: RootContainers
-  /** By project. */
+  readonly #commands: CommandHelpers
+  /** The running helpers by the name of their project. */
   readonly #helpers = new Map<string, Helper>()
   readonly #unsubscribe: () => void
 
-  constructor(options: RootContainersOptions, collaborators: HelpersCollaborators) {
+  constructor(options: CommandHelpersOptions, collaborators: HelpersCollaborators) {
     this.#options = options
     this.#with = collaborators
-    this.#containers = new RootContainers({ ...options, purpose: 'moves' }, collaborators)
+    this.#commands = new CommandHelpers(
+      { name: 'moves', owner: `${options.node}/moves` },
+      options,
+      collaborators,
+    )
     this.#unsubscribe = collaborators.store.onChange(() => {
-      for (const { order, abort } of this.#helpers.values()) if (!this.#isNeeded(order)) abort.abort()
+      for (const { order, container } of this.#helpers.values()) if (!this.#isNeeded(order)) container.stop()
     })
   }
 
@@ -97,13 +98,13 @@ export class MoveHelpers {
   /** Ends the helper of a project, or that of a killed agent, which would keep its volumes from being deleted. Never rejects. */
   async end(project: string): Promise<void> {
     const helper = this.#helpers.get(project)
-    helper?.abort.abort()
-    await (helper?.ended ?? this.#containers.prepare().catch(() => {}))
+    helper?.container.stop()
+    await (helper?.ended ?? this.#commands.prepare().catch(() => {}))
   }
 
   stop(): Promise<void> {
     this.#unsubscribe()
-    return this.#containers.stop()
+    return this.#commands.stop()
   }
 
   #isNeeded({ project, id }: HelperOrder): boolean {
@@ -115,35 +116,28 @@ export class MoveHelpers {
     signal.throwIfAborted()
     if (!this.#isNeeded(order)) throw new Error('the move has ended')
     const known = this.#helpers.get(order.project)
-    const isFit = known?.abort.signal.aborted === false && isDeepStrictEqual(known.order, order)
-    const { folder, abort } = isFit ? known : this.#start(order, known)
-    const socket = await connectHelper(await abortable(folder, signal))
-    if (socket !== null) return socket
-    abort.abort()
-    throw new Error('the helper container has ended')
+    const isFit = known?.container.isStopped === false && isDeepStrictEqual(known.order, order)
+    const socket = await (isFit ? known : this.#start(order, known)).container.connect(signal)
+    if (socket === null) throw new Error('the helper container has ended')
+    return socket
   }
 
   #start(order: HelperOrder, previous: Helper | undefined): Helper {
-    const abort = new AbortController()
-    const { promise: folder, resolve, reject } = Promise.withResolvers<string>()
-    previous?.abort.abort()
-    const ended: Promise<void> = Promise.resolve(previous?.ended)
-      .then(() => this.#run(order, resolve, abort.signal))
-      .then(() => reject(new Error('the helper container has ended')), reject)
-      .finally(() => {
-        if (this.#helpers.get(order.project)?.ended === ended) this.#helpers.delete(order.project)
-      })
-    const helper = { order, folder, abort, ended }
+    previous?.container.stop()
+    const container = new SocketHelper(this.#commands, async (signal) => {
+      // Two helpers must never work on the same data.
+      await previous?.ended
+      return this.#commandFor(order, signal)
+    })
+    const ended: Promise<void> = Promise.all([previous?.ended, container.ended]).then(() => {
+      if (this.#helpers.get(order.project)?.ended === ended) this.#helpers.delete(order.project)
+    })
+    const helper = { order, container, ended }
     this.#helpers.set(order.project, helper)
     return helper
   }
 
-  async #run(
-    { places, isSource }: HelperOrder,
-    onListening: (folder: string) => void,
-    signal: AbortSignal,
-  ): Promise<void> {
-    await this.#containers.prepare()
+  async #commandFor({ places, isSource }: HelperOrder, signal: AbortSignal): Promise<RootCommand> {
     const { SecurityOptions } = await this.#with.engine.use(
       signal,
       (docker, abortSignal) => (docker as unknown as InfoClient).info({ abortSignal }),
@@ -157,19 +151,15 @@ export class MoveHelpers {
       'providers/projects/data/tar.ts',
       'providers/helpers',
     )
-    const path = await mkdtemp(join(this.#containers.socketsFolder, 'move-'))
     const data = Object.entries(places).map(([key, place]) =>
       mountOf(place, `${PLACES_PATH}/${hash('sha256', key).slice(0, 12)}`, isSource),
     )
-    const command = {
+    return {
       before: DEMAND_GNU_TAR,
       command: [...program.command, MOVE_ARGUMENT],
       program,
-      mounts: [...data, mountOf({ path }, HELPER_PATHS.socket)],
+      mounts: data,
       capabilities: isSource ? [] : WRITING,
     }
-    await this.#containers
-      .demand(command, signal, () => onListening(path))
-      .finally(() => rm(path, { recursive: true, force: true }))
   }
 }

@@ -1,21 +1,22 @@
+import type { CommandHelpersCollaborators, CommandHelpersOptions } from '../../../helpers/commands.ts'
 import { hostProgramsProblem } from '../../../helpers/host-programs.ts'
 import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
-import {
-  RootContainers,
-  type RootContainersCollaborators,
-  type RootContainersOptions,
-} from '../../../restic/containers.ts'
+import { BackupHelpers } from '../../../restic/helpers.ts'
 import type { BackupHelperTasks } from '../../../restic/main.ts'
 
 type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap'
 
 /** Renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
 export class NameHelper {
-  readonly #containers: RootContainers
-  readonly #engine: RootContainersCollaborators['engine']
+  readonly #helpers: BackupHelpers
+  readonly #engine: CommandHelpersCollaborators['engine']
 
-  constructor(options: RootContainersOptions, collaborators: RootContainersCollaborators) {
-    this.#containers = new RootContainers({ ...options, purpose: 'names' }, collaborators)
+  constructor(options: CommandHelpersOptions, collaborators: CommandHelpersCollaborators) {
+    this.#helpers = new BackupHelpers(
+      { name: 'names', owner: `${options.node}/names` },
+      options,
+      collaborators,
+    )
     this.#engine = collaborators.engine
   }
 
@@ -25,28 +26,22 @@ export class NameHelper {
   }
 
   /** Runs a task, and returns its result. @throws ResticError, DockerError */
-  async run<Task extends NameTask>(
+  run<Task extends NameTask>(
     task: Task,
     args: Parameters<BackupHelperTasks[Task]>,
     signal: AbortSignal,
   ): Promise<Awaited<ReturnType<BackupHelperTasks[Task]>>> {
-    const command = this.#containers.helper(task, ...args)
+    const command = this.#helpers.commandFor(task, ...args)
     // The propagation takes the helper's mounts to the host. The other tasks also work where the host shares no mounts.
     const shared = {
       ...mountOf({ path: '/' }, HELPER_PATHS.host),
       BindOptions: { Propagation: 'rshared' as const },
     }
     const isMounting = task === 'showNames' || task === 'hideNames'
-    const lines: string[] = []
-    await this.#containers.demand(
-      isMounting ? { ...command, mounts: [shared], isMounting } : command,
-      signal,
-      (line) => lines.push(line),
-    )
-    return JSON.parse(lines.join(''))
+    return this.#helpers.resultOf(isMounting ? { ...command, mounts: [shared], isMounting } : command, signal)
   }
 
   stop(): Promise<void> {
-    return this.#containers.stop()
+    return this.#helpers.stop()
   }
 }

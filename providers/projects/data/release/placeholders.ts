@@ -3,8 +3,7 @@
 import type Docker from 'dockerode'
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import { createFromEmptyImage } from '../../../guard/containers.ts'
-import { EMPTY_IMAGE } from '../../../helpers/definition.ts'
+import { helperDefinition } from '../../../helpers/definition.ts'
 import { splitKey } from '../../model/data-keys.ts'
 import { parseName, repositoryOf } from '../../model/image-names.ts'
 import { LABELS } from '../../project.ts'
@@ -51,25 +50,24 @@ export async function createPlaceholders(
   signal: AbortSignal,
 ): Promise<void> {
   for (const { name: service } of shape.services) {
-    const Mounts = Object.entries(places).flatMap(([key, place]): Docker.MountSettings[] => {
+    const mounts = Object.entries(places).flatMap(([key, place]): Docker.MountSettings[] => {
       if (!key.startsWith(`anonymous:${service}:`) || !('volume' in place)) return []
       return [{ Type: 'volume', Source: place.volume, Target: splitKey(splitKey(key).rest).rest }]
     })
-    if (Mounts.length === 0) continue
-    const definition = {
-      name: `${project}-${service}-1`,
-      Image: `${EMPTY_IMAGE.repo}:${EMPTY_IMAGE.tag}`,
-      Cmd: ['/run-docker-compose-up'],
-      Labels: {
+    if (mounts.length === 0) continue
+    const definition = helperDefinition(`${project}-${service}-1`, {
+      lifetime: 'never-started',
+      args: ['/run-docker-compose-up'],
+      labels: {
         [COMPOSE_LABELS.project]: project,
         [COMPOSE_LABELS.service]: service,
         [COMPOSE_LABELS.oneOff]: 'False',
         'com.docker.compose.container-number': '1',
         'com.docker.compose.config-hash': 'released',
       },
-      HostConfig: { Mounts, NetworkMode: 'none' },
-    }
-    await storage.call(signal, (docker, abortSignal) => createFromEmptyImage(docker, definition, abortSignal))
+      mounts,
+    })
+    await storage.containers.create(definition, signal)
   }
 }
 

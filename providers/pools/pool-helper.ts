@@ -7,13 +7,13 @@ import type { Logger } from 'pino'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { abortable, pause } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
-import { unlessStatus } from '../docker/engine/refusals.ts'
-import { createFromEmptyImage } from '../guard/containers.ts'
+import { HelperContainers } from '../helpers/containers.ts'
 import { HelperError } from '../helpers/errors.ts'
 import { connectHelper, exchange, resultOf } from '../helpers/exchange.ts'
 import { hostProgramsProblem } from '../helpers/host-programs.ts'
 import { type HelperProgram, ownProgram } from '../helpers/program.ts'
-import { HELPER_LABELS, helperDefinition } from './definition.ts'
+import { keepResident } from '../helpers/resident.ts'
+import { HELPER_LABELS, poolHelperDefinition } from './definition.ts'
 import { asPoolError, PoolError } from './errors.ts'
 import type { PoolRequest } from './protocol.ts'
 
@@ -34,16 +34,16 @@ export interface HostPoolsCollaborators {
   readonly log: Logger
 }
 
-const CHANGE_MS = 30_000
 const START_MS = 20_000
 const RETIRE_EVERY_MS = 30_000
 const STOP_MS = 3000
 const LIST: PoolRequest = { method: 'list', args: [] }
 
 /** Starts the helper container for a call, replaces one that is outdated or hangs, and removes it from a host without pools. */
-export class HelperContainer {
+export class PoolHelper {
   readonly #options: HostPoolsOptions
   readonly #with: HostPoolsCollaborators
+  readonly #containers: HelperContainers
   readonly #socketFolder: string
   readonly #changes = new SerialQueue()
   readonly #stopping = new AbortController()
@@ -57,6 +57,7 @@ export class HelperContainer {
   constructor(options: HostPoolsOptions, collaborators: HostPoolsCollaborators) {
     this.#options = options
     this.#with = collaborators
+    this.#containers = new HelperContainers(collaborators.engine)
     this.#socketFolder = join(options.stateDir, 'pool-helper')
   }
 
@@ -70,7 +71,7 @@ export class HelperContainer {
     return existsSync(this.#socketFolder)
   }
 
-  /** As `exchange`, with a helper that is started if necessary. */
+  /** Calls the helper, and starts it if necessary. Yields the output of the call, and returns its result. @throws PoolError, DockerError */
   async *call(
     request: PoolRequest,
     signal: AbortSignal,
@@ -121,25 +122,19 @@ export class HelperContainer {
     // Whoever reaches the socket can write any file of the host.
     await mkdir(this.#socketFolder, { recursive: true, mode: 0o700 })
     this.#program ??= ownProgram(sources, 'providers/pools', 'providers/helpers')
-    const definition = helperDefinition({
+    const definition = poolHelperDefinition({
       node,
       root,
       socketFolder: this.#socketFolder,
       program: this.#program,
     })
     try {
-      await this.#removeExcept(definition.name, signal)
-      await this.#use(signal, async (client, abortSignal) => {
-        const container = client.getContainer(definition.name)
-        const found = await container.inspect({ abortSignal }).catch(unlessStatus(404))
-        if (found === null) await createFromEmptyImage(client, definition, abortSignal)
-        if (found?.State.Paused) await container.unpause({ abortSignal })
-        await container.start({ abortSignal }).catch(unlessStatus(304))
-      })
+      // Two helpers must not work on one pool. The pools stay mounted meanwhile, because their mounts belong to the host.
+      await keepResident(this.#containers, definition, signal, { replaces: await this.#existing(signal) })
       await this.#awaitAnswer(signal)
     } catch (error) {
       // The next call begins with a new container.
-      await this.#removeExcept(null, signal)
+      await this.#removeAll(signal)
       if (isFirst) await rm(this.#socketFolder, { recursive: true, force: true })
       throw error
     }
@@ -160,7 +155,7 @@ export class HelperContainer {
     }
   }
 
-  /** Returns null if the helper does not answer. */
+  /** Asks the helper how many pools it has. Returns null if it does not answer. */
   async #countPools(signal: AbortSignal): Promise<number | null> {
     const socket = await connectHelper(this.#socketFolder)
     const names = socket && (await resultOf(exchange(socket, LIST, signal)).catch(() => null))
@@ -172,7 +167,7 @@ export class HelperContainer {
     const retire = async (): Promise<void> => {
       if (this.#openCalls > 0 || (await this.#countPools(signal)) !== 0 || this.#openCalls > 0) return
       this.#servedRoot = null
-      await this.#removeExcept(null, signal)
+      await this.#removeAll(signal)
       await rm(this.#socketFolder, { recursive: true, force: true })
       clearInterval(this.#retirement)
       this.#retirement = undefined
@@ -182,24 +177,16 @@ export class HelperContainer {
       .catch((err) => this.#with.log.debug({ err }, 'the unused helper container for pools was not removed'))
   }
 
-  #removeExcept(name: string | null, signal: AbortSignal): Promise<void> {
-    return this.#use(signal, async (client, abortSignal) => {
-      const helpers = await client.listContainers({
-        all: true,
-        filters: { label: [HELPER_LABELS.node] },
-        abortSignal,
-      })
-      const options = { force: true, abortSignal }
-      for (const { Id, Names, Labels } of helpers) {
-        const isOurs =
-          Labels[HELPER_LABELS.node] === this.#options.node || Labels[HELPER_LABELS.root] === this.root
-        if (isOurs && !Names.includes(`/${name}`))
-          await client.getContainer(Id).remove(options).catch(unlessStatus(404))
-      }
-    })
+  async #removeAll(signal: AbortSignal): Promise<void> {
+    for (const { Id } of await this.#existing(signal)) await this.#containers.removeAndWait(Id, signal)
   }
 
-  #use<T>(signal: AbortSignal, call: (client: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<T> {
-    return this.#with.engine.use(signal, call, CHANGE_MS)
+  /** Returns the helpers of this node or of its folder of pools, since either may have been renamed. */
+  async #existing(signal: AbortSignal): Promise<readonly Docker.ContainerInfo[]> {
+    const all = await this.#containers.list({ label: [HELPER_LABELS.node] }, signal)
+    return all.filter(
+      ({ Labels }) =>
+        Labels[HELPER_LABELS.node] === this.#options.node || Labels[HELPER_LABELS.root] === this.root,
+    )
   }
 }

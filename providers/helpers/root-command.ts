@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import type Docker from 'dockerode'
 import { ATTACHED } from '../docker/engine/process.ts'
-import { EMPTY_IMAGE } from './definition.ts'
 import { hostPrograms } from './host-programs.ts'
+import type { OneOffSpec } from './one-off.ts'
 import type { HelperProgram } from './program.ts'
 
 /** A program of the host that runs as root in a container of its own. */
@@ -11,7 +11,7 @@ export interface RootCommand {
   /** Shell code that runs before the command, and after its success. It holds no text of users. */
   readonly before?: string
   readonly after?: string
-  /** They travel over standard input, so the engine stores none of them. */
+  /** These variables travel over standard input, so that the engine stores no password. */
   readonly env?: Readonly<Record<string, string>>
   readonly mounts?: readonly Docker.MountSettings[]
   readonly capabilities?: readonly string[]
@@ -23,16 +23,12 @@ export interface RootCommand {
   readonly hostname?: string
   /** The command is long and nobody waits for it, so it leaves the CPU to the applications. */
   readonly isBackground?: boolean
+  /** Set it if the command runs the agent's own program. */
   readonly program?: HelperProgram
 }
 
-/** Its value is the node that has started the container. */
-export const RESTIC_LABEL = 'io.constellation.restic'
-/** Only SYS_ADMIN can read and write the extended attributes `trusted.*`. */
-export const CAPABILITIES = {
-  read: ['SYS_ADMIN'],
-  write: ['SYS_ADMIN', 'CHOWN', 'FOWNER', 'FSETID', 'MKNOD', 'SETFCAP'],
-} as const
+/** Marks the container of any command, not only restic's: earlier releases and the packages know this label. Its value is the owner. */
+export const COMMAND_LABEL = 'io.constellation.restic'
 /** A line on standard error with the bytes that the command has read and written, and its CPU time in hundredths of a second. */
 export const USAGE_LINE = /@usage (\d*) (\d*) (\d*)$/
 /** Defines `report_usage`, which prints that line. Its fields are empty once the command has ended. */
@@ -42,7 +38,7 @@ const REPORT_USAGE = `report_usage() {
   read -r _ _ _ _ _ _ _ _ _ _ _ _ _ user system _ </proc/$pid/stat
   echo "@usage $got $put $((user + system))"
 } >&2 2>/dev/null`
-/** The engine supplies resolv.conf and hosts. ssh refuses to run for a user without a name. */
+/** The files of /etc that the host's programs need: ssh refuses to run for a user without a name. The engine adds resolv.conf and hosts. */
 const HOST_SETTINGS = ['passwd', 'group', 'ssl/certs', 'pki/tls/certs', 'pki/ca-trust', 'ca-certificates']
 
 /** Returns what the container expects first on its standard input. One more line, or the end of the input, stops the command. */
@@ -52,7 +48,10 @@ export function inputOf({ env = {} }: RootCommand): string {
   return `${lines.join('')}\n`
 }
 
-/** SIGINT lets restic drop its lock. All other processes end with this shell, which is the first of the container. */
+/**
+ * Returns the shell script that runs the command, and stops it when the agent asks or dies. It sends SIGINT first, so that restic can
+ * drop its lock. The shell is the container's first process, so all other processes end with it.
+ */
 function supervisor({ before = '', after = '' }: RootCommand): string {
   return `${REPORT_USAGE}
 while IFS= read -r line || exit; [ -n "$line" ]; do export "$(printf %b "$line")"; done
@@ -65,49 +64,35 @@ wait $pid || exit
 ${after}`
 }
 
-export function commandDefinition(
-  node: string,
-  name: string,
-  order: RootCommand,
-): Docker.ContainerCreateOptions {
+/** Describes the container for a command. It can open every file that it mounts, whoever owns the file. */
+export function commandSpec(order: RootCommand): OneOffSpec {
   const paths = HOST_SETTINGS.map((path) => `/etc/${path}`).filter((path) => existsSync(path))
   const programs = hostPrograms(order.program ?? { paths, libraries: [] })
   return {
-    name,
-    Image: `${EMPTY_IMAGE.repo}:${EMPTY_IMAGE.tag}`,
-    Entrypoint: ['/bin/sh', '-c', supervisor(order), 'sh', ...order.command],
-    Hostname: order.hostname ?? '',
-    User: '0:0',
-    WorkingDir: '/tmp',
-    Env: [...programs.env],
-    Labels: { [RESTIC_LABEL]: node, 'constellation.enable': 'false', 'traefik.enable': 'false' },
-    ...ATTACHED,
-    OpenStdin: true,
-    StdinOnce: true,
-    StopTimeout: 1,
-    NetworkDisabled: !order.hasNetwork,
-    HostConfig: {
-      Mounts: [...programs.mounts, ...(order.mounts ?? [])],
+    lifetime: 'one-off',
+    entrypoint: ['/bin/sh', '-c', supervisor(order), 'sh', ...order.command],
+    env: programs.env,
+    mounts: [...programs.mounts, ...(order.mounts ?? [])],
+    network: order.hasNetwork ? 'host' : 'none',
+    capabilities: ['DAC_OVERRIDE', ...(order.capabilities ?? [])],
+    isMounting: order.isMounting ?? false,
+    openFilesMax: 4096,
+    hasSecrets: true,
+    config: {
+      ...ATTACHED,
+      Hostname: order.hostname ?? '',
+      WorkingDir: '/tmp',
+      OpenStdin: true,
+      StdinOnce: true,
+      StopTimeout: 1,
+      NetworkDisabled: !order.hasNetwork,
+    },
+    hostConfig: {
       Tmpfs: { '/tmp': 'mode=0700' },
-      NetworkMode: order.hasNetwork ? 'host' : 'none',
       ExtraHosts: [...(order.hosts ?? [])],
-      ReadonlyRootfs: true,
       AutoRemove: true,
       Init: false,
-      CapDrop: ['ALL'],
-      CapAdd: ['DAC_OVERRIDE', ...(order.capabilities ?? [])],
-      SecurityOpt: [
-        'no-new-privileges',
-        'label=disable',
-        ...(order.isMounting ? ['apparmor=unconfined'] : []),
-      ],
-      UsernsMode: 'host',
       CpuShares: order.isBackground ? 256 : 0,
-      LogConfig: { Type: 'none', Config: {} },
-      Ulimits: [
-        { Name: 'nofile', Soft: 4096, Hard: 4096 },
-        { Name: 'core', Soft: 0, Hard: 0 },
-      ],
     },
   }
 }
