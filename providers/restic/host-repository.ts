@@ -7,26 +7,26 @@ import { abortable } from '../../runtime/wait.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 import type { FileLook } from './file-entry.ts'
 import type { BackupHelpers } from './helpers.ts'
-import { argumentsFor, lookInSnapshot } from './listing.ts'
+import { argumentsFor, lookInResticSnapshot } from './listing.ts'
 import { demandProgram, multicastHostsOf, sftpCleanup, shownHostKey } from './logins.ts'
 import {
+  BACKUP_ROOT,
   type Repository,
   type RepositoryAccess,
   type RepositoryProbe,
   type ResticPart,
-  type SavedSnapshot,
+  type ResticSnapshotChoice,
+  type SavedResticSnapshot,
   type SaveOrder,
-  SNAPSHOT_ROOT,
-  type SnapshotChoice,
 } from './repository.ts'
 import { requireParts, restoreFlags, writeParts } from './restore.ts'
 import type { ResticRunner, RunRestic } from './runner.ts'
-import { saveSnapshot } from './save.ts'
+import { saveResticSnapshot } from './save.ts'
 import type { ResticSnapshot, Retention } from './snapshot.ts'
 import { parseTarget } from './target.ts'
 import { resticVersion } from './version.ts'
 
-interface ListedSnapshot {
+interface ListedResticSnapshot {
   readonly short_id: string
   readonly time: string
   readonly hostname?: string
@@ -76,11 +76,11 @@ export class HostRepository implements Repository {
     await this.#work(signal, (run) => run({ args: ['init'] }))
   }
 
-  snapshots(signal: AbortSignal): Promise<readonly ResticSnapshot[]> {
+  resticSnapshots(signal: AbortSignal): Promise<readonly ResticSnapshot[]> {
     return this.#work(signal, async (run) => {
-      const list = (): Promise<ListedSnapshot[]> =>
+      const list = (): Promise<ListedResticSnapshot[]> =>
         listOf(run, ['snapshots', '--no-lock'], /^could not load/m)
-      // Without a lock, a snapshot may be deleted between the listing and its reading.
+      // Without a lock, a restic snapshot may be deleted between the listing and its reading.
       return ((await list().catch(unless('RESTIC_FAILED'))) ?? (await list()))
         .map(({ short_id: id, time, hostname: host = '', tags = [] }) => ({
           id,
@@ -92,8 +92,8 @@ export class HostRepository implements Repository {
     })
   }
 
-  save(order: SaveOrder, signal: AbortSignal): Promise<SavedSnapshot> {
-    return this.#work(signal, (run) => saveSnapshot(run, order))
+  save(order: SaveOrder, signal: AbortSignal): Promise<SavedResticSnapshot> {
+    return this.#work(signal, (run) => saveResticSnapshot(run, order))
   }
 
   async setTags(id: string, tags: readonly string[], signal: AbortSignal): Promise<void> {
@@ -138,14 +138,18 @@ export class HostRepository implements Repository {
     )
     return found
       .flatMap(({ matches }) => matches)
-      .flatMap(({ path, type }) => (type === 'file' ? relative(SNAPSHOT_ROOT, path) : []))
+      .flatMap(({ path, type }) => (type === 'file' ? relative(BACKUP_ROOT, path) : []))
   }
 
-  lookAt(snapshot: SnapshotChoice, path: string, signal: AbortSignal): Promise<FileLook | null> {
-    return this.#work(signal, (run) => lookInSnapshot(run, snapshot, path))
+  lookAt(resticSnapshot: ResticSnapshotChoice, path: string, signal: AbortSignal): Promise<FileLook | null> {
+    return this.#work(signal, (run) => lookInResticSnapshot(run, resticSnapshot, path))
   }
 
-  async *read(snapshot: SnapshotChoice, path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
+  async *read(
+    resticSnapshot: ResticSnapshotChoice,
+    path: string,
+    signal: AbortSignal,
+  ): AsyncGenerator<Buffer> {
     const left = new AbortController()
     const ended = AbortSignal.any([signal, left.signal])
     const output = new PassThrough()
@@ -165,7 +169,7 @@ export class HostRepository implements Repository {
         await abortable(new Promise((resolve) => output.write(takeBlock(), resolve)), ended)
       pieces++
     }
-    const args = ['dump', '--no-lock', ...argumentsFor(snapshot), join(SNAPSHOT_ROOT, path)]
+    const args = ['dump', '--no-lock', ...argumentsFor(resticSnapshot), join(BACKUP_ROOT, path)]
     const dumped = this.#work(ended, (run) => run({ args, onOutput, steps: () => pieces })).then(
       () => output.end(takeBlock()),
       (error) => output.destroy(error),

@@ -16,13 +16,13 @@ import { HostRepository } from './host-repository.ts'
 import { watchMappedWrites } from './mapped-writes.ts'
 import { splice } from './relay.ts'
 import {
+  BACKUP_ROOT,
   type PartsSurvey,
   type PathSwap,
   type Repository,
   type RepositoryAccess,
   type Restic,
   type ResticPart,
-  SNAPSHOT_ROOT,
 } from './repository.ts'
 import { ResticRunner } from './runner.ts'
 import { RepositoryStore, type StoreOptions } from './store.ts'
@@ -69,7 +69,7 @@ export class HostRestic implements Restic {
     excludes: readonly string[],
     signal: AbortSignal,
   ): Promise<PartsSurvey> {
-    const mounts = parts.map(({ place, path }) => mountOf(place, join(SNAPSHOT_ROOT, path), true))
+    const mounts = parts.map(({ place, path }) => mountOf(place, join(BACKUP_ROOT, path), true))
     const command = this.#helpers.commandFor('surveyParts', excludes)
     return this.#helpers.resultOf({ ...command, mounts, capabilities: [], isBackground: true }, signal)
   }

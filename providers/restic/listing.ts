@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path'
 import { byLine } from '../../runtime/by-line.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { type FileEntry, type FileLook, LISTED_MAX } from './file-entry.ts'
-import { SNAPSHOT_ROOT, type SnapshotChoice } from './repository.ts'
+import { BACKUP_ROOT, type ResticSnapshotChoice } from './repository.ts'
 import type { RunRestic } from './runner.ts'
 
 const TYPES: Readonly<Record<string, FileEntry['type']>> = { file: 'file', dir: 'folder', symlink: 'link' }
@@ -13,37 +13,39 @@ const SPECIAL_BITS = [
   [1 << 20, 0o1000],
 ] as const
 
-/** Returns the last arguments of a command that reads one snapshot, before its paths. */
-export function argumentsFor(snapshot: SnapshotChoice): readonly string[] {
-  return typeof snapshot === 'string' ? ['--', snapshot] : [`--tag=${snapshot.tags.join()}`, '--', 'latest']
+/** Returns the last arguments of a command that reads one restic snapshot, before its paths. */
+export function argumentsFor(resticSnapshot: ResticSnapshotChoice): readonly string[] {
+  return typeof resticSnapshot === 'string'
+    ? ['--', resticSnapshot]
+    : [`--tag=${resticSnapshot.tags.join()}`, '--', 'latest']
 }
 
 /** As `Repository.lookAt`. */
-export async function lookInSnapshot(
+export async function lookInResticSnapshot(
   run: RunRestic,
-  snapshot: SnapshotChoice,
+  resticSnapshot: ResticSnapshotChoice,
   path: string,
 ): Promise<FileLook | null> {
-  const wanted = join(SNAPSHOT_ROOT, path)
+  const wanted = join(BACKUP_ROOT, path)
   const entries: FileEntry[] = []
   let entry: FileEntry | null = null
-  let hasSnapshot = false
+  let isFound = false
   const onLine = (line: string): void => {
     const fields = fieldsOf(parseJson(line))
-    if ('tree' in fields) hasSnapshot = true
+    if ('tree' in fields) isFound = true
     else if (fields.path === wanted) entry = entryOf(fields)
     else if (dirname(String(fields.path)) === wanted && entries.length <= LISTED_MAX)
       entries.push(entryOf(fields))
   }
   let isUnknown = false
   await run({
-    args: ['ls', '--no-lock', '--json', ...argumentsFor(snapshot), wanted],
+    args: ['ls', '--no-lock', '--json', ...argumentsFor(resticSnapshot), wanted],
     onOutput: byLine(onLine),
     onComplaint: (line) => {
       isUnknown ||= /no snapshot (found|matched)/.test(line)
     },
   }).catch((error) => isUnknown || Promise.reject(error))
-  return hasSnapshot ? { entry, entries } : null
+  return isFound ? { entry, entries } : null
 }
 
 function entryOf({ name, type, size, mode, uid, gid, mtime }: Readonly<Record<string, unknown>>): FileEntry {

@@ -22,7 +22,7 @@ export interface RepositoryProbe {
   readonly hostKey: string | null
 }
 
-/** A volume, folder or file of the host, and its path below `SNAPSHOT_ROOT` in a snapshot. No such path lies within another. */
+/** A volume, folder or file of the host, and its path below `BACKUP_ROOT` in a restic snapshot. No such path lies within another. */
 export interface ResticPart {
   readonly place: HostPlace
   readonly path: string
@@ -35,13 +35,13 @@ export type TransferListener = (bytes: number, totalBytes: number | null) => voi
 export interface SaveOrder {
   /** They must exist, and are mounted read-only. */
   readonly parts: readonly ResticPart[]
-  /** Patterns of restic, relative to `SNAPSHOT_ROOT`. One without a slash matches a name at any depth, and `!` begins an exception. */
+  /** Patterns of restic, relative to `BACKUP_ROOT`. One without a slash matches a name at any depth, and `!` begins an exception. */
   readonly excludes: readonly string[]
   readonly host: string
   readonly tags: readonly string[]
-  /** The moment whose data the snapshot has, in milliseconds since 1970. */
+  /** The moment whose data the restic snapshot has, in milliseconds since 1970. */
   readonly atMs: number
-  /** Files that look as in this snapshot are not read. With null all files are read. */
+  /** Files that look as in this restic snapshot are not read. With null all files are read. */
   readonly parent: string | null
   /** Files may vanish meanwhile. Any other file that cannot be read is always a failure. */
   readonly isLive: boolean
@@ -50,16 +50,16 @@ export interface SaveOrder {
   readonly onProgress: TransferListener
 }
 
-export interface SavedSnapshot {
+export interface SavedResticSnapshot {
   readonly id: string
   readonly bytes: number
   readonly addedBytes: number
 }
 
-/** The id of a snapshot, or the tags that it has, which saves a run of restic. */
-export type SnapshotChoice = string | { readonly tags: readonly string[] }
+/** The id of a restic snapshot, or the tags that it has, which saves a run of restic. */
+export type ResticSnapshotChoice = string | { readonly tags: readonly string[] }
 
-/** What a walk through the parts of a snapshot has found. */
+/** What a walk through the parts of a restic snapshot has found. */
 export interface PartsSurvey {
   /** The patterns that match anything. */
   readonly matched: readonly string[]
@@ -67,8 +67,8 @@ export interface PartsSurvey {
   readonly oddLinks: readonly string[]
 }
 
-/** The folder in which a snapshot has all its parts. */
-export const SNAPSHOT_ROOT = '/backup'
+/** The folder in which a restic snapshot has all its parts. */
+export const BACKUP_ROOT = '/backup'
 
 /**
  * A restic repository, as this host reaches it. A method settles only when restic has ended, also after an abort. Reading takes no
@@ -81,27 +81,27 @@ export interface Repository {
   /** Creates the repository. A path that the target names must exist. */
   create(signal: AbortSignal): Promise<void>
   /** Oldest first. @throws ResticError `RESTIC_MISSING` without a repository */
-  snapshots(signal: AbortSignal): Promise<readonly ResticSnapshot[]>
-  save(order: SaveOrder, signal: AbortSignal): Promise<SavedSnapshot>
-  /** Replaces the tags of a snapshot, which changes its id. */
+  resticSnapshots(signal: AbortSignal): Promise<readonly ResticSnapshot[]>
+  save(order: SaveOrder, signal: AbortSignal): Promise<SavedResticSnapshot>
+  /** Replaces the tags of a restic snapshot, which changes its id. */
   setTags(id: string, tags: readonly string[], signal: AbortSignal): Promise<void>
   forget(ids: readonly string[], signal: AbortSignal): Promise<void>
   /**
-   * Forgets the snapshots with this tag that the retention does not keep, for each host apart, and returns how many those were. All
-   * snapshots of the 24 hours before the newest stay.
+   * Forgets the restic snapshots with this tag that the retention does not keep, for each host apart, and returns how many those were. All
+   * restic snapshots of the 24 hours before the newest stay.
    */
   expire(tag: string, keep: Retention, signal: AbortSignal): Promise<number>
-  /** Deletes the data that no snapshot needs. It also works on a target that is nearly full. */
+  /** Deletes the data that no restic snapshot needs. It also works on a target that is nearly full. */
   prune(signal: AbortSignal): Promise<void>
-  /** Returns the paths below `SNAPSHOT_ROOT` of the files whose names match one of these patterns. */
+  /** Returns the paths below `BACKUP_ROOT` of the files whose names match one of these patterns. */
   find(id: string, names: readonly string[], signal: AbortSignal): Promise<readonly string[]>
-  /** Tells what a snapshot has at a path, and lists it if it is a folder. It follows no link. Returns null without such a snapshot. */
-  lookAt(snapshot: SnapshotChoice, path: string, signal: AbortSignal): Promise<FileLook | null>
+  /** Tells what a restic snapshot has at a path, and lists it if it is a folder. It follows no link. Returns null without such a snapshot. */
+  lookAt(resticSnapshot: ResticSnapshotChoice, path: string, signal: AbortSignal): Promise<FileLook | null>
   /**
    * Yields one file, and throws at the end unless it was complete. Of a folder it yields a tar of the entries, with their whole paths.
-   * @param path below `SNAPSHOT_ROOT`
+   * @param path below `BACKUP_ROOT`
    */
-  read(snapshot: SnapshotChoice, path: string, signal: AbortSignal): AsyncIterable<Buffer>
+  read(resticSnapshot: ResticSnapshotChoice, path: string, signal: AbortSignal): AsyncIterable<Buffer>
   /**
    * Writes parts into empty volumes, which must exist, and to paths, which are created with their parents. Each place gets the owner
    * and the mode that its part had. The files are on the disk when the promise resolves.

@@ -4,7 +4,7 @@ import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { mountOf } from '../helpers/mounts.ts'
 import { ResticError } from './errors.ts'
 import { CAPABILITIES } from './helpers.ts'
-import { type ResticPart, SNAPSHOT_ROOT } from './repository.ts'
+import { BACKUP_ROOT, type ResticPart } from './repository.ts'
 import type { RunRestic } from './runner.ts'
 import { isOlder, RESTIC_SINCE } from './version.ts'
 
@@ -22,9 +22,9 @@ const SYNCING = {
   after: 'kill $syncing 2>/dev/null; wait $syncing && sync --file-system /written',
 } as const
 
-/** Looks parts up in a snapshot, because restic reports success when it restores a path that the snapshot lacks. */
+/** Looks parts up in a restic snapshot, because restic reports success when it restores a path that the snapshot lacks. */
 export async function requireParts(run: RunRestic, id: string, parts: readonly ResticPart[]): Promise<void> {
-  const missing = new Map(parts.map(({ path }) => [join(SNAPSHOT_ROOT, path), path]))
+  const missing = new Map(parts.map(({ path }) => [join(BACKUP_ROOT, path), path]))
   // The folders above the parts are small, whereas a part may have a million entries.
   const args = ['ls', '--no-lock', '--json', '--', id, ...new Set(missing.keys().map(dirname))]
   await run({ args, onOutput: byLine((line) => void missing.delete(String(fieldsOf(parseJson(line)).path))) })
@@ -32,7 +32,7 @@ export async function requireParts(run: RunRestic, id: string, parts: readonly R
   if (path !== undefined)
     throw new ResticError(
       'RESTIC_FAILED',
-      `the snapshot ${id} does not contain "${path}"; choose another backup`,
+      `the restic snapshot ${id} does not contain "${path}"; choose another backup`,
     )
 }
 
@@ -53,7 +53,7 @@ export async function writeParts(
   let doneBytes = 0
   for (const { place, path } of parts) {
     const earlierBytes = doneBytes
-    const root = join(SNAPSHOT_ROOT, path)
+    const root = join(BACKUP_ROOT, path)
     const pattern = root.replace(/[\\*?[\]]/g, '\\$&')
     await run({
       args: ['restore', '--no-lock', `--target=${TARGET}`, `--include=${pattern}`, ...flags, '--', id],

@@ -6,12 +6,12 @@ import { mountOf } from '../helpers/mounts.ts'
 import { ResticError } from './errors.ts'
 import { CAPABILITIES } from './helpers.ts'
 import { signOf } from './patterns.ts'
-import { type SavedSnapshot, type SaveOrder, SNAPSHOT_ROOT } from './repository.ts'
+import { BACKUP_ROOT, type SavedResticSnapshot, type SaveOrder } from './repository.ts'
 import type { RunRestic } from './runner.ts'
 
 interface Pass {
-  readonly saved: SavedSnapshot
-  /** The files that the snapshot lacks, each with the reason if restic has given one. */
+  readonly saved: SavedResticSnapshot
+  /** The files that the restic snapshot lacks, each with the reason if restic has given one. */
   readonly unread: ReadonlyMap<string, string | null>
 }
 
@@ -20,7 +20,7 @@ const EXIT_INCOMPLETE = 3
 const UNREAD_MAX = 1000
 
 /** As `Repository.save`. */
-export async function saveSnapshot(run: RunRestic, order: SaveOrder): Promise<SavedSnapshot> {
+export async function saveResticSnapshot(run: RunRestic, order: SaveOrder): Promise<SavedResticSnapshot> {
   const first = await pass(run, order)
   if (first.unread.size === 0) return first.saved
   const flawed = [first.saved.id]
@@ -62,7 +62,7 @@ async function pass(run: RunRestic, order: SaveOrder): Promise<Pass> {
   }
   const code = await run({
     args: argumentsOf(order),
-    mounts: order.parts.map(({ place, path }) => mountOf(place, join(SNAPSHOT_ROOT, path), true)),
+    mounts: order.parts.map(({ place, path }) => mountOf(place, join(BACKUP_ROOT, path), true)),
     capabilities: CAPABILITIES.read,
     isUrgent: order.isUrgent,
     isBackground: !order.isUrgent,
@@ -74,7 +74,7 @@ async function pass(run: RunRestic, order: SaveOrder): Promise<Pass> {
   })
   const { snapshot_id: id, total_bytes_processed: bytes, data_added: added } = summary
   if (typeof id !== 'string') throw new ResticError('RESTIC_FAILED', 'restic has not named its snapshot')
-  if (code === EXIT_INCOMPLETE && !hasVanished && unread.size === 0) unread.set(SNAPSHOT_ROOT, null)
+  if (code === EXIT_INCOMPLETE && !hasVanished && unread.size === 0) unread.set(BACKUP_ROOT, null)
   order.onProgress(Number(bytes), Number(bytes))
   return { saved: { id: id.slice(0, 8), bytes: Number(bytes), addedBytes: Number(added) }, unread }
 }
@@ -92,7 +92,7 @@ function argumentsOf({ host, tags, atMs, parent, excludes }: SaveOrder): string[
     ...tags.map((tag) => `--tag=${tag}`),
     ...excludes
       .map(signOf)
-      .map(({ sign, rest }) => `--exclude=${sign}${join(SNAPSHOT_ROOT, /\/./.test(rest) ? '' : '**', rest)}`),
-    SNAPSHOT_ROOT,
+      .map(({ sign, rest }) => `--exclude=${sign}${join(BACKUP_ROOT, /\/./.test(rest) ? '' : '**', rest)}`),
+    BACKUP_ROOT,
   ]
 }

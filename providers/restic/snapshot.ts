@@ -7,7 +7,7 @@ export interface ResticSnapshot {
   readonly tags: readonly string[]
 }
 
-/** For how many periods of each length the last snapshot is kept. */
+/** For how many periods of each length the last restic snapshot is kept. */
 export type Retention = Readonly<
   Partial<Record<'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly', number>>
 >

@@ -83,7 +83,7 @@ export async function checkTargets(
           whyDown(cluster, peer) ?? '',
         )
       const repository = host.restic.open(repositoryAccessOf(host.store, name, target))
-      return backupsIn(await repository.snapshots(signal).catch(rethrowAsVanished))
+      return backupsIn(await repository.resticSnapshots(signal).catch(rethrowAsVanished))
     }
     const reading = read()
     for (const task of same) {

@@ -12,7 +12,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
-import type { Repository, RepositoryAccess, Restic, SnapshotChoice } from '../../restic/repository.ts'
+import type { Repository, RepositoryAccess, Restic, ResticSnapshotChoice } from '../../restic/repository.ts'
 import { ProjectError } from '../errors.ts'
 import type { BackupPolicy, DatabaseDump } from '../model/backup-policy.ts'
 import type { Project } from '../project.ts'
@@ -71,7 +71,7 @@ export interface BackupManifest
 /** @throws ProjectError `PRJ_REFUSED` if this release cannot read the manifest; ResticError, DockerError */
 export type ManifestReader = (
   access: RepositoryAccess,
-  snapshot: SnapshotChoice,
+  resticSnapshot: ResticSnapshotChoice,
   signal: AbortSignal,
 ) => Promise<BackupManifest>
 
@@ -110,17 +110,17 @@ export function outermost<Item extends Pick<BackupItem, 'path'>>(items: readonly
 /** Returns a reader that remembers its last manifest, since the preview, the command and the restore itself all ask for the same. */
 export function manifestReader(restic: Pick<Restic, 'open'>): ManifestReader {
   let last: { readonly question: object; readonly manifest: BackupManifest } | null = null
-  return async (access, snapshot, signal) => {
-    const question = { access, snapshot }
+  return async (access, resticSnapshot, signal) => {
+    const question = { access, resticSnapshot }
     if (last === null || !isDeepStrictEqual(last.question, question))
-      last = { question, manifest: await readManifest(restic.open(access), snapshot, signal) }
+      last = { question, manifest: await readManifest(restic.open(access), resticSnapshot, signal) }
     return last.manifest
   }
 }
 
 async function readManifest(
   repository: Repository,
-  snapshot: SnapshotChoice,
+  resticSnapshot: ResticSnapshotChoice,
   signal: AbortSignal,
 ): Promise<BackupManifest> {
   const unreadable = (): Error =>
@@ -129,7 +129,7 @@ async function readManifest(
       'this release cannot read that backup; upgrade it, or get the files with restic',
     )
   const bytes = await readUpTo(
-    repository.read(snapshot, MANIFEST_PATH, signal),
+    repository.read(resticSnapshot, MANIFEST_PATH, signal),
     MANIFEST_BYTES_MAX,
     unreadable,
   )

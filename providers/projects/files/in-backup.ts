@@ -4,10 +4,10 @@ import { posix } from 'node:path'
 import { ByteReader } from '../../../runtime/byte-reader.ts'
 import type { FileEntry } from '../../restic/file-entry.ts'
 import {
+  BACKUP_ROOT,
   type Repository,
   type RepositoryAccess,
-  SNAPSHOT_ROOT,
-  type SnapshotChoice,
+  type ResticSnapshotChoice,
 } from '../../restic/repository.ts'
 import { repositoryAccessOf } from '../backups/access.ts'
 import type { BackupHost } from '../backups/backup-host.ts'
@@ -27,7 +27,7 @@ interface Reading {
   readonly host: BackupHost
   readonly access: RepositoryAccess
   readonly repository: Repository
-  readonly snapshot: SnapshotChoice
+  readonly resticSnapshot: ResticSnapshotChoice
   readonly order: FilesOrder
   /** In the container, absolute and tidy. */
   readonly shown: string
@@ -57,8 +57,8 @@ export async function readBackup(
     if (target === undefined) continue
     try {
       const access = repositoryAccessOf(host.store, name, { ...target, address })
-      const snapshot = { tags: [TAGS.complete, `id=${id}`] }
-      const reading = { host, access, repository: host.restic.open(access), snapshot, order, shown }
+      const resticSnapshot = { tags: [TAGS.complete, `id=${id}`] }
+      const reading = { host, access, repository: host.restic.open(access), resticSnapshot, order, shown }
       if (await readTarget({ ...reading, client: { ...client, accept } }, present)) return
     } catch (error) {
       await noteDamage(host, { name, address }, error, client.signal)
@@ -77,15 +77,15 @@ export async function readBackup(
 
 /** Returns false if the target lacks the backup. Each run of restic takes most of a second, so a single file needs no manifest. */
 async function readTarget(reading: Reading, present: ServiceMounts | null): Promise<boolean> {
-  const { host, access, repository, snapshot, order, shown, client } = reading
+  const { host, access, repository, resticSnapshot, order, shown, client } = reading
   const guess = order.action === 'read' ? present?.find(shown)?.path : undefined
   const unneeded = new AbortController()
   const content =
     guess === undefined
       ? []
-      : begun(repository.read(snapshot, guess, AbortSignal.any([client.signal, unneeded.signal])))
+      : begun(repository.read(resticSnapshot, guess, AbortSignal.any([client.signal, unneeded.signal])))
   try {
-    const look = await repository.lookAt(snapshot, guess ?? MANIFEST_PATH, client.signal)
+    const look = await repository.lookAt(resticSnapshot, guess ?? MANIFEST_PATH, client.signal)
     if (look === null) return false
     if (guess !== undefined && look.entry?.type === 'file') {
       await client.accept()
@@ -95,12 +95,12 @@ async function readTarget(reading: Reading, present: ServiceMounts | null): Prom
   } finally {
     unneeded.abort()
   }
-  await readByManifest(reading, await host.readManifest(access, snapshot, client.signal))
+  await readByManifest(reading, await host.readManifest(access, resticSnapshot, client.signal))
   return true
 }
 
 async function readByManifest(reading: Reading, manifest: BackupManifest): Promise<void> {
-  const { repository, snapshot, order, shown, client } = reading
+  const { repository, resticSnapshot, order, shown, client } = reading
   const { service, action, backup } = order
   const { shape } = manifest.version
   if (!shape.services.some(({ name }) => name === service))
@@ -117,7 +117,8 @@ async function readByManifest(reading: Reading, manifest: BackupManifest): Promi
   if (found === null && action === 'list') return mounts.listAbove(shown, client, advice)
   if (found === null) throw mounts.outside(shown, advice)
   if (action === 'read' && (await sendDumped(reading, manifest))) return
-  const { entry = null, entries = [] } = (await repository.lookAt(snapshot, found.path, client.signal)) ?? {}
+  const { entry = null, entries = [] } =
+    (await repository.lookAt(resticSnapshot, found.path, client.signal)) ?? {}
   const gaps = gapsAt(manifest, service, shown)
   if (entry === null) throw noSuchPath(shown, [`in the backup ${backup?.id}`, ...gaps].join('; '))
   const name = posix.basename(shown)
@@ -129,13 +130,13 @@ async function readByManifest(reading: Reading, manifest: BackupManifest): Promi
   warnOfCovered(found, client)
   if (entry.type === 'folder') for (const gap of gaps) client.warn(gap)
   if (action === 'list') return client.list(entry.type === 'folder' ? entries : [{ ...entry, name }])
-  const content = repository.read(snapshot, found.path, client.signal)
+  const content = repository.read(resticSnapshot, found.path, client.signal)
   async function* members(top: FileEntry, path: string): AsyncGenerator<TarMember> {
     yield { ...memberOf(name, top), ...(top.type === 'file' && { content }) }
     if (top.type === 'file') return
     yield* moved(
       entriesOf(content),
-      bytesOf(posix.join(SNAPSHOT_ROOT, path).slice(1)),
+      bytesOf(posix.join(BACKUP_ROOT, path).slice(1)),
       bytesOf(name),
       client.warn,
     )
@@ -147,7 +148,7 @@ async function readByManifest(reading: Reading, manifest: BackupManifest): Promi
 
 /** Sends a SQLite database, or a file that was saved beside the dump of a server. Returns false for any other path. */
 async function sendDumped(
-  { repository, snapshot, order, shown, client }: Reading,
+  { repository, resticSnapshot, order, shown, client }: Reading,
   { dumps }: BackupManifest,
 ): Promise<boolean> {
   const name = posix.basename(shown)
@@ -155,12 +156,12 @@ async function sendDumped(
     if (service !== order.service) continue
     if (files[0] === shown) {
       await client.accept()
-      await client.send([await databaseOf(name, repository.read(snapshot, path, client.signal))])
+      await client.send([await databaseOf(name, repository.read(resticSnapshot, path, client.signal))])
       return true
     }
     if (server?.folders[0] !== posix.dirname(shown) || !server.kept.includes(name)) continue
     async function* members(): AsyncGenerator<TarMember> {
-      for await (const entry of entriesOf(repository.read(snapshot, keptFilesOf(path), client.signal)))
+      for await (const entry of entriesOf(repository.read(resticSnapshot, keptFilesOf(path), client.signal)))
         if (pathBelow(bytesOf(name), entry.name) !== null) yield entry
     }
     await client.accept()

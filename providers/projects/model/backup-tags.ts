@@ -22,7 +22,7 @@ export interface BackupFacts {
 export interface StoredBackup extends BackupFacts {
   /** The moment whose data it has, in milliseconds since 1970. */
   readonly atMs: number
-  /** The id that restic knows. */
+  /** The id of the restic snapshot. Records and the API know the field by this name. */
   readonly snapshot: string
 }
 
@@ -38,8 +38,8 @@ export function tagsOf(facts: BackupFacts): readonly string[] {
 }
 
 /** Returns the restic snapshots that are backups, in the same order. */
-export function backupsIn(snapshots: readonly ResticSnapshot[]): readonly StoredBackup[] {
-  return snapshots.flatMap(({ id: snapshot, atMs, tags }) => {
+export function backupsIn(resticSnapshots: readonly ResticSnapshot[]): readonly StoredBackup[] {
+  return resticSnapshots.flatMap(({ id: snapshot, atMs, tags }) => {
     const {
       id,
       version,

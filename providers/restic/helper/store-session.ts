@@ -89,7 +89,7 @@ export class StoreSession {
     const path = this.pathOf(type, id)
     await rm(path, { force: true })
     this.#transient.delete(path)
-    // After a power cut, no index or snapshot may come back whose data were deleted.
+    // After a power cut, no index or restic snapshot may come back whose data were deleted.
     if (type === 'index' || type === 'snapshots') await syncFolder(dirname(path))
   }
 

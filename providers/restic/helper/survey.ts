@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer'
 import { type Dirent, readdirSync, readlinkSync } from 'node:fs'
 import { expressionOf } from '../patterns.ts'
-import { type PartsSurvey, SNAPSHOT_ROOT } from '../repository.ts'
+import { BACKUP_ROOT, type PartsSurvey } from '../repository.ts'
 
 const LINKS_NAMED_MAX = 3
 
 /** As `Restic.survey`. The parts are mounted below `root`. */
-export async function surveyParts(excludes: readonly string[], root = SNAPSHOT_ROOT): Promise<PartsSurvey> {
+export async function surveyParts(excludes: readonly string[], root = BACKUP_ROOT): Promise<PartsSurvey> {
   const expressions = excludes.map(expressionOf)
   const matched = new Set<number>()
   const oddLinks: string[] = []

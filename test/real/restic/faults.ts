@@ -44,7 +44,7 @@ async function fails(t: Test, call: Promise<unknown>, code: ResticErrorCode, mes
 
 async function lifeCycle(t: Test, access: RepositoryAccess): Promise<void> {
   const repository = restic.open(access)
-  await fails(t, repository.snapshots(signal), 'RESTIC_MISSING')
+  await fails(t, repository.resticSnapshots(signal), 'RESTIC_MISSING')
   await repository.create(signal)
   t.equal(await repository.expire('complete', { daily: 1 }, signal), 0)
   await repository.save(orderOf([site.part('keys')], { atMs: Date.now() - 3 * DAY_MS }), signal)
@@ -54,7 +54,7 @@ async function lifeCycle(t: Test, access: RepositoryAccess): Promise<void> {
   await repository.setTags(id, ['complete', 'id=1'], signal)
   t.equal(await repository.expire('complete', { daily: 1 }, signal), 1)
   await repository.prune(signal)
-  t.match(await repository.snapshots(signal), [{ tags: ['complete', 'id=1'] }])
+  t.match(await repository.resticSnapshots(signal), [{ tags: ['complete', 'id=1'] }])
   await fails(t, probe({ ...access, password: 'other' }), 'RESTIC_WRONG_PASSWORD')
 }
 
@@ -121,7 +121,7 @@ await t.test('files may vanish only during a live pass', SLOW, async (t) => {
     { within: 120_000, why: 'a file to vanish during a pass' },
   )
   t.match(failure, /cannot read/)
-  t.notOk((await repository.snapshots(signal)).some(({ tags }) => tags.includes(tag)))
+  t.notOk((await repository.resticSnapshots(signal)).some(({ tags }) => tags.includes(tag)))
 })
 
 await t.test('SFTP', SLOW, async (t) => {
@@ -166,7 +166,7 @@ await t.test('a full target works again when old backups have gone', SLOW, async
 await t.test('a target that hangs or goes away is given up', SLOW, async (t) => {
   const silent = await serveGitOverSsh(site.folder, join(site.folder, 'silent-keys'))
   silent.fault = { kind: 'stall', afterBytes: 4500 }
-  const reading = fails(t, restic.open(sftp('new/a folder', silent)).snapshots(signal), 'RESTIC_AWAY')
+  const reading = fails(t, restic.open(sftp('new/a folder', silent)).resticSnapshots(signal), 'RESTIC_AWAY')
   const repository = restic.open(accessTo('n2'))
   await site.sh('mkdir huge; head -c 300M /dev/urandom >huge/file')
   const cut = (): void => {
@@ -181,7 +181,7 @@ await t.test('a target that hangs or goes away is given up', SLOW, async (t) => 
   await Promise.all([
     reading,
     fails(t, saving, 'RESTIC_AWAY'),
-    fails(t, repository.snapshots(signal), 'RESTIC_AWAY'),
+    fails(t, repository.resticSnapshots(signal), 'RESTIC_AWAY'),
   ])
   await site.real.ask(`POST /containers/${store}/unpause`)
   await silent.stop()

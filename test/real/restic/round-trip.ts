@@ -52,7 +52,9 @@ await t.test('files come back from a peer as they were', { timeout: 150_000 }, a
   ]
   const order = orderOf(parts, { excludes: ['cache'] })
   const { id } = await repository.save(order, signal)
-  t.same(await repository.snapshots(signal), [{ id, atMs: order.atMs, host: 'shop', tags: ['complete'] }])
+  t.same(await repository.resticSnapshots(signal), [
+    { id, atMs: order.atMs, host: 'shop', tags: ['complete'] },
+  ])
 
   const volume = { place: { volume: 'new' }, path: tree }
   await t.rejects(repository.save(orderOf([volume]), signal), { message: /"new" does not exist/ })

@@ -175,7 +175,7 @@ async function resultFor(
     case 'probe':
       return repository.probe(signal)
     case 'list':
-      return backupsIn(await repository.snapshots(signal))
+      return backupsIn(await repository.resticSnapshots(signal))
     case 'manifest':
       return readManifest(question.access, question.snapshot, signal)
   }

@@ -1,6 +1,6 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
-import type { Repository, SavedSnapshot, SaveOrder } from '../../../restic/repository.ts'
+import type { Repository, SavedResticSnapshot, SaveOrder } from '../../../restic/repository.ts'
 import type { ResticSnapshot } from '../../../restic/snapshot.ts'
 import { type TaskOutcome, taskStateOf } from '../../../schedules/queue.ts'
 import { failureOf, type RunContext } from '../../../schedules/task-runner.ts'
@@ -32,7 +32,7 @@ interface Upload {
   readonly repository: Repository
   /** What the repository had before. */
   readonly earlier: readonly ResticSnapshot[]
-  readonly passes: SavedSnapshot[]
+  readonly passes: SavedResticSnapshot[]
 }
 
 /** Writes one backup to several targets at once. A target that fails drops out, and the others continue. */
@@ -114,7 +114,7 @@ export class Uploads {
 
   /** Calls `check` with the newest earlier backup of each target that has one. @throws if no target is left */
   inspectNewest(
-    check: (repository: Repository, snapshot: string) => Promise<void>,
+    check: (repository: Repository, resticSnapshot: string) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
     return this.#each(async ({ repository, earlier }) => {
@@ -127,7 +127,7 @@ export class Uploads {
     const { state, signal } = this.#run
     const { address } = task.target
     const repository = this.#host.restic.open(repositoryAccessOf(this.#host.store, this.#name, task.target))
-    const earlier = await repository.snapshots(signal).catch(async (error) => {
+    const earlier = await repository.resticSnapshots(signal).catch(async (error) => {
       if (!(error instanceof ResticError && error.code === 'RESTIC_MISSING')) throw error
       if (taskStateOf(state, task.key).lastOk !== null)
         throw refused(
@@ -143,7 +143,7 @@ export class Uploads {
     const { task, repository, earlier, passes } = upload
     const { id, signal } = this.#run
     const added = passes.reduce((sum, { addedBytes }) => sum + addedBytes, 0)
-    const { id: snapshot, bytes } = passes.at(-1) as SavedSnapshot
+    const { id: snapshot, bytes } = passes.at(-1) as SavedResticSnapshot
     const own = backupsIn(earlier).filter(({ copy, group }) => copy === task.copy && group === task.group)
     await repository.setTags(
       snapshot,

@@ -48,7 +48,7 @@ function setUp(fields = {}) {
     queues: { values: queues },
     secretValue: () => 'p',
   }
-  const repository = { snapshots: [], failure: null }
+  const repository = { resticSnapshots: [], failure: null }
   const clock = { aheadMs: 0 }
   const cluster = () => ({ ...model.cluster, nowMs: model.cluster.nowMs + clock.aheadMs })
   const records = () => backupRecordsOf(store, policy, cluster())
@@ -68,18 +68,18 @@ function setUp(fields = {}) {
       withRunEnded(begun, () => ({ text: 'words', ...outcome, input }), nowMs),
     )
   }
-  const snapshots = async () =>
-    repository.failure ? Promise.reject(repository.failure) : repository.snapshots
+  const resticSnapshots = async () =>
+    repository.failure ? Promise.reject(repository.failure) : repository.resticSnapshots
   return {
     ...{ model, policy, store, repository, clock, cluster, end },
     backUp(fingerprint = 'f') {
-      const id = `0000000${repository.snapshots.length}`
+      const id = `0000000${repository.resticSnapshots.length}`
       end('backup', { isOk: true, text: 'it is saved', facts: { backupId: id, version: '1', fingerprint } })
       const tags = tagsOf({ id, version: 1, method: 'stop', copy: '', bytes: 1 })
-      repository.snapshots.push({ id, atMs: cluster().nowMs, host: 'shop', tags })
+      repository.resticSnapshots.push({ id, atMs: cluster().nowMs, host: 'shop', tags })
     },
     async check() {
-      const [task, host] = [taskOf('check'), { store, restic: { open: () => ({ snapshots }) } }]
+      const [task, host] = [taskOf('check'), { store, restic: { open: () => ({ resticSnapshots }) } }]
       end('check', (await checkTargets(host, 'shop', [task], { cluster: cluster() })).get(task.key))
     },
     /** In minutes; null if it waits for a request. */
@@ -152,8 +152,8 @@ t.test('what a check finds is never shown as a success, and is a finding within 
     const { backUp, check, standing, dueIn, findings, repository, clock } = setUp({ verifyEveryMs: null })
     backUp()
     await check()
-    const [kept, sinceMs] = [repository.snapshots, clock.aheadMs]
-    Object.assign(repository, { snapshots: [], failure })
+    const [kept, sinceMs] = [repository.resticSnapshots, clock.aheadMs]
+    Object.assign(repository, { resticSnapshots: [], failure })
     for (let checks = 0; checks < 20 && findings().length === 0; checks++) {
       clock.aheadMs += dueIn('check') * MINUTE_MS
       await check()
@@ -161,7 +161,7 @@ t.test('what a check finds is never shown as a success, and is a finding within 
     }
     t.same(findings(), ['project-backup-unreadable'])
     t.ok(clock.aheadMs - sinceMs < 60 * MINUTE_MS, safety(reason))
-    Object.assign(repository, { snapshots: kept, failure: null })
+    Object.assign(repository, { resticSnapshots: kept, failure: null })
     await check()
     t.same([standing(), findings()], [null, []])
   }

@@ -22,7 +22,7 @@ async function upload(
       if (text !== 'list') calls[address].push(text)
     }
     return {
-      snapshots: () => call('list').then(() => []),
+      resticSnapshots: () => call('list').then(() => []),
       create: () => call('create'),
       save: ({ parent }: SaveOrder) =>
         call(`save after ${parent}`).then(() => ({ id: `${Number(parent) + 1}`, bytes: 1, addedBytes: 1 })),
