@@ -327,6 +327,8 @@ export interface FollowedSource {
   /** As with `-f`. */
   readonly files: readonly string[]
   readonly strategy: Strategy
+  /** Present if the images of each revision are built. `on` is the host of `--build-on`. */
+  readonly build?: { readonly on?: string }
   /** Names the sealed variables and logins that each revision gets. */
   readonly given: string
   /** The version that the last accepted revision has made or found; null if that is to be tried again. */

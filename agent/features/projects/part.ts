@@ -40,7 +40,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
       ),
     ].sort()
   const scheduling = setUpScheduling(host, store, (lease, signal) => [
-    followModule().followLoop(host, context, lease, signal),
+    followModule().followLoop(host, { ...context, connectBuilder: images.connectBuilder }, lease, signal),
     canaryModule().canaryLoop(host, context, lease, CANARY_REPORT),
     ...updatesModule().updateLoops(host, { ...context, lookUp: images.lookUp }, lease),
   ])

@@ -1,13 +1,14 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { lstat, readdir, readlink, stat } from 'node:fs/promises'
-import { join, posix, sep } from 'node:path'
+import { lstat, readlink } from 'node:fs/promises'
+import { posix, sep } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import dockerignore from '@balena/dockerignore'
 import { messageOf } from '../../../runtime/errors.ts'
-import { readIfThere } from '../../../runtime/read.ts'
+import { join } from '../../../runtime/slash-path.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import { compareText } from '../../../runtime/text.ts'
-import { refusal } from '../spec/collecting/disk.ts'
+import { OWN_DISK, type ProjectDisk, refusal } from '../spec/collecting/disk.ts'
 import type { BuildDefinition } from './definitions.ts'
 
 /** The texts that steer a build. They may lie outside its context. */
@@ -16,22 +17,34 @@ export interface BuildFiles {
   readonly dockerignore: string
 }
 
-/** Its types describe an ES module, but it is CommonJS. */
+/** Reads what goes into builds, from a machine or from a revision. Each function throws ProjectError `PRJ_REFUSED` for wrong files. */
+export interface BuildContexts {
+  filesOf(definition: BuildDefinition): Promise<BuildFiles>
+  /** Returns the `source` of the image, which changes whenever the build would get other input. */
+  hashOf(definition: BuildDefinition): Promise<string>
+  /** Yields the context as a tar file, without the ignored files. */
+  archiveOf(definition: BuildDefinition, files: BuildFiles): AsyncIterable<Uint8Array>
+}
+
+/** The types of this library describe an ES module, but it is CommonJS. */
 const createRules = dockerignore as unknown as typeof dockerignore.default
-const TYPE = { file: '0', link: '2', folder: '5', longName: 'L', longTarget: 'K' } as const
+/** The types of entries in a tar file. */
+export const TYPE = { file: '0', link: '2', folder: '5', longName: 'L', longTarget: 'K' } as const
+const PATHS_PER_TURN = 256
 const TEXT_BYTES_MAX = 256 * 1024
 
 /** Reads the Dockerfile, and its own ignore file or else that of the context. @throws ProjectError `PRJ_REFUSED` */
-export async function buildFilesOf({ where, context, dockerfile }: BuildDefinition): Promise<BuildFiles> {
+export async function buildFilesOf(
+  { where, context, dockerfile }: BuildDefinition,
+  disk: ProjectDisk = OWN_DISK,
+): Promise<BuildFiles> {
   const read = async (path: string): Promise<string | undefined> => {
-    const bytes = await readIfThere(path).catch((error) =>
-      Promise.reject(refusal(where, `cannot read "${path}": ${messageOf(error)}`, '')),
-    )
-    if (bytes !== null && bytes.length > TEXT_BYTES_MAX)
-      throw refusal(where, `"${path}" has more than 256 KiB`, 'shorten it')
-    return bytes?.toString().replace(/^\ufeff/, '')
+    const entry = disk.stat(path, where)
+    if (entry === null) return undefined
+    if (entry.bytes > TEXT_BYTES_MAX) throw refusal(where, `"${path}" has more than 256 KiB`, 'shorten it')
+    return (await disk.read(path, where)).toString().replace(/^\ufeff/, '')
   }
-  if (!(await stat(context).catch(() => null))?.isDirectory())
+  if (disk.stat(context, where)?.kind !== 'folder')
     throw refusal(where, `there is no folder "${context}"`, 'correct the context of the build')
   const general = (await read(join(context, '.dockerignore'))) ?? ''
   if ('text' in dockerfile) return { dockerfile: dockerfile.text, dockerignore: general }
@@ -41,12 +54,24 @@ export async function buildFilesOf({ where, context, dockerfile }: BuildDefiniti
   return { dockerfile: text, dockerignore: (await read(`${dockerfile.path}.dockerignore`)) ?? general }
 }
 
-/** A hash, in hex, of all on this machine that goes into a build. Times and owners do not count. @throws as `archiveOf` */
+/** Reads the contexts on the caller's machine. */
+export const OWN_CONTEXTS: BuildContexts = { filesOf: buildFilesOf, hashOf: sourceHashOf, archiveOf }
+
+/** Hashes everything on this machine that goes into a build. Times and owners do not count. @throws as `archiveOf` */
 export async function sourceHashOf(definition: BuildDefinition): Promise<string> {
   const files = await buildFilesOf(definition)
+  return hashOfBuild(definition, files, archiveOf(definition, files))
+}
+
+/** Returns the hash, in hex, of the options and files of a build and of bytes that stand for its context. */
+export async function hashOfBuild(
+  definition: BuildDefinition,
+  files: BuildFiles,
+  context: AsyncIterable<Uint8Array | string>,
+): Promise<string> {
   const { pull: _, noCache: __, ...flags } = definition.flags
   const hash = createHash('sha256').update(JSON.stringify([files, flags]))
-  for await (const chunk of archiveOf(definition, files)) hash.update(chunk)
+  for await (const chunk of context) hash.update(chunk)
   return hash.digest('hex')
 }
 
@@ -56,7 +81,8 @@ export async function* archiveOf(
   files: BuildFiles,
 ): AsyncGenerator<Uint8Array> {
   try {
-    for await (const path of pathsOf(context, files.dockerignore)) yield* entryOf(join(context, path), path)
+    for await (const path of pathsOf(OWN_DISK, context, files.dockerignore))
+      yield* entryOf(join(context, path), path)
   } catch (error) {
     throw refusal(
       where,
@@ -67,8 +93,8 @@ export async function* archiveOf(
   yield TAR_END
 }
 
-/** In a fixed order, each folder before its content. */
-function pathsOf(context: string, patterns: string): AsyncGenerator<string> {
+/** Yields the paths in a context that `.dockerignore` leaves in, in a fixed order and each folder before its content. */
+export function pathsOf(disk: ProjectDisk, context: string, patterns: string): AsyncGenerator<string> {
   // The library would take these characters for those of a regular expression, which Docker has stopped doing.
   const literal = patterns.replace(/\\.|\[.*?\]|[+()|{}]/g, (found) =>
     found.length > 1 ? found : `[${found}]`,
@@ -83,13 +109,16 @@ function pathsOf(context: string, patterns: string): AsyncGenerator<string> {
       const isDeeper = pattern.includes('**') || pattern.split('/').length > folder.split('/').length + 1
       return isDeeper && (start.startsWith(`/${folder}/`) || `/${folder}/`.startsWith(start))
     })
+  let count = 0
   const walk = async function* (folder: string): AsyncGenerator<string> {
-    const entries = await readdir(join(context, folder), { withFileTypes: true })
+    const entries = [...disk.entries(join(context, folder), '')]
     for (const entry of entries.sort((a, b) => compareText(a.name, b.name))) {
       const path = posix.join(folder, entry.name)
+      // Matching a large context without a pause would stall an agent.
+      if (++count % PATHS_PER_TURN === 0) await setImmediate()
       let isLeftOut = rules.ignores(path)
       if (!isLeftOut) yield path
-      if (!entry.isDirectory() || (isLeftOut && !mayHaveException(path))) continue
+      if (!entry.isFolder || (isLeftOut && !mayHaveException(path))) continue
       for await (const inner of walk(path)) {
         if (isLeftOut) yield path
         isLeftOut = false
@@ -119,8 +148,8 @@ async function* entryOf(file: string, path: string): AsyncGenerator<Uint8Array> 
   yield tarPadding(stats.size)
 }
 
-/** A text that does not fit into the header goes before it, as with GNU tar. */
-function headerOf(path: string, size: number, type: string, mode: number, target = ''): Buffer {
+/** Returns the header of a tar entry. A path that does not fit into the header goes before it, as with GNU tar. */
+export function headerOf(path: string, size: number, type: string, mode: number, target = ''): Buffer {
   const before: Uint8Array[] = []
   const fitted = (text: string, kind: string): string => {
     if (/^[ -~]{0,99}$/.test(text)) return text

@@ -1,5 +1,5 @@
-import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { resolve } from '../../../runtime/slash-path.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
 import type { BundleFiles } from '../model/packing.ts'
@@ -80,10 +80,10 @@ function definitionOf(build: Tree, folder: string, { project }: LoadedProject): 
   const text = (key: string): string => textOf(fieldOf(build, key))
   const named = fieldOf(build, 'context')
   if (/^(~|[\w+-]{2,}:\/\/|git@|github\.com\/)/.test(text('context')))
-    throw refusal(where, `the context ${quoted(named)} is no plain path`, 'name a folder of this machine')
+    throw refusal(where, `the context ${quoted(named)} is no plain path`, 'name a folder')
   if (text('dockerfile') && text('dockerfile_inline'))
     throw refusal(where, 'dockerfile and dockerfile_inline exclude each other', 'remove one of them')
-  const context = resolve(folder, (named ?? build).scope?.folder ?? '.', text('context'))
+  const context = resolve(resolve(folder, (named ?? build).scope?.folder ?? '.'), text('context'))
   const args = [...entriesOf(build, 'args')].flatMap(([name, tree]) => {
     if (!isArgumentName(name))
       throw refusal(

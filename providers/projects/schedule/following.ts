@@ -93,7 +93,8 @@ export function followStatusOf(
   })
   if (revision === undefined) return is('waiting', 'the source has no revision')
   const what = revisionText(revision)
-  if (taken?.revision !== revision.id) return is('waiting', `${what} ${hindranceOf(project) ?? 'is next'}`)
+  const next = follows.build ? 'is next, once its images are built' : 'is next'
+  if (taken?.revision !== revision.id) return is('waiting', `${what} ${hindranceOf(project) ?? next}`)
   if (taken.refusals.length > 0)
     return is(
       'refused',

@@ -237,6 +237,12 @@ export const ProjectDetail = Type.Object({
     Type.Object({
       source: Type.String(),
       path: text('Within the source'),
+      build: Type.Optional(
+        Type.Object(
+          { on: Type.Optional(text('The host that builds')) },
+          { description: 'Each revision is built' },
+        ),
+      ),
       state: Type.Enum(['current', 'deploying', 'waiting', 'refused', 'failed', 'held']),
       text: text('What has become of the current revision, in one line'),
       refusals: Type.Array(text('With file and line')),

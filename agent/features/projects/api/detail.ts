@@ -131,7 +131,13 @@ export function sourcesDetail(
   const standing = follows && followStatusOf(project, follows, sources.get(follows.source)?.revisions.at(-1))
   return {
     ...(standing && {
-      follows: { source: follows.source, path: follows.path, ...standing, refusals: [...standing.refusals] },
+      follows: {
+        source: follows.source,
+        path: follows.path,
+        ...(follows.build && { build: follows.build }),
+        ...standing,
+        refusals: [...standing.refusals],
+      },
     }),
     ...(mounted.length > 0 && { mounts: mounted.map(([volume, source]) => ({ volume, source })) }),
   }

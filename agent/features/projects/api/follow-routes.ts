@@ -31,9 +31,9 @@ export function addFollowRoutes(routes: Routes, context: ProjectsContext): void 
     answer: answering(async (request, reply) => {
       const name = projectName(request)
       const body = await bodyOf(request, ProjectFollowRequest)
-      const { source: named, path = '.', files = [], variables = {}, logins = [], ...options } = body
+      const { source: named, path = '.', files = [], variables = {}, logins = [], buildOn, ...options } = body
       demand(request, [['files:read', named]])
-      const { requestFrom } = await import('../deploy/from-source.ts')
+      const { readRevision, haveSameSources } = await import('../deploy/from-source.ts')
       await refresh(context, leaderCall(reply))
       const source = context.sources.get(named)
       const revision = source?.revisions.at(-1)
@@ -43,10 +43,19 @@ export function addFollowRoutes(routes: Routes, context: ProjectsContext): void 
           `there is no source "${named}" with files; \`constellation files\` lists the sources`,
         )
       const strategy = options.strategy ?? ROLLING
-      const from = { source, revision, path, files, strategy, given: { variables, logins } }
-      const collected = await requestFrom(context, name, from, clientSignal(reply)).catch((error) => {
-        throw error instanceof SourceError ? new ProjectError('PRJ_BUSY', error.message) : error
-      })
+      const build = options.builds && { build: buildOn === undefined ? {} : { on: buildOn } }
+      const from = { source, revision, path, files, strategy, given: { variables, logins }, ...build }
+      const { request: collected } = await readRevision(context, name, from, clientSignal(reply)).catch(
+        (error) => {
+          throw error instanceof SourceError ? new ProjectError('PRJ_BUSY', error.message) : error
+        },
+      )
+      // The caller's build may have taken minutes, and its images must not pass for those of a later revision.
+      if (!haveSameSources(collected, options))
+        throw new ProjectError(
+          'PRJ_BUSY',
+          'the source has changed since the build began, so nothing was deployed; deploy again',
+        )
       return deploy(context, reply, name, { ...collected, ...options }, from)
     }),
   })

@@ -15,15 +15,16 @@ export interface BuildQuestion {
   readonly project: string
   readonly request: DeployRequest
   readonly buildable: BuildableImages
-  readonly followsSource: boolean
+  /** The project follows a source without `--build`. An image that was built earlier would silently fall behind the source. */
+  readonly followsUnbuilt: boolean
   /** The hosts that may run the project. */
   readonly nodes: readonly string[]
   readonly signal: AbortSignal
 }
 
 const FOLLOWS = {
-  message: 'a project that follows a source builds nothing',
-  remedy: 'Push the image and name it with "image:", or deploy a checkout with --build.',
+  message: 'the revisions of the source are not built',
+  remedy: 'Add --build to `deploy --from`, or push the image and name it with "image:".',
 }
 
 /**
@@ -34,7 +35,7 @@ const FOLLOWS = {
 export async function pinWithBuilds(
   context: ProjectsContext,
   names: readonly string[],
-  { project, request, buildable, followsSource, nodes, signal }: BuildQuestion,
+  { project, request, buildable, followsUnbuilt, nodes, signal }: BuildQuestion,
   pinOthers: (names: readonly string[]) => Promise<Pinned>,
 ): Promise<Pinned> {
   const wishes = new Map(Object.entries(request.builds ?? {}))
@@ -46,7 +47,7 @@ export async function pinWithBuilds(
   const earlierOf = (name: string): PinnedImage[] =>
     versions.flatMap(({ images }) => (Object.hasOwn(images, name) && images[name]) || [])
   const built = names.filter((name) => {
-    const wasBuilt = !followsSource && earlierOf(name)[0]?.build !== undefined
+    const wasBuilt = !followsUnbuilt && earlierOf(name)[0]?.build !== undefined
     return buildable.has(name) && (wishes.has(name) || wasBuilt || !buildable.get(name)?.isNamed)
   })
   const reusable = built.flatMap((name) =>
@@ -74,7 +75,7 @@ export async function pinWithBuilds(
   for (const name of Object.keys(texts))
     if (buildable.has(name)) texts[name] += '; it is not built without --build'
   for (const [at, refusal] of refusals.entries())
-    if (buildable.has(refusal.image) && !followsSource)
+    if (buildable.has(refusal.image))
       refusals[at] = { ...refusal, remedy: `${refusal.remedy} Or deploy with --build.` }
   for (const image of built) {
     const evidence = {
@@ -83,7 +84,7 @@ export async function pinWithBuilds(
       wish: wishes.get(image),
       earlier: earlierOf(image),
     }
-    const choice = followsSource ? FOLLOWS : chooseBuilt(evidence)
+    const choice = followsUnbuilt ? FOLLOWS : chooseBuilt(evidence)
     if ('message' in choice) refusals.push({ image, ...choice })
     else [images[image], texts[image]] = [choice.image, choice.text]
   }

@@ -31,7 +31,8 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 }
 
 /** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
-function levelFor({ analysis, standby, request, pinned }: DeployInquiry): Level {
+function levelFor({ analysis, standby, request, pinned, from }: DeployInquiry): Level {
+  if (from?.build) return LEVEL.followedBuilds
   if (analysis.shape.services.some(({ schedule }) => schedule)) return LEVEL.schedules
   if (request.strategy && stepsOf(request.strategy)) return LEVEL.canarySteps
   if (request.autoUpdate) return LEVEL.updates

@@ -1,3 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
+import { definitionsOf } from '../../../../providers/projects/builds/definitions.ts'
+import { buildWishesOf, type ProjectBuilds } from '../../../../providers/projects/builds/project-builds.ts'
+import { revisionContexts } from '../../../../providers/projects/builds/revision-contexts.ts'
 import type { FollowedSource } from '../../../../providers/projects/project.ts'
 import { collect } from '../../../../providers/projects/spec/collecting/collect.ts'
 import { offered } from '../../../../providers/projects/spec/environment.ts'
@@ -7,23 +11,45 @@ import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
 
 /** The revision that a deploy takes its files from, and how the project is to follow the later ones. */
-export interface FromSource extends Pick<FollowedSource, 'path' | 'files' | 'strategy'> {
+export interface FromSource extends Pick<FollowedSource, 'path' | 'files' | 'strategy' | 'build'> {
   readonly source: Source
   readonly revision: Revision
   readonly given: CallerEnvironment
 }
 
+/** The deploy of a revision, and its builds if the project has its revisions built. */
+export interface RevisionDeploy {
+  readonly request: DeployRequest
+  readonly builds?: ProjectBuilds
+}
+
 /**
- * What the command line would send for a checkout of the revision. It reads no file and no variable of this host.
+ * Returns what the command line would send for a checkout of the revision. It reads no file and no variable of this host.
  * @throws ProjectError `PRJ_REFUSED` for files that cannot be parsed or shipped; SourceError if no host gives them
  */
-export async function requestFrom(
+export async function readRevision(
   { sources }: Pick<ProjectsContext, 'sources'>,
   name: string,
-  { source, revision, path, files, strategy, given }: FromSource,
+  { source, revision, path, files, strategy, given, build }: FromSource,
   signal: AbortSignal,
-): Promise<DeployRequest> {
+): Promise<RevisionDeploy> {
   const disk = await sources.open(source.name, revision.id, signal)
-  const { bundle, filledFolders } = await collect(path, { disk, name, files, env: offered(given.variables) })
-  return { bundle: { ...bundle, logins: given.logins }, filledFolders: [...filledFolders], strategy }
+  const { folder, bundle, filledFolders } = await collect(path, {
+    disk,
+    name,
+    files,
+    env: offered(given.variables),
+  })
+  const request = { bundle: { ...bundle, logins: given.logins }, filledFolders: [...filledFolders], strategy }
+  if (build === undefined) return { request }
+  const definitions = await definitionsOf({ name, folder, bundle }, given.variables)
+  const builds = { definitions, contexts: revisionContexts(disk) }
+  return { request: { ...request, builds: await buildWishesOf(builds, build) }, builds }
+}
+
+/** Tells whether two deploys build the same images from the same input. */
+export function haveSameSources(a: Pick<DeployRequest, 'builds'>, b: Pick<DeployRequest, 'builds'>): boolean {
+  const sourcesOf = ({ builds = {} }: typeof a) =>
+    new Map(Object.entries(builds).map(([image, { source }]) => [image, source]))
+  return isDeepStrictEqual(sourcesOf(a), sourcesOf(b))
 }

@@ -46,7 +46,7 @@ export async function inquire(
     pin(context, old, isAnywhere ? { ...request, placement: { on: { kind: 'any' } } } : request, shape, {
       project: name,
       buildable: analysis.buildable,
-      followsSource: from !== null,
+      followsUnbuilt: from !== null && from.build === undefined,
       signal,
     }),
     surveyFor(context, name, shape, request, signal),

@@ -22,11 +22,16 @@ export function withFollowing(
   version: number,
 ): { readonly next: Project; readonly operations: readonly KvOperation[] } {
   if (from === null) return { next: without(project, 'follows'), operations: [] }
-  const { source, revision, path, files, strategy } = from
+  const { source, revision, path, files, strategy, build } = from
   const kept = project.follows?.given
   const given = kept !== undefined && isDeepStrictEqual(store.given(kept), from.given) ? kept : randomUUID()
   return {
-    next: withTaken(project, { source: source.name, path, files, strategy, given }, revision.id, version),
+    next: withTaken(
+      project,
+      { source: source.name, path, files, strategy, given, ...(build && { build }) },
+      revision.id,
+      version,
+    ),
     operations: given === kept ? [] : [store.storingGiven(given, from.given)],
   }
 }
@@ -38,10 +43,10 @@ export function sourceEffects(
 ): Pick<DeployPlan, 'sources'> {
   const followed = from === null ? [] : [from]
   const effects = [
-    ...followed.map(({ source, revision }) => ({
+    ...followed.map(({ source, revision, build }) => ({
       name: source.name,
       use: 'follows' as const,
-      text: `${revisionText(revision)}; whoever ${changerOf(source)} deploys as root from now on`,
+      text: `${revisionText(revision)}${build ? ', and each revision is built' : ''}; whoever ${changerOf(source)} deploys as root from now on`,
     })),
     ...analysis.mounted.flatMap(({ volume, source: name }) => {
       const source = sources.get(name)

@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
-import type { ProjectDisk } from '../../../../providers/projects/spec/collecting/disk.ts'
+import type { RevisionDisk } from '../../../../providers/projects/spec/collecting/revision-disk.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
 
@@ -12,7 +12,7 @@ export interface DeploySources {
   /** Resolves when `get` shows what this node has applied. */
   refresh(call: CallOptions): Promise<void>
   /** The files of a revision, from whichever host has them. It and its reads throw SourceError if none does. */
-  open(name: string, id: string, signal: AbortSignal): Promise<ProjectDisk>
+  open(name: string, id: string, signal: AbortSignal): Promise<RevisionDisk>
 }
 
 /** @param views are read at each call, since the feature of files is set up later */
@@ -29,8 +29,15 @@ export function sourcesOver(views: Pick<FeatureViews, 'sources'>): DeploySources
       const { copies } = view()
       const { revisionDisk } = await import('../../../../providers/projects/spec/collecting/revision-disk.ts')
       const manifest = await copies.manifest(name, id, signal)
-      return revisionDisk(name, manifest, async ({ hash }) =>
-        Buffer.concat(await copies.read(name, id, [hash], signal)),
+      return revisionDisk(
+        name,
+        manifest,
+        async ({ hash }) => Buffer.concat(await copies.read(name, id, [hash], signal)),
+        async function* (hashes) {
+          // Only small files can be read from other hosts without storing them.
+          await copies.obtain(name, id, signal)
+          yield* copies.blobs(name).read(hashes, signal)
+        },
       )
     },
   }

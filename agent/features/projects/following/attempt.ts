@@ -11,17 +11,16 @@ import {
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { refusalText } from '../api/requests.ts'
-import { requireLevel } from '../deploy/checks.ts'
-import { type FromSource, requestFrom } from '../deploy/from-source.ts'
 import { planOf } from '../deploy/groups/plan.ts'
-import { inquire } from '../deploy/inquire.ts'
 import { type ProjectInquiry, storedBundle } from '../deploy/inquiry.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import { withoutSkippedImages } from '../updates/deploying.ts'
+import type { FollowContext } from './building.ts'
+import { examine } from './examine.ts'
 
-/** They lie in the record of the project. */
+/** Refusals are stored in the record of the project, which must stay small. */
 const REFUSALS_KEPT = 5
-/** While no host gives the files of a revision. That says nothing about them, so it is tried until one does. */
+/** The pause between attempts while no host serves the files of a revision. The files may be sound, so the attempts never end. */
 const UNREAD_RETRY_MS = 15_000
 
 type Followed = Project & { readonly follows: FollowedSource }
@@ -33,7 +32,7 @@ type Followed = Project & { readonly follows: FollowedSource }
  * @throws ProjectError `PRJ_BUSY`; ConsensusError; the reason of the signal
  */
 export async function attempt(
-  context: ProjectsContext,
+  context: FollowContext,
   name: string,
   guard: KvOperation,
   signal: AbortSignal,
@@ -42,6 +41,10 @@ export async function attempt(
   const due = dueOf(context, name)
   if (due === null) return null
   const { project, source, revision } = due
+  const stillDue = (): typeof due | null => {
+    const now = dueOf(context, name)
+    return isDeepStrictEqual(now?.project.follows, project.follows) ? now : null
+  }
   const given = context.store.given(project.follows.given)
   const examined =
     given === null
@@ -50,16 +53,15 @@ export async function attempt(
           'no key of this cluster opens the variables and logins of the project; run `constellation deploy --from` again',
         )
       : await examine(
-          withoutSkippedImages(context, name),
-          name,
-          { ...project.follows, source, revision, given },
+          { ...context, ...withoutSkippedImages(context, name) },
+          { name, from: { ...project.follows, source, revision, given }, dueNow: () => stillDue()?.revision },
           signal,
         )
+  if (examined === null) return null
   const decide = (): WriteDecision<Project | null> => {
     // A newer revision, a rollback or another deploy has come between.
-    const now = dueOf(context, name)
-    if (now?.revision.id !== revision.id || !isDeepStrictEqual(now.project.follows, project.follows))
-      return { answer: null }
+    const now = stillDue()
+    if (now?.revision.id !== revision.id) return { answer: null }
     const {
       project: next,
       groups = [],
@@ -76,26 +78,6 @@ function dueOf({ store, sources, clusterOf }: ProjectsContext, name: string) {
   const revision = source?.revisions.at(-1)
   if (!project || !source || !revision || dueAtMs(project, revision) > clusterOf().nowMs) return null
   return { project: project as Followed, source, revision }
-}
-
-async function examine(
-  context: ProjectsContext,
-  name: string,
-  from: FromSource,
-  signal: AbortSignal,
-): Promise<ProjectInquiry | ProjectError | SourceError> {
-  try {
-    const inquiry = await inquire(context, name, await requestFrom(context, name, from, signal), {
-      from,
-      signal,
-    })
-    await requireLevel(context, inquiry, { signal })
-    return inquiry
-  } catch (error) {
-    signal.throwIfAborted()
-    if (error instanceof ProjectError || error instanceof SourceError) return error
-    throw error
-  }
 }
 
 function outcomeOf(

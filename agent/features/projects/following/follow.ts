@@ -4,9 +4,12 @@ import { dueAtMs, followStatusOf } from '../../../../providers/projects/schedule
 import { Loop } from '../../../../runtime/loop.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { ProjectsContext } from '../api/context.ts'
+import type { FollowContext } from './building.ts'
 
-/** Registries and hosts may take long to answer about one project, which must not hold up all others. */
+/**
+ * Registries and hosts may take long to answer about one project, which must not hold up all others.
+ * Builds take far longer, so the projects with builds have this many turns of their own.
+ */
 const AT_ONCE_MAX = 4
 const RETRY_MS = 1_000
 /** After an error that nobody has foreseen. */
@@ -15,12 +18,13 @@ const FAILED_MS = 60_000
 /** Deploys the new revisions of the sources that projects follow, until `signal` reports the loss of the lease. */
 export function followLoop(
   { log, views, clock: timers }: Pick<Host, 'log' | 'views' | 'clock'>,
-  context: ProjectsContext,
+  context: FollowContext,
   lease: Pick<HeldLease, 'guard' | 'holds'>,
   signal: AbortSignal,
 ): Loop {
   const { store, sources, clusterOf } = context
-  const busy = new Set<string>()
+  /** The projects that are being dealt with, and whether each has builds. */
+  const busy = new Map<string, boolean>()
   const take = async (name: string): Promise<void> => {
     try {
       const { attempt } = await import('./attempt.ts')
@@ -41,14 +45,17 @@ export function followLoop(
     const due = [...store.projects.values.values()].flatMap((project) => {
       const revision = project.follows && sources.get(project.follows.source)?.revisions.at(-1)
       const atMs = revision === undefined ? Infinity : dueAtMs(project, revision)
-      return atMs === Infinity || busy.has(project.name) ? [] : [{ name: project.name, atMs }]
+      return atMs === Infinity || busy.has(project.name)
+        ? []
+        : [{ name: project.name, atMs, builds: project.follows?.build !== undefined }]
     })
     if (due.length === 0) return Infinity
     const { nowMs, isSettled } = clusterOf()
     // Until then hosts may only seem to be missing, and a sound revision would be refused.
     if (!isSettled || !lease.holds()) return RETRY_MS
-    for (const { name } of due.filter(({ atMs }) => atMs <= nowMs).slice(0, AT_ONCE_MAX - busy.size)) {
-      busy.add(name)
+    for (const { name, builds } of due.filter(({ atMs }) => atMs <= nowMs)) {
+      if ([...busy.values()].filter((each) => each === builds).length >= AT_ONCE_MAX) continue
+      busy.set(name, builds)
       void take(name)
     }
     return Math.min(...due.map(({ atMs }) => (atMs > nowMs ? atMs - nowMs : Infinity)))

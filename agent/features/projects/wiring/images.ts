@@ -8,13 +8,15 @@ import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import type { ConnectBuilder } from '../builds/relay.ts'
 import { addBuildRoutes } from '../builds/routes.ts'
 import { loopback } from '../exec/part.ts'
 
 const ownImagesModule = onFirstUse<typeof import('./own-images.ts')>(import.meta, './own-images.ts')
 
 /** `fetch` works on a node that runs projects, and the rest on every node. */
-export type ProjectImages = Images & Pick<Pinner, 'pin' | 'lookUp' | 'volumesOf' | 'platformsOf'>
+export type ProjectImages = Images &
+  Pick<Pinner, 'pin' | 'lookUp' | 'volumesOf' | 'platformsOf'> & { readonly connectBuilder: ConnectBuilder }
 
 const BUILD_PURPOSE = 'project-build'
 
@@ -40,14 +42,16 @@ export function setUpImages(host: Host, store: ProjectStore): ProjectImages {
       ? ownImagesModule().setUpOwnImages(host, store, containers.engine, settings.socket, hosts)
       : null
   if (own !== null) host.mesh.sockets.accept(BUILD_PURPOSE, (_from, socket) => own.builds.serve(socket))
-  addBuildRoutes(host.routes, async (name, signal) => {
+  const connectBuilder: ConnectBuilder = async (name, signal) => {
     if (name === node && own !== null) return loopback(own.builds.serve)
     const peer = hosts().find((each) => each.name === name && each.isAlive)
     if (peer === undefined) throw new Error('it is down, or runs no projects')
     return (await host.mesh.sockets.open(peer.id, BUILD_PURPOSE, signal)).socket
-  })
+  }
+  addBuildRoutes(host.routes, connectBuilder)
   return {
     ...asking,
+    connectBuilder,
     fetch: own?.fetch ?? (() => Promise.reject(new ProjectError('PRJ_FAILED', `${node} runs no projects`))),
   }
 }

@@ -1,3 +1,4 @@
+import type { Blob } from '../../../sources/blobs.ts'
 import type { FileEntry, SourceEntry } from '../../../sources/entry.ts'
 import { byPath, type Manifest } from '../../../sources/manifest.ts'
 import { pathBelow } from '../mounts.ts'
@@ -5,6 +6,14 @@ import { type ProjectDisk, refusal } from './disk.ts'
 
 /** As many as Linux follows. */
 const LINKS_MAX = 40
+
+/** The files of one revision of a source. */
+export interface RevisionDisk extends ProjectDisk {
+  /** Returns what the manifest has at a path, without following a link at its end; null if it has nothing there. */
+  entryAt(file: string): SourceEntry | null
+  /** Yields the contents of files of any size, in the order of their hashes. */
+  blobs(hashes: readonly string[]): AsyncIterable<Blob>
+}
 
 /**
  * A revision of a source as a disk with the one folder `/NAME`. It looks paths up in the manifest, so no path and no link can
@@ -14,7 +23,8 @@ export function revisionDisk(
   name: string,
   manifest: Manifest,
   read: (file: FileEntry) => Promise<Buffer>,
-): ProjectDisk {
+  blobs: RevisionDisk['blobs'],
+): RevisionDisk {
   const top = `/${name}`
   const all = manifest.pages.flatMap(({ entries }) => entries)
   /** The index of the first entry that does not come before a path. */
@@ -50,6 +60,8 @@ export function revisionDisk(
   }
   return {
     top,
+    blobs,
+    entryAt: (file) => find(file, '', false),
     stat(file, where) {
       const entry = find(file, where)
       return entry && (entry.kind === 'file' ? entry : { kind: 'folder', bytes: 0, isExecutable: false })

@@ -5,8 +5,8 @@ import { buffer } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { LEVEL } from '../../../../agent/cluster/levels/table.ts'
+import { BuildOutput } from '../../../../agent/features/projects/builds/output.ts'
 import { serveBuild } from '../../../../agent/features/projects/builds/serve.ts'
-import { BuildOutput } from '../../../../agent/features/projects/cli/builds/output.ts'
 import { loopback } from '../../../../agent/features/projects/exec/part.ts'
 import { write } from '../../../providers/projects/spec/sources.ts'
 import { runInProcess } from '../../cli/run.ts'
@@ -110,7 +110,6 @@ t.test('nothing is built for a deploy that is refused, and nothing unbuilt is de
   const { deploy, world, orders, put, app, folder } = await setUp(t)
   t.match(await deploy(), { code: 1, err: /Or deploy with --build/ })
   t.match(await deploy('--build-on=n9'), { code: 1, err: /"n9" is no host.*n1, n2/s })
-  t.has(await deploy('--build', '--from=infra'), { code: 64 })
   t.match(await put(requestOf(COMPOSE, { builds: { own: { source: '0'.repeat(64) } } })), {
     statusCode: 400,
     body: /still to be built/,

@@ -68,5 +68,12 @@ export async function diskOf(name: string, tree: Tree): Promise<ProjectDisk> {
       isExecutable: path.endsWith('.sh'),
     }
   })
-  return revisionDisk(name, await buildManifest(entries), async ({ hash }) => blobs.get(hash) as Buffer)
+  return revisionDisk(
+    name,
+    await buildManifest(entries),
+    async ({ hash }) => blobs.get(hash) as Buffer,
+    async function* (hashes) {
+      for (const hash of hashes) yield { hash, bytes: blobs.get(hash).length, content: [blobs.get(hash)] }
+    },
+  )
 }

@@ -108,6 +108,13 @@ const DomainsRequest = Type.Partial(
 )
 
 const DEPLOY_OPTIONS = {
+  builds: Type.Optional(
+    Type.Record(Type.String(), BuildWishSchema, {
+      maxProperties: 100,
+      description:
+        'By image. The confirmation of a dry run lists the results that are still to be built. With a source, its later revisions are built too',
+    }),
+  ),
   domains: Type.Optional(DomainsRequest),
   placement: Type.Optional(
     Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
@@ -142,12 +149,6 @@ const DEPLOY_OPTIONS = {
 export const DeployRequest = Type.Object(
   {
     bundle: BundleSchema,
-    builds: Type.Optional(
-      Type.Record(Type.String(), BuildWishSchema, {
-        maxProperties: 100,
-        description: 'By image. The confirmation of a dry run lists the results that are still to be built',
-      }),
-    ),
     filledFolders: Type.Optional(
       Type.Array(
         Type.Object(
@@ -185,6 +186,13 @@ export const ProjectFollowRequest = Type.Object(
     files: Type.Optional(Type.Array(PathInSource('A Compose file, as with -f'), { maxItems: 20 })),
     variables: Type.Optional(Variables),
     logins: Type.Optional(Logins),
+    buildOn: Type.Optional(
+      Type.String({
+        minLength: 1,
+        maxLength: 255,
+        description: 'With builds: the host that builds later revisions',
+      }),
+    ),
     ...DEPLOY_OPTIONS,
   },
   {

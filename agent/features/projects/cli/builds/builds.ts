@@ -1,20 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { isDeepStrictEqual } from 'node:util'
-import { baseImagesOf } from '../../../../../providers/projects/builds/base-images.ts'
-import { buildFilesOf, sourceHashOf } from '../../../../../providers/projects/builds/context.ts'
-import { type BuildDefinition, definitionsOf } from '../../../../../providers/projects/builds/definitions.ts'
 import { localPlatforms } from '../../../../../providers/projects/builds/local-docker.ts'
 import { isUnbuilt } from '../../../../../providers/projects/builds/pins.ts'
+import {
+  buildPlanned,
+  buildWishesOf,
+  type ProjectBuilds,
+} from '../../../../../providers/projects/builds/project-builds.ts'
 import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
-import { parseName } from '../../../../../providers/projects/model/image-names.ts'
-import { refusal } from '../../../../../providers/projects/spec/collecting/disk.ts'
-import type { BuildResult, ImageBuild } from '../../../../../providers/projects/version.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { untilSignal } from '../../../../process/signals.ts'
-import type { DeployAnswer, DeployRequest } from '../../api/deploy/answers.ts'
-import { call, pathOf } from '../calls.ts'
+import type { DeployPlan } from '../../api/deploy/answers.ts'
 import { makeImage } from './make.ts'
 
 /** The options of `deploy` that concern its builds. */
@@ -22,6 +19,8 @@ export interface ImageBuildOptions {
   /** The name of a host, or `local`. */
   readonly buildOn?: string
   readonly rebuild?: boolean
+  /** The name of a source. Only hosts build its revisions. */
+  readonly from?: string
   readonly dryRun?: boolean
 }
 
@@ -29,8 +28,9 @@ export interface ImageBuildOptions {
 interface BuildingDeploy {
   readonly api: ApiClient
   readonly name: string
-  readonly folder: string
-  readonly request: DeployRequest
+  readonly builds: ProjectBuilds
+  /** Asks the agent what the deploy would do with these builds. */
+  readonly planWith: (wishes: Record<string, BuildWish>) => Promise<DeployPlan>
   readonly options: ImageBuildOptions
 }
 
@@ -43,52 +43,40 @@ const LOCAL = 'local'
  * @throws CliError, ProjectError
  */
 export async function buildImages(io: CliIo, deploy: BuildingDeploy): Promise<Record<string, BuildWish>> {
-  const { api, name, folder, request, options } = deploy
-  const definitions = await definitionsOf({ name, folder, bundle: request.bundle }, io.env)
-  if (definitions.size === 0) io.note('warning: no service has "build:", so nothing is built')
-  const wishes: Record<string, BuildWish> = {}
-  for (const [image, definition] of definitions) {
-    await requireOwnBases(image, definition, [...definitions.keys()])
-    wishes[image] = await wishOf(definition, options)
-  }
-  if (options.dryRun || definitions.size === 0) return wishes
-  const json = { ...request, builds: wishes, dryRun: true }
-  const { plan } = await call<DeployAnswer>(api, pathOf(name), { method: 'PUT', json })
-  const unbuilt = Object.entries(plan.confirmation?.images ?? {}).filter(([, image]) => isUnbuilt(image))
-  if (unbuilt.length === 0) return wishes
-  await untilSignal(async ({ signal }) => {
-    const local = await platformsHere(
-      io,
-      options,
-      unbuilt.flatMap(([, { platforms }]) => platforms),
-      signal,
+  const { api, name, builds, planWith, options } = deploy
+  const { definitions, contexts } = builds
+  const { buildOn, rebuild, from } = options
+  if (buildOn === LOCAL && from !== undefined)
+    throw new CliError(
+      'CLI_USAGE',
+      'the hosts build the revisions of a source; give --build-on a host, or use --build',
     )
-    // Services with the same source share one build.
-    const made = new Map<string, BuildResult>()
-    for (const [image, { build }] of unbuilt) {
-      const { source, results } = build as ImageBuild
-      const written = definitions.get(image) as BuildDefinition
-      const definition = options.rebuild
-        ? { ...written, flags: { ...written.flags, pull: true, noCache: true } }
-        : written
-      const done: Record<string, BuildResult> = {}
-      for (const [platform, { hosts }] of Object.entries(results)) {
-        const task = {
-          api,
-          project: name,
-          node: hosts[0] ?? '',
-          image,
-          platform,
-          definition,
-          signal,
-          isLocal: local.includes(platform),
-        }
-        done[platform] = made.get(source + platform) ?? { hosts, content: await makeImage(io, task) }
-        made.set(source + platform, done[platform])
-      }
+  if (definitions.size === 0) io.note('warning: no service has "build:", so nothing is built')
+  const wishes = await buildWishesOf(builds, {
+    on: buildOn === LOCAL ? undefined : buildOn,
+    isForced: rebuild,
+  })
+  if (options.dryRun || definitions.size === 0) return wishes
+  const images = (await planWith(wishes)).confirmation?.images ?? {}
+  const needed = Object.values(images).flatMap((image) => (isUnbuilt(image) ? image.platforms : []))
+  if (needed.length === 0) return wishes
+  await untilSignal(async ({ signal }) => {
+    const local = await platformsHere(io, options, needed, signal)
+    const built = await buildPlanned(builds, images, ({ definition, ...task }) =>
+      makeImage(io, {
+        ...{ ...task, api, contexts, project: name, signal },
+        definition: rebuild
+          ? { ...definition, flags: { ...definition.flags, pull: true, noCache: true } }
+          : definition,
+        isLocal: local.includes(task.platform),
+      }),
+    )
+    for (const [image, definition] of definitions) {
+      const build = built[image]
+      if (build === undefined) continue
       // After an edit during the build nobody knows what went into the image, so no later deploy may take it for its own.
-      const isUntouched = (await sourceHashOf(definition)) === source
-      wishes[image] = { source: isUntouched ? source : randomBytes(32).toString('hex'), results: done }
+      const isUntouched = (await contexts.hashOf(definition)) === build.source
+      wishes[image] = isUntouched ? build : { ...build, source: randomBytes(32).toString('hex') }
     }
     if (signal.aborted) throw new CliError('CLI_FAILED', 'the build was stopped; nothing has changed')
   })
@@ -96,46 +84,14 @@ export async function buildImages(io: CliIo, deploy: BuildingDeploy): Promise<Re
   return wishes
 }
 
-async function wishOf(
-  definition: BuildDefinition,
-  { rebuild, buildOn }: ImageBuildOptions,
-): Promise<BuildWish> {
-  const { flags, platforms } = definition
-  return {
-    source: await sourceHashOf(definition),
-    isForced: rebuild === true || flags.pull || flags.noCache,
-    ...(buildOn !== undefined && buildOn !== LOCAL && { on: buildOn }),
-    ...(platforms.length > 0 && { platforms }),
-  }
-}
-
-/** A built image does not get the name that the files give it, so Docker would take whatever a registry has under that name. */
-async function requireOwnBases(
-  image: string,
-  definition: BuildDefinition,
-  built: readonly string[],
-): Promise<void> {
-  const bases = baseImagesOf((await buildFilesOf(definition)).dockerfile, definition.flags.args).map(
-    parseName,
-  )
-  const other = built.find(
-    (each) => each !== image && bases.some((base) => isDeepStrictEqual(base, parseName(each))),
-  )
-  if (other !== undefined)
-    throw refusal(
-      definition.where,
-      `--build cannot build on "${other}", which another service builds`,
-      'make both stages of one Dockerfile, and choose them with "target:"',
-    )
-}
-
 /** The platforms that the caller's Docker is to build. */
 async function platformsHere(
   { env }: CliIo,
-  { buildOn }: ImageBuildOptions,
+  { buildOn, from }: ImageBuildOptions,
   needed: readonly string[],
   signal: AbortSignal,
 ): Promise<readonly string[]> {
+  if (from !== undefined) return []
   // Root's Docker lacks the logins of the user who has called sudo, and a host gets them.
   if (buildOn === undefined ? env.SUDO_USER : buildOn !== LOCAL) return []
   const platforms = await localPlatforms({ env, signal })

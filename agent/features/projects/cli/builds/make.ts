@@ -1,21 +1,25 @@
 import { baseImagesOf } from '../../../../../providers/projects/builds/base-images.ts'
-import { archiveOf, buildFilesOf } from '../../../../../providers/projects/builds/context.ts'
-import type { BuildDefinition } from '../../../../../providers/projects/builds/definitions.ts'
+import type { BuildContexts } from '../../../../../providers/projects/builds/context.ts'
 import type { BuildAcceptance } from '../../../../../providers/projects/builds/host-builder.ts'
 import { buildLocally } from '../../../../../providers/projects/builds/local-docker.ts'
+import type { PlannedBuild } from '../../../../../providers/projects/builds/project-builds.ts'
 import { packLayers } from '../../../../../providers/projects/images/layers.ts'
 import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
 import { messageOf } from '../../../../../runtime/errors.ts'
+import { type ApiClient, readAll } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { type BuildTarget, type BuildUpload, orderImage } from './order.ts'
-import { BuildOutput } from './output.ts'
+import { type BuildTarget, type BuildUpload, orderImage } from '../../builds/order.ts'
+import { BuildOutput } from '../../builds/output.ts'
+import { FRAME_BYTES_MAX } from '../../exec/frames.ts'
+import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from '../calls.ts'
 
-/** One image for one platform. */
-export interface BuildTask extends Omit<BuildTarget, 'show'> {
-  readonly image: string
-  readonly platform: string
-  readonly definition: BuildDefinition
+/** A build that the command carries out. */
+export interface BuildTask extends PlannedBuild {
+  readonly api: ApiClient
+  readonly project: string
+  readonly contexts: BuildContexts
+  readonly signal: AbortSignal
   /** The caller's Docker builds it, and the host only gets the result. */
   readonly isLocal: boolean
 }
@@ -25,7 +29,7 @@ export async function makeImage(io: CliIo, task: BuildTask): Promise<string> {
   const { image, platform, definition, isLocal, node, signal } = task
   const what = `"${image}" for ${platform} ${isLocal ? 'with your Docker' : `on ${node}`}`
   const output = new BuildOutput(definition.secrets, (line) => io.note(line))
-  const target = { ...task, show: (bytes: Buffer) => output.push(bytes) }
+  const target = { ...task, open: throughAgent(task), show: (bytes: Buffer) => output.push(bytes) }
   io.note(`Building ${what}`)
   try {
     return await (isLocal ? buildAndSend(io, target) : buildOnHost(io, target))
@@ -38,14 +42,26 @@ export async function makeImage(io: CliIo, task: BuildTask): Promise<string> {
   }
 }
 
+function throughAgent({ api, project, node }: BuildTask): BuildTarget['open'] {
+  return async (chunks, signal) => {
+    const request = { query: { node }, body: { chunks }, timeoutMs: CHANGE_TIMEOUT_MS, signal }
+    const { status, body } = await api.stream(pathOf(project, 'build'), { method: 'POST', ...request })
+    if (status !== 200) throw hostRefusalOf(api, { status, body: await readAll(body, FRAME_BYTES_MAX) })
+    return body
+  }
+}
+
 async function buildOnHost(io: CliIo, task: BuildTask & BuildTarget): Promise<string> {
   const { image, definition } = task
-  const files = await buildFilesOf(definition)
+  const files = await task.contexts.filesOf(definition)
   const { logins, warnings } = await loginsFor(baseImagesOf(files.dockerfile, definition.flags.args), io.env)
   io.note(warnings.map((warning) => `warning: ${warning}`))
   io.note(logins.map(({ registry }) => `  It uses your login for ${registry}`))
   const order = { image, ...files, flags: definition.flags, logins }
-  return orderImage(task, order, () => ({ what: 'the context', archive: archiveOf(definition, files) }))
+  return orderImage(task, order, () => ({
+    what: 'the context',
+    archive: task.contexts.archiveOf(definition, files),
+  }))
 }
 
 async function buildAndSend(io: CliIo, task: BuildTask & BuildTarget): Promise<string> {

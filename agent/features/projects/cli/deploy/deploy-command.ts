@@ -47,25 +47,20 @@ export function deployCommand(io: CliIo): Command {
     )
     .option('-f, --file <file>', 'Compose file; repeat it to merge several', repeated)
     .option('--profile <profile>', 'also run the services of this profile; repeatable', repeated)
-    .addOption(
-      new Option(
-        '--build',
-        'first build the services with build:, with your Docker or else on a host',
-      ).conflicts('from'),
+    .option(
+      '--build',
+      'first build the services with build:, with your Docker or else on a host; with --from, hosts build each revision',
     )
     .addOption(
       new Option('--build-on <node>', 'as --build, on this host; local for your Docker')
         .argParser(nonEmpty)
-        .implies({ build: true })
-        .conflicts('from'),
+        .implies({ build: true }),
     )
     .addOption(
       new Option(
         '--rebuild',
         'as --build, even if nothing has changed: pull the base images, and use no cache',
-      )
-        .implies({ build: true })
-        .conflicts('from'),
+      ).implies({ build: true }),
     )
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
     .option(

@@ -19,6 +19,7 @@ import type {
 } from '../../api/deploy/answers.ts'
 import { type StrategyOptions, strategyOf } from '../../canary/options.ts'
 import type { ImageBuildOptions } from '../builds/builds.ts'
+import type { BuildInputs } from '../builds/inputs.ts'
 import { call, pathOf } from '../calls.ts'
 import { askToUnpublish, checkDomains, type DomainOptions } from '../domains/options.ts'
 import { groupIn } from '../groups.ts'
@@ -34,8 +35,6 @@ export interface DeployOptions
     DomainOptions,
     StrategyOptions,
     ProjectWatchOptions {
-  /** The name of a source. */
-  readonly from?: string
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
   readonly build?: boolean
@@ -55,16 +54,35 @@ export interface DeployOptions
   readonly healthyWithin?: number
 }
 
+/** What the command has made of its files and flags. */
+interface PreparedDeploy {
+  readonly name: string
+  readonly notes: DeployPlan['notes']
+  readonly request: DeployRequest
+  /** The flags, together with those for builds that are still in force. */
+  readonly options: DeployOptions
+  readonly builds: BuildInputs | undefined
+}
+
 /** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
-export async function runDeploy(io: CliIo, path: string, options: DeployOptions): Promise<void> {
-  checkDomains(options)
-  const api = await connectPrivately(options, io, 'the files and logins of a project')
-  const { name, notes, request: whole } = await requestOf(io, api, path, options)
-  const { from, file = [] } = options
-  let request = from === undefined ? whole : following(whole, { source: from, path, files: [...file] })
+export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): Promise<void> {
+  checkDomains(flags)
+  const api = await connectPrivately(flags, io, 'the files and logins of a project')
+  const { name, notes, options, builds, request: whole } = await requestOf(io, api, path, flags)
+  const { from, file = [], buildOn } = options
+  let request =
+    from === undefined
+      ? whole
+      : following(whole, { source: from, path, files: [...file], ...given({ buildOn }) })
   const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
   const put = (json: DeployRequest | ProjectFollowRequest) =>
     call<DeployAnswer>(api, url, { method: 'PUT', json })
+  if (builds !== undefined) {
+    const { buildImages } = await import('../builds/builds.ts')
+    const planWith = async (wishes: DeployRequest['builds'] = {}) =>
+      (await put({ ...request, builds: wishes, dryRun: true })).plan
+    request = { ...request, builds: await buildImages(io, { api, name, builds, planWith, options }) }
+  }
   let answered = (await put({ ...request, dryRun: true })).plan
   if (await askToUnpublish(io, answered, options)) {
     request = { ...request, domains: { ...request.domains, unpublish: true } }
@@ -100,24 +118,32 @@ async function requestOf(
   io: CliIo,
   api: ApiClient,
   path: string,
-  options: DeployOptions,
-): Promise<{ readonly name: string; readonly notes: DeployPlan['notes']; readonly request: DeployRequest }> {
+  flags: DeployOptions,
+): Promise<PreparedDeploy> {
   const { env } = io
   const variables = api.isOverSsh ? withoutUser(env) : env
-  const { from } = options
-  const disk =
-    from === undefined ? OWN_DISK : await (await import('./from-source.ts')).openSource(io, api, from)
-  const { name, folder, bundle, filledFolders, notes } = await collect(path, {
-    disk,
+  const { from } = flags
+  const revision =
+    from === undefined ? undefined : await (await import('./from-source.ts')).openSource(io, api, from)
+  const collected = await collect(path, {
+    disk: revision ?? OWN_DISK,
     // A COMPOSE_FILE of this shell does not mean files of a source.
     env:
       from === undefined
         ? variables
         : { ...offered(variables), COMPOSE_PROJECT_NAME: env.COMPOSE_PROJECT_NAME },
-    files: options.file,
-    profiles: options.profile,
-    name: options.name,
+    files: flags.file,
+    profiles: flags.profile,
+    name: flags.name,
   })
+  const { name, folder, bundle, filledFolders, notes } = collected
+  const options =
+    from === undefined || flags.build
+      ? flags
+      : { ...flags, ...(await (await import('./from-source.ts')).buildFlagsInForce(api, name)) }
+  const builds = options.build
+    ? await (await import('../builds/inputs.ts')).buildInputsOf(collected, revision, env)
+    : undefined
   const { shape, buildable } = await analyse(bundle, name)
   const services = wishesOf(options)
   const names = shape.services.map((each) => each.name)
@@ -131,7 +157,10 @@ async function requestOf(
     )
   }
   const { logins, warnings } = await loginsFor(
-    shape.services.map(({ image }) => image).filter((image) => buildable.get(image)?.isNamed !== false),
+    shape.services
+      .map(({ image }) => image)
+      .filter((image) => buildable.get(image)?.isNamed !== false)
+      .concat(builds?.bases ?? []),
     env,
   )
   io.note(warnings.map((warning) => `warning: ${warning}`))
@@ -140,7 +169,7 @@ async function requestOf(
   const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
   const domains = given({ add: options.domain, remove: options.removeDomain, unpublish: options.unpublish })
   const request: DeployRequest = {
-    bundle: { ...bundle, logins },
+    bundle: { ...bundle, variables: { ...bundle.variables, ...builds?.variables }, logins },
     // The agent would look for data in a folder of that name on its own host.
     ...(!api.isOverSsh && process.platform === 'linux' && { folder }),
     filledFolders: [...filledFolders],
@@ -156,16 +185,10 @@ async function requestOf(
       healthyWithinMs: options.healthyWithin,
     }),
   }
-  if (options.build)
-    request.builds = await (await import('../builds/builds.ts')).buildImages(io, {
-      api,
-      name,
-      folder,
-      request,
-      options,
-    })
   return {
     name,
+    options,
+    builds,
     request,
     notes: notes.map(({ where, message, remedy }) => ({ where, message: `${message}; ${remedy}` })),
   }
@@ -174,7 +197,7 @@ async function requestOf(
 /** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */
 function following(
   { bundle: { variables, logins }, folder: _, filledFolders: __, ...options }: DeployRequest,
-  where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files'>,
+  where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files' | 'buildOn'>,
 ): ProjectFollowRequest {
   return { ...where, variables, logins: [...logins], ...options }
 }

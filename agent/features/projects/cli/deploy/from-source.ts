@@ -1,20 +1,24 @@
-import type { ProjectDisk } from '../../../../../providers/projects/spec/collecting/disk.ts'
-import { revisionDisk } from '../../../../../providers/projects/spec/collecting/revision-disk.ts'
+import {
+  type RevisionDisk,
+  revisionDisk,
+} from '../../../../../providers/projects/spec/collecting/revision-disk.ts'
 import { SOURCE_NAME, short } from '../../../../../providers/sources/source.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { AgentLink } from '../../../sources/sync/agent-link.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import { pathOf, refusalOf } from '../calls.ts'
 
 /** How long the agent may take to get the current revision. */
 const COPY_MS = 120_000
 
 /**
- * The current revision of a source, read through the agent. The command needs it only to learn the name of the project, and which
- * variables and logins to send.
+ * Opens the current revision of a source through the agent. The command needs it to learn the name of the project and which
+ * variables and logins to send, and for the contexts of builds.
  * @throws CliError
  */
-export async function openSource(io: CliIo, api: ApiClient, source: string): Promise<ProjectDisk> {
+export async function openSource(io: CliIo, api: ApiClient, source: string): Promise<RevisionDisk> {
   const unknown = `there is no source ${JSON.stringify(source)}; \`constellation files\` lists them, and \`constellation files add\` makes one`
   if (!SOURCE_NAME.test(source)) throw new CliError('CLI_USAGE', unknown)
   const link = new AgentLink(api, source)
@@ -31,10 +35,27 @@ export async function openSource(io: CliIo, api: ApiClient, source: string): Pro
     if (isFirst) io.note(`The source "${source}" ${lacking}; waiting.`)
     state = await link.state({ tag, waitMs }, signal)
   }
-  return revisionDisk(source, await link.manifest(state.revision.id, null, signal), async ({ hash }) => {
-    const chunks: Uint8Array[] = []
-    for await (const { content } of link.read([hash], signal))
-      for await (const chunk of content) chunks.push(chunk)
-    return Buffer.concat(chunks)
-  })
+  return revisionDisk(
+    source,
+    await link.manifest(state.revision.id, null, signal),
+    async ({ hash }) => {
+      const chunks: Uint8Array[] = []
+      for await (const { content } of link.read([hash], signal))
+        for await (const chunk of content) chunks.push(chunk)
+      return Buffer.concat(chunks)
+    },
+    (hashes) => link.read(hashes, signal),
+  )
+}
+
+/** Returns the flags with which a project builds the revisions that it follows; none if it builds nothing. @throws CliError */
+export async function buildFlagsInForce(
+  api: ApiClient,
+  name: string,
+): Promise<{ readonly build?: true; readonly buildOn?: string }> {
+  const response = await api.send(pathOf(name))
+  if (response.status === 404) return {}
+  if (response.status !== 200) throw refusalOf(api, response)
+  const build = (api.parse(response.body) as ProjectDetail).follows?.build
+  return build === undefined ? {} : { build: true, ...(build.on && { buildOn: build.on }) }
 }

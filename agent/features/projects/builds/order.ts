@@ -1,46 +1,37 @@
-import { PassThrough } from 'node:stream'
+import { PassThrough, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import type { BuildAcceptance, BuildOrder } from '../../../../../providers/projects/builds/host-builder.ts'
-import { type ApiClient, readAll } from '../../../../cli/api-client.ts'
-import { CliError } from '../../../../cli/errors.ts'
-import {
-  FRAME_BYTES_MAX,
-  fieldsIn,
-  framesOf,
-  HEARTBEAT_MS,
-  KINDS,
-  SILENT_MS_MAX,
-  send,
-} from '../../exec/frames.ts'
-import { unlessSilent } from '../../logs/lines.ts'
-import { CHANGE_TIMEOUT_MS, hostRefusalOf, pathOf } from '../calls.ts'
+import type { BuildAcceptance, BuildOrder } from '../../../../providers/projects/builds/host-builder.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { fieldsIn, framesOf, HEARTBEAT_MS, KINDS, SILENT_MS_MAX, send } from '../exec/frames.ts'
+import { unlessSilent } from '../logs/lines.ts'
 
 /** The way to the host that is to have an image. */
 export interface BuildTarget {
-  readonly api: ApiClient
-  readonly project: string
+  /** Sends these frames to `serveBuild` on the host, and resolves with its answer. The signal closes the connection. */
+  open(outgoing: Readable, signal: AbortSignal): Promise<Readable>
   readonly node: string
   readonly signal: AbortSignal
   /** Takes Docker's output, and lines about the progress. */
   show(output: Buffer): void
 }
 
-/** What is sent with an order, and its name for people. */
+/** What is sent with an order. */
 export interface BuildUpload {
-  readonly what: string
+  /** Names the archive in lines about the progress. Without it there are no such lines. */
+  readonly what?: string
   readonly archive: AsyncIterable<Uint8Array>
 }
 
 const TELL_EVERY_MS = 5000
 
-/** Gives a host an order, and resolves with the `content` of the image. @throws CliError; what the archive throws */
+/** Gives a host an order, and resolves with the `content` of the image. @throws ProjectError `PRJ_FAILED`; what `open` or the archive throws */
 export async function orderImage(
   target: BuildTarget,
   order: BuildOrder,
   uploadFor: (acceptance: BuildAcceptance) => BuildUpload,
 ): Promise<string> {
-  const { api, project, node, show } = target
+  const { open, show } = target
   const ended = new AbortController()
   const signal = AbortSignal.any([target.signal, ended.signal])
   const outgoing = new PassThrough()
@@ -49,13 +40,12 @@ export async function orderImage(
     () => outgoing.writableLength === 0 && send(outgoing, KINDS.heartbeat),
     HEARTBEAT_MS,
   )
+  let body: Readable | undefined
   try {
-    const request = { query: { node }, body: { chunks: outgoing }, timeoutMs: CHANGE_TIMEOUT_MS, signal }
-    const { status, body } = await api.stream(pathOf(project, 'build'), { method: 'POST', ...request })
-    if (status !== 200) throw hostRefusalOf(api, { status, body: await readAll(body, FRAME_BYTES_MAX) })
+    body = await open(outgoing, signal)
     for await (const frame of framesOf(unlessSilent(body, SILENT_MS_MAX))) {
       if (frame.kind === KINDS.result) return String(fieldsIn(frame).content)
-      if (frame.kind === KINDS.error) throw new CliError('CLI_FAILED', String(fieldsIn(frame).message))
+      if (frame.kind === KINDS.error) throw new ProjectError('PRJ_FAILED', String(fieldsIn(frame).message))
       if (frame.kind === KINDS.data) show(frame.body)
       if (frame.kind === KINDS.accepted) {
         const { tag, sharedLayers } = fieldsIn(frame)
@@ -65,13 +55,13 @@ export async function orderImage(
     }
   } catch (error) {
     signal.throwIfAborted()
-    if (error instanceof CliError) throw error
+    if (body === undefined || error instanceof ProjectError) throw error
   } finally {
     clearInterval(beating)
     ended.abort()
     outgoing.destroy()
   }
-  throw new CliError('CLI_FAILED', 'the connection broke off')
+  throw new ProjectError('PRJ_FAILED', 'the connection broke off')
 }
 
 async function upload(
@@ -80,8 +70,10 @@ async function upload(
   { node, show, signal }: BuildTarget,
 ): Promise<void> {
   let bytes = 0
-  const tell = (verb: string): void =>
-    show(Buffer.from(`${verb} ${what} to ${node}: ${Math.ceil(bytes / 1000).toLocaleString('en')} kB\n`))
+  const tell = (verb: string): void => {
+    if (what !== undefined)
+      show(Buffer.from(`${verb} ${what} to ${node}: ${Math.ceil(bytes / 1000).toLocaleString('en')} kB\n`))
+  }
   const telling = setInterval(tell, TELL_EVERY_MS, 'Sending')
   const sendAll = async (chunks: AsyncIterable<Buffer>): Promise<void> => {
     for await (const chunk of chunks) {

@@ -1,0 +1,80 @@
+import { addAbortSignal } from 'node:stream'
+import { baseImagesOf } from '../../../../providers/projects/builds/base-images.ts'
+import type { BuildContexts } from '../../../../providers/projects/builds/context.ts'
+import type { PlannedBuild } from '../../../../providers/projects/builds/project-builds.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { parseName } from '../../../../providers/projects/model/image-names.ts'
+import { printable } from '../../../../providers/projects/spec/remark.ts'
+import type { RegistryLogin } from '../../../../providers/projects/version.ts'
+import { SourceError } from '../../../../providers/sources/errors.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import { shorten } from '../../../../runtime/text.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { type BuildTarget, orderImage } from '../builds/order.ts'
+import { BuildOutput } from '../builds/output.ts'
+import type { ConnectBuilder } from '../builds/relay.ts'
+import { KINDS, send } from '../exec/frames.ts'
+
+/** What the scheduler's node needs to deploy revisions. */
+export interface FollowContext extends ProjectsContext {
+  readonly connectBuilder: ConnectBuilder
+}
+
+/** The build of an image of a revision. */
+interface RevisionBuild extends PlannedBuild {
+  readonly project: string
+  readonly contexts: BuildContexts
+  /** All logins that the project keeps. The host receives only those for the base images. */
+  readonly logins: readonly RegistryLogin[]
+}
+
+const LINES_KEPT = 50
+const LINE_CHARS_MAX = 200
+
+/**
+ * Has a host build an image, and resolves with its `content`. Nobody watches, so only the cause of a failure is kept of the output.
+ * @throws ProjectError `PRJ_FAILED` with one line; SourceError; the reason of the signal
+ */
+export async function buildUnwatched(
+  connect: ConnectBuilder,
+  build: RevisionBuild,
+  signal: AbortSignal,
+): Promise<string> {
+  const { project, image, node, definition, contexts } = build
+  const { flags, secrets, where } = definition
+  const files = await contexts.filesOf(definition)
+  const registries = baseImagesOf(files.dockerfile, flags.args).map((base) => parseName(base)?.registry)
+  const logins = build.logins.filter(({ registry }) => registries.includes(registry))
+  const lines: string[] = []
+  const output = new BuildOutput(secrets, (line) => {
+    if (lines.push(shorten(line.trim(), LINE_CHARS_MAX)) > LINES_KEPT) lines.shift()
+  })
+  const open: BuildTarget['open'] = async (outgoing, closed) => {
+    const socket = addAbortSignal(closed, await connect(node, closed)).on('error', () => {})
+    void send(socket, KINDS.request, { project })
+    return outgoing.pipe(socket)
+  }
+  try {
+    return await orderImage(
+      { node, open, signal, show: (bytes) => output.push(bytes) },
+      { image, ...files, flags, logins },
+      () => ({ archive: contexts.archiveOf(definition, files) }),
+    )
+  } catch (error) {
+    signal.throwIfAborted()
+    if (error instanceof SourceError) throw error
+    output.flush()
+    const why = [messageOf(error), ...causeIn(lines)].map(printable).join('; ')
+    throw new ProjectError('PRJ_FAILED', `${printable(where)}: cannot build "${image}" on ${node}: ${why}`)
+  }
+}
+
+/**
+ * Picks Docker's last line, and the last words of the step that has failed. BuildKit repeats those between two rules of six dashes.
+ * The legacy builder prints them before it removes the container of the step.
+ */
+function causeIn(lines: readonly string[]): readonly string[] {
+  const end = lines.findLastIndex((line) => line === '------' || /Remov\w+ intermediate container/.test(line))
+  const words = lines[end - 1]?.replace(/^(#\d+ )?\d+\.\d+ /, '')
+  return [...lines.slice(-1), ...(words === undefined || /^-*>/.test(words) ? [] : [words])]
+}

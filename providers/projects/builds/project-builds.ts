@@ -1,0 +1,86 @@
+import { isDeepStrictEqual } from 'node:util'
+import { parseName } from '../model/image-names.ts'
+import { refusal } from '../spec/collecting/disk.ts'
+import type { BuildResult, ImageBuild, Version } from '../version.ts'
+import { baseImagesOf } from './base-images.ts'
+import type { BuildContexts } from './context.ts'
+import type { BuildDefinition } from './definitions.ts'
+import { isUnbuilt } from './pins.ts'
+import type { BuildWish } from './wish.ts'
+
+/** The builds of one project, by the names of their images, and where their files are read. */
+export interface ProjectBuilds {
+  readonly definitions: ReadonlyMap<string, BuildDefinition>
+  readonly contexts: BuildContexts
+}
+
+/** One image for one platform, and the host that is to have it. */
+export interface PlannedBuild {
+  readonly image: string
+  readonly platform: string
+  readonly node: string
+  readonly definition: BuildDefinition
+}
+
+/** Returns the `builds` for the first plan of a deploy. @throws ProjectError `PRJ_REFUSED` */
+export async function buildWishesOf(
+  builds: ProjectBuilds,
+  { on, isForced }: { readonly on?: string | undefined; readonly isForced?: boolean | undefined },
+): Promise<Record<string, BuildWish>> {
+  const wishes: Record<string, BuildWish> = {}
+  for (const [image, definition] of builds.definitions) {
+    const { flags, platforms } = definition
+    await requireOwnBases(image, definition, builds)
+    wishes[image] = {
+      source: await builds.contexts.hashOf(definition),
+      isForced: isForced === true || flags.pull || flags.noCache,
+      ...(on !== undefined && { on }),
+      ...(platforms.length > 0 && { platforms }),
+    }
+  }
+  return wishes
+}
+
+/**
+ * Builds those images of a plan that are still to be built, and returns their results. Services with the same source share one build.
+ * @param make resolves with the `content` of the image
+ */
+export async function buildPlanned(
+  { definitions }: ProjectBuilds,
+  images: Version['images'],
+  make: (build: PlannedBuild) => Promise<string>,
+): Promise<Record<string, ImageBuild>> {
+  const built: Record<string, ImageBuild> = {}
+  const made = new Map<string, BuildResult>()
+  for (const [image, { build }] of Object.entries(images).filter(([, each]) => isUnbuilt(each))) {
+    const { source, results: planned } = build as ImageBuild
+    const definition = definitions.get(image) as BuildDefinition
+    const results: Record<string, BuildResult> = {}
+    for (const [platform, { hosts }] of Object.entries(planned)) {
+      const task = { image, platform, definition, node: hosts[0] ?? '' }
+      results[platform] = made.get(source + platform) ?? { hosts, content: await make(task) }
+      made.set(source + platform, results[platform])
+    }
+    built[image] = { source, results }
+  }
+  return built
+}
+
+/** A built image does not get the name that the files give it, so Docker would take whatever a registry has under that name. */
+async function requireOwnBases(
+  image: string,
+  definition: BuildDefinition,
+  { definitions, contexts }: ProjectBuilds,
+): Promise<void> {
+  const { dockerfile } = await contexts.filesOf(definition)
+  const bases = baseImagesOf(dockerfile, definition.flags.args).map(parseName)
+  const other = definitions
+    .keys()
+    .find((each) => each !== image && bases.some((base) => isDeepStrictEqual(base, parseName(each))))
+  if (other !== undefined)
+    throw refusal(
+      definition.where,
+      `--build cannot build on "${other}", which another service builds`,
+      'make both stages of one Dockerfile, and choose them with "target:"',
+    )
+}
