@@ -1,8 +1,9 @@
 /* The commands that deploy, move, stop and remove a project. */
 
 import { rmSync, writeFileSync } from 'node:fs'
+import { until } from '../../until.ts'
 import { HOST_NAMES, IMAGE_FILES } from '../cluster.ts'
-import { folderOf, hookFile, imageOf, markersDir } from '../compose.ts'
+import { folderOf, hookFile, imageOf, markersDir, PROJECT_LABEL, SERVICE_LABEL } from '../compose.ts'
 import { either, heldBetween, isUser, mountsOf, type Project } from '../model.ts'
 import { markerFile, onHost, sightingsOf } from '../observe.ts'
 import { type Dice, type ProjectOperation, type Sketch, storesIn, when } from '../operation.ts'
@@ -16,6 +17,15 @@ export const PROJECTS = {
     weight: ({ isDeployed, isEdited }) => (isDeployed ? (isEdited ? 22 : 0.5) : 25),
     draw: (sketch, dice) => (deployed(sketch).versions > 1 ? maybeFailing(dice, 0.08) : []),
     run: (play, project, how) => failingIf(play, project, how, () => deploy(play, project, '')),
+  },
+  /** Deploys a version whose `web` crashes once after the deploy has ended, so that the product may roll it back. */
+  'late-crash': {
+    weight: ({ isDeployed, isStopped }) => when(isDeployed && !isStopped, 1),
+    draw(sketch) {
+      deployed(sketch)
+      return []
+    },
+    run: crashAfterDeploy,
   },
   /** `standby a auto|manual` */
   standby: {
@@ -148,6 +158,21 @@ export async function deploy(play: Play, project: Project, flags: string): Promi
   if (!result.isDone && project.deployed !== null) play.edit(project, project.deployed)
   if (isFirst && project.deployed !== null) await runJob(play, project)
   return result
+}
+
+async function crashAfterDeploy(play: Play, project: Project): Promise<boolean> {
+  if (project.deployed === null || !project.mustRun || play.cluster.hasFullDisk) return false
+  await buildImage(play, project, project.desk)
+  play.edit(project, { revision: project.file.revision + 1 })
+  using _ = hook(play, project, HOST_NAMES, "trap 'exit 1' USR1")
+  const interruption = async (): Promise<void> => {
+    const web = `docker ps -q -f label=${PROJECT_LABEL}=${project.name} -f label=${SERVICE_LABEL}=web`
+    for (const host of play.cluster.living) await host.run(`${web} | xargs -r docker kill -s USR1`)
+    await until(async () => !(await play.watch.detail(project))?.isOnProbation, { within: 120_000 })
+  }
+  await play.change(project, `deploy ${folderOf(project)}`, { spec: project.file, interruption })
+  play.edit(project, project.deployed)
+  return true
 }
 
 export function standbyFlags({ file }: Project, takeover: string): string {
