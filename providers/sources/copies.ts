@@ -1,4 +1,4 @@
-import type { Blobs } from './blobs.ts'
+import type { Blob, Blobs, StoredBlob } from './blobs.ts'
 import type { Manifest } from './manifest.ts'
 import type { HostReport, Revision } from './source.ts'
 
@@ -12,6 +12,8 @@ export interface Copies {
   manifest(name: string, id: string, signal: AbortSignal): Promise<Manifest>
   /** Reads files of a revision in the same way, each of up to 8 MiB. It stores nothing. @throws as `manifest` */
   read(name: string, id: string, hashes: readonly string[], signal: AbortSignal): Promise<readonly Buffer[]>
+  /** Yields files of a revision of any size, in this order, also on a host that keeps no copies. @throws as `obtain` */
+  stream(name: string, id: string, files: readonly StoredBlob[], signal: AbortSignal): AsyncIterable<Blob>
   /**
    * Gets from other hosts what this one lacks of a revision, and resolves when all of it is on its disk. It is quick where little
    * differs from the current revision. The revision need not be recorded yet.

@@ -3,7 +3,7 @@ import { SourceError } from '../../../providers/sources/errors.ts'
 import { readManifest } from '../../../providers/sources/manifest.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
 import { HostCopies } from '../../../providers/sources/store/host-copies.ts'
-import type { Peers } from '../../../providers/sources/transfer/download.ts'
+import type { Download, Peers } from '../../../providers/sources/transfer/download.ts'
 import { PURPOSE, TransferTraffic } from '../../../providers/sources/transfer/protocol.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
@@ -36,18 +36,18 @@ export function setUpCopies(host: Host<FilesOptions>, records: SourceRecords): C
   return copies
 }
 
-/** Such a host can still read what fits into memory, since it may hold the lease that deploys from a source. */
+/** A host without copies can still read files from other hosts, since it may hold the lease that deploys from a source. */
 function noCopies({ sources }: SourceRecords, peers: Peers): Copies {
   const error = `${peers.node} keeps no copies of sources; set files.copies to true there, or use another host`
   const refuse = (): never => {
     throw new SourceError('SRC_REFUSED', error)
   }
-  const read: Copies['read'] = async (source, id, hashes, signal) => {
+  const downloadOf = (source: string, id: string, signal: AbortSignal): Download => {
     const revision = sources.values.get(source)?.revisions.find((each) => each.id === id)
-    const download = new (downloadModule().Download)(
-      { source, id, revision, hostsMax: Infinity, signal },
-      peers,
-    )
+    return new (downloadModule().Download)({ source, id, revision, hostsMax: Infinity, signal }, peers)
+  }
+  const read: Copies['read'] = async (source, id, hashes, signal) => {
+    const download = downloadOf(source, id, signal)
     const found = await obtainModule()
       .downloaded(download, hashes)
       .finally(() => download.close())
@@ -57,6 +57,10 @@ function noCopies({ sources }: SourceRecords, peers: Peers): Copies {
     blobs: refuse,
     manifest: (source, id, signal) => readManifest(id, (hashes) => read(source, id, hashes, signal)),
     read,
+    async *stream(source, id, files, signal) {
+      const { passOn } = await import('../../../providers/sources/transfer/passing-on.ts')
+      yield* passOn(downloadOf(source, id, signal), files)
+    },
     obtain: async () => refuse(),
     current: () => null,
     report: () => ({ revision: null, progress: null, error }),

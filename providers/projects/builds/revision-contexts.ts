@@ -62,8 +62,7 @@ async function* linesOf(entries: AsyncIterable<SourceEntry>): AsyncGenerator<str
 }
 
 async function* tarOf(disk: RevisionDisk, entries: readonly SourceEntry[]): AsyncGenerator<Uint8Array> {
-  const hashes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.hash : []))
-  const blobs = disk.blobs(hashes)[Symbol.asyncIterator]()
+  const blobs = disk.blobs(entries.filter((entry) => entry.kind === 'file'))[Symbol.asyncIterator]()
   try {
     for (const entry of entries) {
       if (entry.kind === 'folder') yield headerOf(entry.path, 0, TYPE.folder, 0o755)

@@ -7,7 +7,7 @@ import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
-import type { Blob, Blobs } from '../blobs.ts'
+import type { Blob, Blobs, StoredBlob } from '../blobs.ts'
 import type { Copies } from '../copies.ts'
 import { quoted } from '../entry.ts'
 import { SourceError } from '../errors.ts'
@@ -120,6 +120,19 @@ export class HostCopies implements Copies {
     signal: AbortSignal,
   ): Promise<readonly Buffer[]> {
     return this.#copyOf(name).obtainer.read(id, hashes, signal)
+  }
+
+  async *stream(
+    name: string,
+    id: string,
+    files: readonly StoredBlob[],
+    signal: AbortSignal,
+  ): AsyncGenerator<Blob> {
+    await this.obtain(name, id, signal)
+    yield* this.blobs(name).read(
+      files.map(({ hash }) => hash),
+      signal,
+    )
   }
 
   async obtain(name: string, id: string, signal: AbortSignal): Promise<Manifest> {

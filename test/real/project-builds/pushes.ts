@@ -73,7 +73,10 @@ void t.test(
     const stands = async (state: string, commit: string): Promise<ProjectDetail> => {
       const isReached = ({ follows, summary }: ProjectDetail) =>
         follows?.state === state && follows.text.includes(commit) && summary.state === 'running'
-      await until(() => shop().then(isReached), { within, why: shop })
+      await until(() => shop().then(isReached), {
+        within,
+        why: () => shop().then(({ follows, outcomes }) => ({ follows, outcomes })),
+      })
       return shop()
     }
     const docker = async (...args: string[]): Promise<string> =>

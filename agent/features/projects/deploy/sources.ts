@@ -33,11 +33,7 @@ export function sourcesOver(views: Pick<FeatureViews, 'sources'>): DeploySources
         name,
         manifest,
         async ({ hash }) => Buffer.concat(await copies.read(name, id, [hash], signal)),
-        async function* (hashes) {
-          // Only small files can be read from other hosts without storing them.
-          await copies.obtain(name, id, signal)
-          yield* copies.blobs(name).read(hashes, signal)
-        },
+        (files) => copies.stream(name, id, files, signal),
       )
     },
   }

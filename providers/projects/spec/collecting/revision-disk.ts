@@ -11,8 +11,8 @@ const LINKS_MAX = 40
 export interface RevisionDisk extends ProjectDisk {
   /** Returns what the manifest has at a path, without following a link at its end; null if it has nothing there. */
   entryAt(file: string): SourceEntry | null
-  /** Yields the contents of files of any size, in the order of their hashes. */
-  blobs(hashes: readonly string[]): AsyncIterable<Blob>
+  /** Yields the contents of files of any size, in this order. */
+  blobs(files: readonly FileEntry[]): AsyncIterable<Blob>
 }
 
 /**

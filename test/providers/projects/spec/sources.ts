@@ -72,8 +72,8 @@ export async function diskOf(name: string, tree: Tree): Promise<ProjectDisk> {
     name,
     await buildManifest(entries),
     async ({ hash }) => blobs.get(hash) as Buffer,
-    async function* (hashes) {
-      for (const hash of hashes) yield { hash, bytes: blobs.get(hash).length, content: [blobs.get(hash)] }
+    async function* (files) {
+      for (const { hash, bytes } of files) yield { hash, bytes, content: [blobs.get(hash)] }
     },
   )
 }

@@ -44,7 +44,11 @@ export async function openSource(io: CliIo, api: ApiClient, source: string): Pro
         for await (const chunk of content) chunks.push(chunk)
       return Buffer.concat(chunks)
     },
-    (hashes) => link.read(hashes, signal),
+    (files) =>
+      link.read(
+        files.map(({ hash }) => hash),
+        signal,
+      ),
   )
 }
 
