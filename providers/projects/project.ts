@@ -10,7 +10,8 @@
  *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
  * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
  * - An operation (`operation.ts`) gives a project another host or other data: a move, a conversion, a switchover, a takeover or a restore.
- * - A split project (`model/split.ts`) has a record for each group of its services.
+ * - A split project (`model/split.ts`) has a record for each group of its services. A whole project is one group.
+ * - A job, such as a migration, runs to its end for each version: once in the cluster, or in every copy (`model/job-rule.ts`).
  * - A scheduled job (`model/job-history.ts`) is a service that runs at given times, on one of the copies.
  * - Backups (`model/backup-policy.ts`) keep the data and the version outside the cluster.
  * - A release (`model/release.ts`) hands a project back to plain Compose.
@@ -208,7 +209,7 @@ export interface Rollout {
   readonly placementAfter?: Placement
   /** Services change their group, so the groups concerned all stop before any starts the new version, or the old one again. */
   readonly regrouping?: 'stopping' | 'stopped'
-  /** Of a group: the jobs that have completed, and the host that runs the others. */
+  /** The jobs that have completed, and the host that runs the others (`model/job-rule.ts`). */
   readonly jobs?: { readonly node: string | null; readonly completed: readonly string[] }
 }
 

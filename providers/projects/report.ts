@@ -25,7 +25,7 @@ export interface CopyReport {
   readonly service?: string
   /** While it is `working`: the services whose new containers it has awaited for some seconds. */
   readonly awaited?: readonly string[]
-  /** While a group is `working`: how far those of its services are for which other hosts may wait. A job is `ready` once it has completed. */
+  /** While the copy is `working`: how far those of its services are for which other hosts may wait. A job is `ready` once it has completed. */
   readonly progress?: Readonly<Record<string, 'started' | 'ready'>>
   /** While it is `working`: the time limit of its containers in milliseconds, if a HEALTHCHECK has extended that of the project. */
   readonly healthyWithinMs?: number

@@ -71,6 +71,16 @@ export interface JobSchedule extends CronTimes {
   readonly timeoutMs: number
 }
 
+/** The facts that decide where and when a job runs (`model/job-rule.ts`). */
+export interface JobRule {
+  /** The services other than jobs that the job depends on or names as a host, directly or through other services. */
+  readonly uses: readonly string[]
+  /** The job acts on its host: it is privileged, or shares a namespace or a folder for sockets with another service. */
+  readonly preparesHost: boolean
+  /** The job can run while all other services still have the previous version, and so before a canary. */
+  readonly isEarly: boolean
+}
+
 /** What placement and updates need to know about a service. */
 export interface ServiceShape {
   readonly name: string
@@ -82,6 +92,8 @@ export interface ServiceShape {
   readonly isRouted: boolean
   /** It runs to its end, as a migration does. */
   readonly isJob: boolean
+  /** Of a job without a schedule. Absent if a member of the cluster ran a release before 0.8.0 at the deploy. */
+  readonly jobRule?: JobRule
   /** The job runs at these times, not with each version, and has no container in between. */
   readonly schedule?: JobSchedule
   /** The fixed ports that it takes on its host, such as `8080/tcp`. */

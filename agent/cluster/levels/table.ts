@@ -36,6 +36,11 @@ export const LEVEL = {
   backupProofs: 7,
   /** It builds the revisions that a project follows. An older scheduler would look their images up in a registry. */
   followedBuilds: 7,
+  /**
+   * It runs the jobs of a whole project once in the cluster, and migrations before a canary. An older scheduler would choose no host for
+   * such a job, and an older host would run it again.
+   */
+  jobRules: 7,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

@@ -1,5 +1,6 @@
 import { modeOf } from '../mode.ts'
 import { isSplit, isStoppingToRegroup } from '../model/groups.ts'
+import { earlyJobsOf, isTrackedJob, pendingEarlyJobsOf } from '../model/job-rule.ts'
 import type { Project } from '../project.ts'
 import { copiesOf, versionOf } from '../record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
@@ -30,10 +31,11 @@ export function advanceTogether(groups: readonly Project[], viewOf: ViewOfGroup)
       viewOf(failing).nowMs,
     )
   if (groups.every(isDone)) return groups.map(nextOf)
+  // The canaries of all groups wait for the early jobs, so a group with such a job must not wait for those groups in turn.
+  const hasTurn = (record: Project): boolean =>
+    upstreamOf(record, groups).every(isDone) || pendingEarlyJobsOf(record).length > 0
   return groups.map((each) =>
-    isDone(each) || !upstreamOf(each, groups).every(isDone)
-      ? each
-      : withAllStarting(nextOf(each), viewOf(each)),
+    isDone(each) || !hasTurn(each) ? each : withAllStarting(nextOf(each), viewOf(each)),
   )
 }
 
@@ -55,16 +57,22 @@ export function withFailureShared(groups: readonly Project[], nowMs: number): re
 export function withJobs(record: Project, cluster: Cluster): Project {
   const { rollout } = record
   const shape = rollout && versionOf(record, rollout.to)?.shape
-  const names = shape?.split ? shape.services.flatMap(({ name, isJob }) => (isJob ? name : [])) : []
+  const names = shape?.services.flatMap((each) => (isTrackedJob(shape, each) ? each.name : [])) ?? []
   if (rollout === null || names.length === 0) return record
-  const hosts = record.assignments.filter(({ version }) => version === rollout.to)
-  const reports = hosts.flatMap((each) => currentReport(record, each, cluster) ?? [])
+  const early = earlyJobsOf(record)
+  const updating = record.assignments.filter(({ version }) => version === rollout.to)
+  const beside = record.assignments.filter((each) => early.length > 0 && each.beside?.version === rollout.to)
   const completed = names.filter(
     (name) =>
       rollout.jobs?.completed.includes(name) ||
-      reports.some(({ state, progress }) => state === 'ready' || progress?.[name] === 'ready'),
+      [...updating, ...(early.includes(name) ? beside : [])]
+        .flatMap((each) => currentReport(record, each, cluster) ?? [])
+        .some(({ state, progress }) => state === 'ready' || progress?.[name] === 'ready'),
   )
-  const present = hosts.map(({ node }) => node).filter((node) => !isLost(cluster, node))
+  // Once the version is promoted, a host that still runs it beside the old one would never run the remaining jobs.
+  const present = (updating.length > 0 ? updating : beside)
+    .map(({ node }) => node)
+    .filter((node) => !isLost(cluster, node))
   const node = present.find((each) => each === rollout.jobs?.node) ?? present[0] ?? null
   return { ...record, rollout: { ...rollout, jobs: { node, completed } } }
 }

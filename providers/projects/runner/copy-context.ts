@@ -4,7 +4,7 @@ import { awaitedItems, isBorrowed } from '../data/account/sharing.ts'
 import type { WriterReplacement } from '../data/runner-data.ts'
 import { NotYet, ProjectError } from '../errors.ts'
 import { healthLimitMs } from '../health-limit.ts'
-import { isSplit, projectOf } from '../model/groups.ts'
+import { projectOf } from '../model/groups.ts'
 import type { ServiceDependency } from '../model/split.ts'
 import { isPooled, recoveryLimitMs } from '../pooled.ts'
 import { type Assignment, type DataPlace, LABELS, type Move, type Project } from '../project.ts'
@@ -160,7 +160,6 @@ export class CopyContext {
 
   /** Returns an entry of a service's `depends_on` that another group does not meet now. */
   unmetDependencyOf(service: string, version: number | null): ServiceDependency | undefined {
-    if (!isSplit(this.project)) return undefined
     return unmetDependencies(this.project, version, this.with.dependencyFacts()).find(
       (each) => each.service === service,
     )

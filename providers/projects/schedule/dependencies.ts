@@ -1,4 +1,4 @@
-import { groupsOf, groupWith, isSplit, projectOf } from '../model/groups.ts'
+import { groupsOf, groupWith, projectOf } from '../model/groups.ts'
 import type { ServiceDependency } from '../model/split.ts'
 import type { Project } from '../project.ts'
 import { liveVersions, versionOf } from '../record.ts'
@@ -28,11 +28,8 @@ export function upstreamOf(record: Project, groups: readonly Project[]): readonl
 
 /** Tells whether a group needs another one in which no copy serves. Its own copies would then be sick on any host. */
 export function lacksUpstream(record: Project, cluster: Cluster): boolean {
-  return (
-    isSplit(record) &&
-    upstreamOf(record, groupsOf(projectOf(record), cluster.projects)).some(
-      (other) => !other.assignments.some((each) => serves(other, each, cluster)),
-    )
+  return upstreamOf(record, groupsOf(projectOf(record), cluster.projects)).some(
+    (other) => !other.assignments.some((each) => serves(other, each, cluster)),
   )
 }
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { mayBegin } from '../conflicts.ts'
 import { groupsOf, nextVersionOf, projectOf } from '../model/groups.ts'
 import type { Project, Rollout, Strategy } from '../project.ts'
-import { versionOf, withVersion } from '../record.ts'
+import { versionOf, without, withVersion } from '../record.ts'
 import type { Version } from '../version.ts'
 import { secretCause } from '../wording.ts'
 import type { Cluster } from './cluster.ts'
@@ -67,12 +67,14 @@ export function presentSecrets({ secrets, restoredSecrets }: Version, cluster: C
 
 /** Tells whether two versions would run the same containers. The host from which an image originates is ignored. */
 export function isSameContent(a: VersionContent, b: VersionContent): boolean {
-  // `reliesOn`, `memoryBytes` and `onlyReads` are ignored: earlier releases did not store them, and their absence alone must not create a new version.
+  // `reliesOn`, `memoryBytes`, `onlyReads` and `jobRule` are ignored: earlier releases did not store them, and their absence alone must not create a new version.
   const essence = ({ shape, restoredSecrets: _held, ...content }: VersionContent): unknown => ({
     ...content,
     shape: {
       ...shape,
-      services: shape.services.map(({ reliesOn: _, memoryBytes: __, onlyReads: ___, ...service }) => service),
+      services: shape.services.map((each) =>
+        without(each, 'reliesOn', 'memoryBytes', 'onlyReads', 'jobRule'),
+      ),
     },
     images: Object.fromEntries(
       Object.entries(content.images).map(([name, { reference }]) => [name, reference]),

@@ -97,3 +97,16 @@ export function isOutside(path: string): boolean {
 export function tidy(path: string): string {
   return posix.normalize(path).replace(/(?<=.)\/$/, '')
 }
+
+const MEETING_PLACE = /^\/((var\/)?(run|tmp)|dev\/shm)(\/|$)(?!.*(docker|podman)\.sock$)/
+
+/** Tells whether a mount is a folder of the host in which containers meet through sockets or files. */
+export function isMeetingPlace({
+  type,
+  source,
+}: {
+  readonly type: string
+  readonly source: string
+}): boolean {
+  return type === 'bind' && MEETING_PLACE.test(source) && isSystemPath(source)
+}

@@ -13,9 +13,10 @@ interface Files {
 }
 
 /**
- * For each service, the others whose addresses it may look up once and keep, as nginx and HAProxy do: those of its `depends_on` and
+ * Returns, for each service, the others whose addresses it may look up once and keep, as nginx and HAProxy do: those of its `depends_on` and
  * `links`, and those that its command, environment or files name as a host. `restart: false` in `depends_on` rules one out.
- * @param jobs they run anew with each version, and nobody connects to them
+ * For a job, it returns the services that the job connects to.
+ * @param jobs no service connects to these
  * @param lendersOf the services whose namespaces or volumes a service uses
  */
 export function reliances(
@@ -36,7 +37,7 @@ export function reliances(
   const names = new Map(lasting.map((each) => [each.name, namesOf(each, files.loaded.project.name)]))
   const hostsByFile = new Map<string, readonly string[]>()
   const found = new Map<string, readonly string[]>()
-  for (const service of lasting) {
+  for (const service of [...lasting, ...services.filter(({ name }) => jobs.has(name))]) {
     const hosts = new Set([...declared(service), ...hostsNamedBy(service, files, hostsByFile)])
     const wishes = entriesOf(service.tree, 'depends_on')
     const others = [...names]
@@ -44,7 +45,7 @@ export function reliances(
       .map(([other]) => other)
       .filter((other) => scalarText(fieldOf(wishes.get(other), 'restart')) !== 'false')
     // An update takes a service after those that it relies on, so two that name each other must not both wait.
-    for (const other of others) awaited.get(service.name)?.add(other)
+    if (!jobs.has(service.name)) for (const other of others) awaited.get(service.name)?.add(other)
     found.set(service.name, others)
   }
   return found

@@ -3,7 +3,7 @@ import { areOverlapping, itemText } from '../model/data-keys.ts'
 import type { ServiceDependency } from '../model/split.ts'
 import type { DataItem } from '../version.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
-import { isSystemPath } from './mounts.ts'
+import { isMeetingPlace } from './mounts.ts'
 import { printable, type Remarks } from './remark.ts'
 import { lenders } from './shape.ts'
 import type { Volume } from './volumes.ts'
@@ -27,8 +27,6 @@ const CONDITIONS: Readonly<Record<string, ServiceDependency['condition']>> = {
   service_healthy: 'healthy',
   service_completed_successfully: 'completed',
 }
-/** The folders of a host in which containers meet through sockets or files. */
-const MEETING_PLACE = /^\/((var\/)?(run|tmp)|dev\/shm)(\/|$)(?!.*(docker|podman)\.sock$)/
 
 /** Reads which services belong together, which wait for others, and where `x-constellation` places them. */
 export function relationsOf(
@@ -69,9 +67,7 @@ function tiesByData(items: readonly DataItem[]): readonly ServiceTie[] {
 }
 
 function tiesBySockets(volumes: readonly Volume[]): readonly ServiceTie[] {
-  const binds = volumes.filter(
-    ({ type, source }) => type === 'bind' && MEETING_PLACE.test(source) && isSystemPath(source),
-  )
+  const binds = volumes.filter(isMeetingPlace)
   return [...Map.groupBy(binds, ({ source }) => source).values()]
     .filter((same) => same.some(({ isReadOnly }) => !isReadOnly))
     .map((same) => ({

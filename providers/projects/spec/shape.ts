@@ -7,6 +7,7 @@ import { parseName } from '../model/image-names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import { imageNameOf } from './builds.ts'
 import type { ProjectData } from './data.ts'
+import { withJobRules } from './job-rules.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { reservationOf } from './memory.ts'
 import { pathBelow, tidy } from './mounts.ts'
@@ -43,7 +44,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
   checkScheduled(context.loaded, schedules, lenders, remarks)
   const jobs = jobsOf(context.loaded, remarks).union(schedules)
   const relied = reliances(context, jobs, (service) => lenders(service).keys())
-  return [...context.loaded.services.values()].map((service) => {
+  const shapes = [...context.loaded.services.values()].map((service): ServiceShape => {
     const { name, labels } = service
     // What is no name is refused, and nobody is to look for it.
     const named = imageNameOf(service, context.loaded)
@@ -63,7 +64,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
     }
     const stopsFirst = obstacles[0]?.reason ?? null
     const mounts = mountsOf(service, context)
-    const reliesOn = relied.get(name) ?? []
+    const reliesOn = jobs.has(name) ? [] : (relied.get(name) ?? [])
     const owners = grantsWithOwner(service).length > 0 && { setsOwners: true as const }
     const memoryBytes = reservationOf(service, remarks)
     const parallelism = parallelismIn(service, remarks)
@@ -84,6 +85,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       ...(skipsProbation(service, remarks) && { skipsProbation: true as const }),
     }
   })
+  return withJobRules(shapes, { ...context, relied, lendersOf: lenders })
 }
 
 function onlyReadsOf({ name }: LoadedService, { volumes, data }: Context): Pick<ServiceShape, 'onlyReads'> {

@@ -12,6 +12,7 @@ import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import type { PoolOpening } from '../../../providers/projects/data/standby/opening.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { DatabaseDump } from '../../../providers/projects/model/backup-policy.ts'
+import { withoutJobRules } from '../../../providers/projects/model/job-rule.ts'
 import type { Assignment, Home, Project } from '../../../providers/projects/project.ts'
 import type { CopyReport } from '../../../providers/projects/report.ts'
 import type { Share } from '../../../providers/projects/runner/collaborators.ts'
@@ -132,7 +133,17 @@ export class Bench {
     const number = this.project.versions.length + 1
     this.bundles.set(`b${number}`, bundle)
     const images = { [IMAGE]: { reference: IMAGE, platforms: [] } }
-    const version = { number, bundle: `b${number}`, shape, images, secrets, at: '', by: '', cause: 'deploy' }
+    // The bench has no scheduler that would choose a host for a job, so its versions are those of an older release.
+    const version = {
+      number,
+      bundle: `b${number}`,
+      shape: withoutJobRules(shape),
+      images,
+      secrets,
+      at: '',
+      by: '',
+      cause: 'deploy',
+    }
     await this.change({ versions: [...this.project.versions, version] })
     return number
   }

@@ -154,8 +154,8 @@ export async function deploy(
     request,
     sources.map((source) => ['files:read', source]),
   )
-  // A level keeps older agents out for good, so a refused deploy must not raise it.
-  if (body.dryRun !== true && planOf(context, inquiry, authorOf(request)).answer.refusals.length === 0)
+  // A level keeps older agents out for good, so a deploy that is refused or changes nothing must not raise it.
+  if (body.dryRun !== true && planOf(context, inquiry, authorOf(request)).project !== undefined)
     await requireLevel(context, inquiry, leaderCall(reply))
   const decide = () => {
     const decision = planOf(context, inquiry, authorOf(request))

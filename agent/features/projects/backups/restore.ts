@@ -98,6 +98,8 @@ export async function restoreBackup(
   const services = sources.flatMap(({ manifest }) => manifest.version.shape.services)
   if (services.some(({ schedule }) => schedule) && !order.dryRun)
     await context.levels.require(LEVEL.schedules, call)
+  if (services.some(({ jobRule }) => jobRule) && !order.dryRun)
+    await context.levels.require(LEVEL.jobRules, call)
   const images = sources.flatMap(({ manifest }) => Object.values(withAllImages(manifest).images))
   if (images.some(({ build }) => build) && !order.dryRun) await context.levels.require(LEVEL.builds, call)
   const decide = (): WriteDecision<BegunRestore> => {

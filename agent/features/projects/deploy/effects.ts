@@ -12,6 +12,7 @@ import { scheduleText } from '../../../../providers/projects/jobs/schedule-text.
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { areOverlapping, itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { restartsWithOtherGroup } from '../../../../providers/projects/model/groups.ts'
+import { earlyJobsOf, isTrackedJob, whyInEveryCopy } from '../../../../providers/projects/model/job-rule.ts'
 import { isPooled } from '../../../../providers/projects/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
@@ -52,14 +53,15 @@ export function serviceEffects(
   const isAdopted =
     running === undefined && inquiry.survey?.plain.some((each) => each.running && hosts.includes(each.node))
   const turns = turnsText(change)
-  const effectOf = ({ name, isJob, schedule, stopsFirst, reliesOn = [] }: ServiceShape): Effect => {
+  const effectOf = (service: ServiceShape): Effect => {
+    const { name, isJob, schedule, stopsFirst, reliesOn = [] } = service
     const before = running?.shape.services.find((each) => each.name === name)
     if (schedule) {
       const host = modeOf(next).hasDataPerCopy ? ', with the data of one copy only' : ''
       return effect('run', `runs ${scheduleText(schedule)}${host}`)
     }
     if (running?.number === version.number) return effect('unchanged', 'keeps running')
-    if (isJob) return effect('run', version.shape.split ? 'runs to its end' : 'runs to its end on each host')
+    if (isJob) return effect('run', jobText(service, change, knownItems(inquiry, version)))
     if (before === undefined && !isAdopted) return effect('start', 'starts')
     const why = before === undefined ? 'plain Compose runs it now' : changed?.get(name)
     if (why === undefined) {
@@ -89,6 +91,25 @@ export function serviceEffects(
       ...effect('remove', 'is no longer in the files; its data are kept'),
     })),
   ]
+}
+
+/** Says where a job runs, and when if two versions run side by side. */
+function jobText(
+  job: ServiceShape,
+  { next, version: { shape }, hosts }: DeployChange,
+  data: readonly DataItem[],
+): string {
+  const isEarly = earlyJobsOf(next).includes(job.name)
+  const when = {
+    rolling: '',
+    canary: isEarly ? ' before the canary starts,' : ' when the canary is promoted,',
+    'keep-old': isEarly ? ' before the new containers start,' : ' at the switch to the new version,',
+  }[next.rollout?.strategy.kind ?? 'rolling']
+  const runs = `runs to its end${when}`
+  if (!isTrackedJob(shape, job)) return `${runs} on each host`
+  const why = whyInEveryCopy(job, { shape, data, homes: next.homes, hasDataPerCopy: hosts.length > 1 })
+  if (why !== null) return `${runs} in every copy, since ${why}`
+  return `${runs} once in the cluster${hosts.length > 0 ? `, on ${hosts.length > 1 ? 'one of ' : ''}${hosts.join(', ')}` : ''}`
 }
 
 /** Says how many hosts are updated at a time, as the end of a sentence. */

@@ -5,12 +5,14 @@ import { routingOf } from '../../../../providers/projects/domains/claims.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
+import { withoutJobRules } from '../../../../providers/projects/model/job-rule.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import { isolated, isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import { LEVEL, releasesOf } from '../../../cluster/levels/table.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
@@ -35,7 +37,7 @@ export async function inquire(
 ): Promise<ProjectInquiry> {
   const old = context.store.projects.values.get(name)
   const routed = await analyseWithDomains(context, name, request, signal)
-  const read = withIsolationOf(old, routed.analysis)
+  const read = withIsolationOf(old, withJobsForAllMembers(context, routed.analysis))
   const analysis = await withClusterNetworks(context, read, signal)
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
@@ -71,6 +73,19 @@ export async function inquire(
       : null,
   }
   return inquireGroups(context, inquiry, signal)
+}
+
+/** While a member runs an older release, the jobs of a new version follow that release's rule, so that the deploy is not refused. */
+function withJobsForAllMembers({ levels }: ProjectsContext, analysis: Analysis): Analysis {
+  const { shape, notes } = analysis
+  if (!shape.services.some(({ jobRule }) => jobRule) || levels.refusal(LEVEL.jobRules) === null)
+    return analysis
+  const note = {
+    where: '',
+    message: "a member runs an older release, so the jobs of this version follow that release's rule",
+    remedy: `upgrade all members to ${releasesOf(LEVEL.jobRules)} to run a migration once, and before a canary`,
+  }
+  return { ...analysis, shape: withoutJobRules(shape), notes: [...notes, note] }
 }
 
 /** The files of a restored copy are those of its original, so as written they would take its routes and write to its data. */

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { modeOf } from '../../mode.ts'
-import type { Project } from '../../project.ts'
+import { awaitedEarlyJob, isTrackedJob, whyInEveryCopy } from '../../model/job-rule.ts'
 import { waitingText } from '../../schedule/dependencies.ts'
 import { snapshotsIn } from '../../snapshots.ts'
+import type { DataItem, Version } from '../../version.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 
@@ -34,18 +35,38 @@ export async function awaitOtherGroups(
   }
 }
 
-/** Tells whether a job of a group has completed for this version, so that this host skips it. It waits while another host runs the job. */
+/** Waits for the jobs of other groups that must complete before a service of the new version starts beside the old version. */
+export async function awaitEarlyJobs(
+  context: CopyContext,
+  service: string,
+  tell: (text: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  for (; ; await sleep(LOOK_MS, null, { signal })) {
+    const job = awaitedEarlyJob(context.project, service, context.with.dependencyFacts().projects)
+    if (job === undefined) return
+    tell(`waiting for the job "${job}"`)
+  }
+}
+
+/** Tells whether a job has completed for this version, so that this host skips it. It waits while another host runs the job. */
 export async function hasJobCompleted(
   context: CopyContext,
-  { plan, service }: { readonly plan: VersionPlan; readonly service: ServicePlan },
+  {
+    plan,
+    service,
+    data,
+  }: { readonly plan: VersionPlan; readonly service: ServicePlan; readonly data: readonly DataItem[] },
   tell: (text: string) => void,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const [{ project }, { shape }] = [context, plan.version]
+  const job = shape.services.find(({ name }) => name === service.name)
+  if (job === undefined || !isTrackedJob(shape, job)) return false
   if (
-    !service.isJob ||
-    plan.version.shape.split === undefined ||
-    preparesItsHost(context.project, plan, service) ||
-    startsOnOlderData(context, plan.version.number)
+    sharesNamespace(plan, service) ||
+    whyInEveryCopy(job, { shape, data, homes: project.homes, ...modeOf(project) }) !== null ||
+    startsOnOlderData(context, plan.version)
   )
     return false
   for (; ; await sleep(LOOK_MS, null, { signal })) {
@@ -56,33 +77,26 @@ export async function hasJobCompleted(
   }
 }
 
-/** A job that fills a volume or a namespace which each copy has for itself must run in each copy. */
-function preparesItsHost(
-  project: Project,
-  { version, services }: VersionPlan,
-  { name, joins }: ServicePlan,
-): boolean {
-  const mayBeFresh =
-    version.shape.isolation !== undefined ||
-    modeOf(project).hasDataPerCopy ||
-    project.homes.some(({ acceptedAt, restoredBy }) => acceptedAt && !restoredBy)
-  const items = version.shape.data.filter((item) => item.services.includes(name) && item.services.length > 1)
-  return (
-    joins.length > 0 ||
-    services.some((each) => each.joins.includes(name)) ||
-    items.some(({ scope }) => scope === 'disposable' || (scope === 'local' && mayBeFresh))
-  )
+/** A container cannot join one that was never created. A job without a `JobRule` shows this only in the plan. */
+function sharesNamespace({ services }: VersionPlan, { name, joins }: ServicePlan): boolean {
+  return joins.length > 0 || services.some((each) => each.joins.includes(name))
 }
 
-/** After `move --empty`, or on a snapshot from before the end of a version's rollout, the data may lack the work of its jobs. */
-function startsOnOlderData({ project, assignment }: CopyContext, version: number): boolean {
+/**
+ * Tells whether the data may lack the work of a version's jobs: after `move --empty`, on a snapshot from before the end of the version's
+ * rollout, or on a backup that has left files out.
+ */
+function startsOnOlderData({ project, assignment }: CopyContext, { number, at, shape }: Version): boolean {
   const { move, homes, standby, rollout, outcomes } = project
   if (move?.step !== 'starting' || move.to !== assignment?.node) return false
+  if (move.backup?.hasExclusions && shape.services.some(({ jobRule }) => jobRule)) return true
   if (move.kind === undefined)
     return homes.some(({ node, places }) => node === move.to && Object.keys(places).length === 0)
   const [base] = snapshotsIn([standby?.epochs.at(-1)?.base ?? ''])
+  // The record keeps only its latest outcomes.
   const endMs =
-    rollout?.to === version ? Infinity : (outcomes.findLast(({ of }) => of === version)?.atMs ?? 0)
+    rollout?.to === number ? Infinity : (outcomes.findLast(({ of }) => of === number)?.atMs ?? Date.parse(at))
   // A switchover, which may happen while a rollout waits, brings all that the jobs have written.
-  return move.kind !== 'release' && move.kind !== 'switchover' && base !== undefined && base.atMs < endMs
+  const isLossless = move.kind === 'release' || move.kind === 'switchover'
+  return !isLossless && base !== undefined && base.atMs < endMs
 }

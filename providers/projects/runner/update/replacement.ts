@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../../errors.ts'
+import type { DataItem } from '../../version.ts'
 import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
@@ -16,6 +17,8 @@ import { awaitKept, prove } from './trial.ts'
 export interface ServiceGoal {
   readonly plan: VersionPlan
   readonly service: ServicePlan
+  /** The data of the version, with the `VOLUME`s of its images. */
+  readonly data: readonly DataItem[]
   readonly bindings: HostBindings
   readonly stopsFirst: boolean
   readonly share: Share | null
@@ -67,7 +70,8 @@ export class Replacement {
     let all = await context.containers.list(signal)
     this.containers = this.#among(all)
     const isJoined = plan.services.some(({ joins }) => joins.includes(service.name))
-    if (context.saved.now.done.includes(this.inputs) && (this.containers.length > 0 || !isJoined)) return
+    const isDone = context.saved.now.done.includes(this.inputs)
+    if (isDone && (this.containers.length > 0 || !(isJoined || this.#isOverwritten(all)))) return
     if (await hasJobCompleted(context, this.#goal, tell, signal)) {
       this.containers = []
       return
@@ -155,6 +159,20 @@ export class Replacement {
     // After a crash the share may be set and not yet applied, while the old containers are about to go.
     const hasRivals = this.#othersIn(await context.containers.list(signal)).length > 0
     if (!context.isDrained) this.unapplied = hasRivals ? this.containers : changed
+  }
+
+  /** Tells whether the same job of a version that was rolled back has filled the disposable data which this job had filled before. */
+  #isOverwritten(all: readonly ProjectContainer[]): boolean {
+    const { service, plan, data } = this.#goal
+    return (
+      plan.version.shape.services.some(({ jobRule }) => jobRule) &&
+      this.#context.assignment?.beside === null &&
+      this.#othersIn(all).length > 0 &&
+      data.some(
+        ({ scope, services }) =>
+          scope === 'disposable' && services.length > 1 && services.includes(service.name),
+      )
+    )
   }
 
   #steadyMs(): number {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { abortable } from '../../../../runtime/wait.ts'
+import { earlyJobsOf, isTrackedJob } from '../../model/job-rule.ts'
 import { isPooled } from '../../pooled.ts'
 import type { DataPlace } from '../../project.ts'
 import type { DataItem } from '../../version.ts'
@@ -11,7 +12,7 @@ import { removeNetworks, renewNetworks } from '../networks/networks.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { dropPlain } from './cleanup.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
-import { awaitOtherGroups } from './other-hosts.ts'
+import { awaitEarlyJobs, awaitOtherGroups } from './other-hosts.ts'
 import { Replacement, type UpdateProgress } from './replacement.ts'
 import { awaitKept } from './trial.ts'
 
@@ -47,6 +48,8 @@ export class CopyUpdate {
   readonly #target: UpdateTarget
   readonly #progress: UpdateProgress
   readonly #milestones: ReadonlyMap<string, Milestones>
+  /** The replacement of each service of the main version, once it serves. */
+  readonly #served = new Map<string, Replacement>()
   /** The ids of the containers of the target. */
   readonly #needed = new Set<string>()
   /** The ids of the containers that may have cached an address which no longer exists. */
@@ -55,11 +58,14 @@ export class CopyUpdate {
   readonly #answering = new Set<string>()
   /** Those of them that are healthy. */
   readonly #proven = new Set<string>()
+  /** The second version, if it is the new one. It starts after the main version, whose services its jobs need. */
+  readonly #incoming: OpenedVersion | null
   #draining: Promise<void> | null = null
 
   constructor(context: CopyContext, target: UpdateTarget) {
     this.#context = context
     this.#target = target
+    this.#incoming = target.beside?.plan.version.number === context.project.rollout?.to ? target.beside : null
     this.#milestones = new Map(
       target.main.plan.services.map(({ name }) => [
         name,
@@ -93,13 +99,18 @@ export class CopyUpdate {
     const failure = new AbortController()
     const trials = AbortSignal.any([signal, failure.signal])
     const names = new Set([main, beside].flatMap((each) => each?.plan.services.map(({ name }) => name) ?? []))
-    const update = (name: string) =>
-      this.#service(name, before, trials, signal).catch((error) => {
-        context.headway = {}
-        failure.abort(error)
-      })
-    await Promise.all([...names].map(update))
+    const fail = (error: unknown): void => {
+      context.headway = {}
+      failure.abort(error)
+    }
+    await Promise.all([...names].map((name) => this.#service(name, before, trials, signal).catch(fail)))
     trials.throwIfAborted()
+    if (this.#incoming !== null) {
+      await this.#runEarlyJobs(this.#incoming, signal).catch(fail)
+      trials.throwIfAborted()
+      await Promise.all([...names].map((name) => this.#second(name, trials, signal).catch(fail)))
+      trials.throwIfAborted()
+    }
     if (stoppedMs !== null) this.#progress.wasDown(context.with.timers.now() - stoppedMs)
     if (!isRepair) await awaitKept(context, [...this.#needed], signal)
     if (context.isDrained) {
@@ -139,7 +150,7 @@ export class CopyUpdate {
   }
 
   /**
-   * Updates one service, starts its second version if one is assigned, and removes its old containers.
+   * Updates one service, keeps its previous version running if `--keep-old` asks for that, and removes its old containers.
    * @param trials also aborts when another service fails; a container that is healthy by then still replaces its predecessor
    */
   async #service(
@@ -150,26 +161,16 @@ export class CopyUpdate {
   ) {
     const context = this.#context
     const { main, beside, tell } = this.#target
-    const [service, other] = [main, beside].map((each) =>
-      each?.plan.services.find((one) => one.name === name),
-    )
+    const service = main.plan.services.find((each) => each.name === name)
     const isRunning = before.some((each) => each.service === name && each.isUp)
     if (service && !before.some(({ isUp }) => isUp)) await this.#awaitUrgentStarts(service, trials)
     const own = service && (await this.#main(service, isRunning, trials, signal))
-    const mayRunTwice =
-      !(service && this.#stopsFirst(service, main)) && other && beside && !this.#stopsFirst(other, beside)
-    if (mayRunTwice && other.isRouted) {
-      const share = beside.percent > 0 ? { canary: beside.percent } : 'none'
-      const second = this.#replacement(other, beside, share, new Map())
-      if (second.inputs !== own?.inputs) {
-        await second.start(trials)
-        await second.prove(trials)
-        await this.#serve(second, signal)
-      }
-    }
+    if (own !== undefined) this.#served.set(name, own)
+    if (this.#incoming === null) await this.#second(name, trials, signal)
     if (service === undefined) return
-    const old = (await context.containers.list(signal)).filter(
-      (each) => each.service === name && !this.#needed.has(each.id),
+    const old = (await this.#unneeded(name, signal)).filter(
+      (each) =>
+        this.#incoming === null || context.tracked(each)?.version !== this.#incoming.plan.version.number,
     )
     if (old.some(({ isUp }) => isUp)) tell(`draining the old "${name}"`)
     // Every node sees the changes of this host in their order, so one wait covers the new routes and the end of the old ones.
@@ -179,11 +180,64 @@ export class CopyUpdate {
     this.#announce(service, 'ready', signal)
   }
 
-  /** Reports how far a service is, if other hosts may wait for it. */
-  #announce({ name, isJob }: ServicePlan, state: 'started' | 'ready', signal: AbortSignal): void {
-    const { split } = this.#target.main.plan.version.shape
-    if (split === undefined || signal.aborted || !(isJob || split.dependencies.some(({ on }) => on === name)))
-      return
+  /** Starts the containers of the second version beside those of the main one, if the service has routes and can run twice. */
+  async #second(name: string, trials: AbortSignal, signal: AbortSignal): Promise<void> {
+    const { main, beside, isRepair, tell } = this.#target
+    const [service, other] = [main, beside].map((each) =>
+      each?.plan.services.find((one) => one.name === name),
+    )
+    if (beside === null || !other?.isRouted) return
+    if ((service && this.#stopsFirst(service, main)) || this.#stopsFirst(other, beside)) return
+    const share = beside.percent > 0 ? { canary: beside.percent } : 'none'
+    const second = this.#replacement(other, beside, share, new Map())
+    if (second.inputs === this.#served.get(name)?.inputs) return
+    if (this.#incoming !== null && !isRepair) await awaitEarlyJobs(this.#context, name, tell, trials)
+    await second.start(trials)
+    await second.prove(trials)
+    await this.#serve(second, signal)
+  }
+
+  /** Runs the early jobs of the new version one after the other. The plan lists each service after its dependencies. */
+  async #runEarlyJobs(incoming: OpenedVersion, signal: AbortSignal): Promise<void> {
+    const context = this.#context
+    const { isRepair, tell, onChange } = this.#target
+    const early = earlyJobsOf(context.project)
+    for (const job of incoming.plan.services.filter(({ name }) => early.includes(name))) {
+      const idsOf = (name: string): string[] => this.#served.get(name)?.containers.map(({ id }) => id) ?? []
+      const joined = new Map(
+        job.joins.flatMap((name) =>
+          idsOf(name)
+            .slice(0, 1)
+            .map((id) => [name, id] as const),
+        ),
+      )
+      if (!isRepair) await awaitEarlyJobs(context, job.name, tell, signal)
+      const replacement = this.#replacement(job, incoming, null, joined)
+      await replacement.start(signal)
+      await replacement.prove(signal)
+      await this.#serve(replacement, signal)
+      for (const id of idsOf(job.name)) this.#needed.delete(id)
+      await this.#retire(await this.#unneeded(job.name, signal), signal)
+      signal.throwIfAborted()
+      context.progress.set(job.name, 'ready')
+      onChange()
+    }
+  }
+
+  async #unneeded(name: string, signal: AbortSignal): Promise<readonly ProjectContainer[]> {
+    const all = await this.#context.containers.list(signal)
+    return all.filter(({ service, id }) => service === name && !this.#needed.has(id))
+  }
+
+  /** Reports how far a service of the main version is, if other hosts may wait for it. */
+  #announce({ name }: ServicePlan, state: 'started' | 'ready', signal: AbortSignal): void {
+    const { shape } = this.#target.main.plan.version
+    // The scheduler would take the report for the completion of the new version's job of that name.
+    if (this.#incoming !== null && earlyJobsOf(this.#context.project).includes(name)) return
+    const isAwaitedElsewhere =
+      shape.services.some((each) => each.name === name && isTrackedJob(shape, each)) ||
+      shape.split?.dependencies.some(({ on }) => on === name)
+    if (signal.aborted || !isAwaitedElsewhere) return
     this.#context.progress.set(name, state)
     this.#target.onChange()
   }
@@ -282,6 +336,7 @@ export class CopyUpdate {
     }
     const goal = {
       plan: opened.plan,
+      data: opened.data,
       service,
       bindings,
       share,

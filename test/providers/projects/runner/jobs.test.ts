@@ -3,8 +3,16 @@ import { hasJobCompleted } from '../../../../providers/projects/runner/update/ot
 import { begun } from '../../../../providers/projects/schedule/deploy.ts'
 import { snapshotName } from '../../../../providers/projects/snapshots.ts'
 
-const service = { name: 'migrate', isJob: true, joins: [] }
-const plan = { services: [service], version: { number: 2, shape: { data: [], split: {} } } }
+const service = {
+  name: 'migrate',
+  isJob: true,
+  joins: [],
+  jobRule: { uses: [], preparesHost: false, isEarly: true },
+}
+const plan = {
+  services: [service],
+  version: { number: 2, at: new Date(4500).toISOString(), shape: { services: [service], data: [] } },
+}
 
 function isSkipped(move: object, fields: object = {}): Promise<boolean> {
   const project = {
@@ -16,7 +24,7 @@ function isSkipped(move: object, fields: object = {}): Promise<boolean> {
   }
   return hasJobCompleted(
     { project, assignment: { node: 'n2' } },
-    { plan, service },
+    { plan, service, data: [] },
     () => {},
     AbortSignal.timeout(5000),
   )
@@ -26,7 +34,7 @@ const from = (atMs: number) => ({
   standby: { epochs: [{ number: 2, base: snapshotName({ epoch: 1, atMs, version: 2, kind: 'copy' }) }] },
 })
 
-t.test('the job of a group runs again only on data that may lack its work', async (t) => {
+t.test('a job runs again only on data that may lack its work', async (t) => {
   const rollout = { to: 2, jobs: { node: 'n2', completed: ['migrate'] } }
   t.ok(await isSkipped({}), 'a move')
   t.ok(await isSkipped({ kind: 'takeover' }, from(6000)), 'a copy from after the rollout')
@@ -35,5 +43,15 @@ t.test('the job of a group runs again only on data that may lack its work', asyn
     await isSkipped({ kind: 'takeover' }, { ...from(6000), rollout, outcomes: [] }),
     'a takeover during the rollout',
   )
+  t.ok(
+    await isSkipped({ kind: 'switchover' }, { ...from(6000), rollout, outcomes: [] }),
+    'a switchover during a canary',
+  )
+  t.notOk(
+    await isSkipped({ kind: 'restore' }, { ...from(4000), outcomes: [] }),
+    'a snapshot from before a forgotten rollout',
+  )
+  t.ok(await isSkipped({ backup: { hasExclusions: false } }), 'a complete backup')
+  t.notOk(await isSkipped({ backup: { hasExclusions: true } }), 'a backup without some files')
   t.notOk(await isSkipped({}, { homes: [{ node: 'n2', places: {} }] }), 'move --empty')
 })

@@ -18,9 +18,13 @@ interface ModelVolume {
 const SINGLE_SERVICES = ['db', 'cron', 'store']
 const DATA_PER_COPY = 'volume:queue'
 
-/** What must hold for the split project of `simulation.ts` at all times. Its methods throw if that breaks. */
+/** What must hold for the project of `simulation.ts` at all times. Its methods throw if that breaks. */
 export class GroupInvariants {
   volumes: ModelVolume[] = []
+  /** Each completed run of the migration, as `VERSION NODE`. */
+  readonly migrations: string[] = []
+  /** The versions whose web server has started. */
+  readonly served = new Set<number>()
   readonly #model: GroupsModel
   /** The host that has last started each service of each version. */
   readonly #started = new Map<string, string>()
@@ -66,14 +70,29 @@ export class GroupInvariants {
       !(rival && SINGLE_SERVICES.includes(name)),
       `${name} runs in ${rival?.record.name} on ${rival?.node}, and in ${copy.record.name} on ${copy.node}`,
     )
-    for (const { service, on } of shape.split?.dependencies ?? [])
+    // A job before a canary uses the services of the old version.
+    const isEarly = copy.assignment?.beside?.version === number
+    for (const { service, on } of isEarly ? [] : (shape.split?.dependencies ?? []))
       assert(
         service !== name || this.#started.has(`${on} ${number}`),
         `${name} of version ${number} starts before ${on}`,
       )
-    const isRepeated = name === 'migrate' && this.#started.has(`${name} ${number}`)
+    if (name === 'migrate') this.migrations.push(`${number} ${copy.node}`)
+    const isRepeated =
+      name === 'migrate' && !this.#model.oldVersions.has(number) && this.#started.has(`${name} ${number}`)
     assert(!isRepeated || this.#interrupted.has(number), `the job of version ${number} runs twice`)
     this.#started.set(`${name} ${number}`, copy.node)
+  }
+
+  servesRequests({ number, shape }: Version): void {
+    const names =
+      shape.split?.groups.flatMap(({ services }) => services) ?? shape.services.map(({ name }) => name)
+    const mustWait = names.includes('migrate') && !this.#model.oldVersions.has(number)
+    assert(
+      !mustWait || this.#started.has(`migrate ${number}`),
+      `web of version ${number} starts before its migration`,
+    )
+    this.served.add(number)
   }
 
   /** Call it after each transaction, with the records from before. */
@@ -110,7 +129,8 @@ export class GroupInvariants {
     if (wanted === 'removed-with-data') for (const volume of this.volumes) volume.isPrecious = false
     const { node: host, completed = [] } = rollout?.jobs ?? {}
     const goesOn = assignments.some(
-      ({ node, version }) => node === host && version === rollout?.to && this.#model.isUp(node),
+      ({ node, version, beside }) =>
+        node === host && [version, beside?.version].includes(rollout?.to) && this.#model.isUp(node),
     )
     if (host && !goesOn && completed.length === 0) this.#interrupted.add(rollout.to)
   }

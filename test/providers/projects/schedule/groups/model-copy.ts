@@ -1,3 +1,8 @@
+import {
+  awaitedEarlyJob,
+  earlyJobsOf,
+  isTrackedJob,
+} from '../../../../../providers/projects/model/job-rule.ts'
 import type { Assignment, Project } from '../../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../../providers/projects/record.ts'
 import type { CopyReport } from '../../../../../providers/projects/report.ts'
@@ -24,6 +29,7 @@ export class ModelCopy {
   readonly #model: GroupsModel
   readonly #jobsDone = new Set<string>()
   #progress: Record<string, 'ready'> = {}
+  #reported: Record<string, 'ready'> = {}
   #prepared: readonly number[] = []
   #places: CopyReport['places'] = {}
   #sinceMs = 0
@@ -52,7 +58,7 @@ export class ModelCopy {
       data: itemsOf(versionOf(record, this.#prepared.at(-1) ?? null)),
       places: this.#places,
       probation: this.watch.report,
-      ...(state === 'working' && { progress: this.#progress }),
+      ...(state === 'working' && { progress: this.#reported }),
     }
   }
 
@@ -90,6 +96,12 @@ export class ModelCopy {
         this.#start(service, version)
       return
     }
+    if (
+      beside &&
+      beside.version === record.rollout?.to &&
+      !this.#startBeside(versionOf(record, beside.version))
+    )
+      return
     for (const name of this.running)
       if (!services.some((each) => each.name === name)) this.running.delete(name)
     if (version === undefined) this.#places = {}
@@ -103,6 +115,7 @@ export class ModelCopy {
   #again(): void {
     this.state = 'working'
     this.#progress = {}
+    this.#reported = {}
     this.#sinceMs = this.#model.nowMs
   }
 
@@ -111,6 +124,8 @@ export class ModelCopy {
     const isPending = (on: string): boolean =>
       shape.services.some((each) => each.name === on) && !(on in this.#progress)
     if (shape.split?.dependencies.some(({ service, on }) => service === name && isPending(on))) return false
+    // The shape of a whole project does not list its dependencies.
+    if (name === 'web' && isPending('migrate')) return false
     const isPatient = !this.running.has(name) && this.#model.nowMs - this.#sinceMs < record.healthyWithinMs
     if (record.rollout?.to !== number && !isPatient) return true
     return (
@@ -119,16 +134,42 @@ export class ModelCopy {
     )
   }
 
-  #start({ name, image, isJob }: ServiceShape, version: Version): void {
+  /** Takes one step towards a new version beside the old one, and tells whether that runs. */
+  #startBeside(version: Version): boolean {
+    const { services } = version.shape
+    const job = services.find(
+      ({ name }) => earlyJobsOf(this.record).includes(name) && !(name in this.#reported),
+    )
+    const next = job ?? services.find(({ isRouted }) => isRouted)
+    if (next === undefined) return true
+    if (awaitedEarlyJob(this.record, next.name, this.#model.groups) !== undefined) return false
+    if (job === undefined) this.#model.invariants.servesRequests(version)
+    else if (this.#completes(job, version)) this.#reported = { ...this.#reported, [job.name]: 'ready' }
+    return job === undefined
+  }
+
+  /** Runs a job if this host has to, and tells whether the services that wait for it may start. */
+  #completes(job: ServiceShape, version: Version): boolean {
     const { rollout } = this.record
-    const { invariants } = this.#model
-    const job = `${name} ${version.number}`
-    const isDue = rollout?.to === version.number && !rollout.jobs?.completed.includes(name)
-    if (isJob && version.shape.split && isDue && !this.#jobsDone.has(job)) {
-      if (rollout.jobs?.node !== this.node) return
-      this.#jobsDone.add(job)
-      invariants.starts(this, name, version)
+    const key = `${job.name} ${version.number}`
+    if (this.#jobsDone.has(key)) return true
+    if (isTrackedJob(version.shape, job)) {
+      if (rollout?.to !== version.number || rollout.jobs?.completed.includes(job.name)) return true
+      if (rollout.jobs?.node !== this.node) return false
     }
+    if (job.image.endsWith('unhealthy')) {
+      this.state = 'failed'
+      return false
+    }
+    this.#jobsDone.add(key)
+    this.#model.invariants.starts(this, job.name, version)
+    return true
+  }
+
+  #start(service: ServiceShape, version: Version): void {
+    const { name, image, isJob, isRouted } = service
+    const { invariants } = this.#model
+    if (isJob && !this.#completes(service, version)) return
     for (const { key, scope, services } of itemsOf(version))
       if (scope === 'local' && services.includes(name)) {
         invariants.opens(this, key)
@@ -139,7 +180,10 @@ export class ModelCopy {
       return
     }
     this.#progress = { ...this.#progress, [name]: 'ready' }
+    const isSuperseded = this.record.rollout?.to !== version.number && earlyJobsOf(this.record).includes(name)
+    if (!isSuperseded) this.#reported = { ...this.#reported, [name]: 'ready' }
     if (isJob) return
+    if (isRouted) invariants.servesRequests(version)
     this.running.add(name)
     invariants.starts(this, name, version)
   }

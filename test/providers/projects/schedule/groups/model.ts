@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import type { DeployRequest } from '../../../../../agent/features/projects/api/answers.ts'
 import { planOf } from '../../../../../agent/features/projects/deploy/groups/plan.ts'
 import { inquire } from '../../../../../agent/features/projects/deploy/inquire.ts'
@@ -32,6 +33,9 @@ export const NODES = ['n1', 'n2', 'n3', 'n4']
 export class GroupsModel {
   readonly invariants: GroupInvariants = new GroupInvariants(this)
   readonly leases = new Map<string, ModelCopy>()
+  /** The numbers of the versions whose jobs are expected to run as before 0.8.0. */
+  readonly oldVersions = new Set<number>()
+  hasOlderMember = false
   readonly history: string[] = []
   readonly context: ReturnType<typeof projectsOver>['context']
   readonly cordoned = new Set<string>()
@@ -58,6 +62,10 @@ export class GroupsModel {
     this.context = {
       ...context,
       clusterOf: () => this.cluster,
+      levels: {
+        ...context.levels,
+        refusal: (level) => (this.hasOlderMember && level > LEVEL.builds ? 'upgrade n4' : null),
+      },
       survey: async (name, shape) => ({
         ...surveyOf(new Map(), []),
         homes: this.invariants.homesOf(

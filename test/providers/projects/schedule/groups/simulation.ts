@@ -32,7 +32,7 @@ export function composeOf(extras: readonly string[] = [], tags: Record<string, s
   })
   const services = {
     db: { image: `db:${tags.db ?? 1}`, volumes: ['db:/data'], secrets: ['password'] },
-    migrate: { image: 'migrate', ...after('db', 'healthy') },
+    migrate: { image: `migrate:${tags.migrate ?? 1}`, ...after('db', 'healthy') },
     web: {
       image: `web:${tags.web ?? 1}`,
       labels: ['traefik.enable=true'],
@@ -138,7 +138,7 @@ export class GroupsSimulation {
       strategy: this.#pick(STRATEGIES),
     }
     const tags = {
-      [this.#pick(['db', 'web', 'cron'])]: this.#pick([
+      [this.#pick(['db', 'web', 'cron', 'migrate'])]: this.#pick([
         '1',
         '1',
         '1',

@@ -1,0 +1,97 @@
+/*
+ * Where and when the jobs of a version run. The scheduler, the hosts and the plan of a deploy all read this rule.
+ *
+ * A job runs once in the cluster, on the host that `Rollout.jobs` names, unless each copy needs its work. With `--canary` or
+ * `--keep-old`, the early jobs run before the first container of the new version.
+ *
+ * A job without a `JobRule` was stored for releases before 0.8.0, and behaves as it does there: it is never early, and in a whole
+ * project it runs on each host.
+ */
+
+import type { Project } from '../project.ts'
+import { versionOf, without } from '../record.ts'
+import type { DataItem, ProjectShape, ServiceShape } from '../version.ts'
+import { areOverlapping } from './data-keys.ts'
+import { groupsOf, projectOf } from './groups.ts'
+
+/** What decides whether the copies of a group share the work of a job. */
+export interface CopyFacts extends Pick<Project, 'homes'> {
+  readonly shape: ProjectShape
+  /** The data of the version, with the `VOLUME`s of its images. */
+  readonly data: readonly DataItem[]
+  readonly hasDataPerCopy: boolean
+}
+
+/** Tells whether a service is a job whose completion the scheduler records. */
+export function isTrackedJob({ split }: ProjectShape, { isJob, jobRule }: ServiceShape): boolean {
+  return isJob && (jobRule !== undefined || split !== undefined)
+}
+
+/** Returns a shape whose jobs run as in the releases before 0.8.0. */
+export function withoutJobRules(shape: ProjectShape): ProjectShape {
+  return { ...shape, services: shape.services.map((each) => without(each, 'jobRule')) }
+}
+
+/** Says why a tracked job must run in every copy of its group; null if one run serves all copies. */
+export function whyInEveryCopy({ name, jobRule }: ServiceShape, facts: CopyFacts): string | null {
+  const { shape, data, homes, hasDataPerCopy } = facts
+  if (jobRule?.preparesHost) return 'it prepares its host'
+  // Data that a user has accepted with `move --empty` or `--existing` may never have seen the job.
+  const mayLackWork = hasDataPerCopy || homes.some(({ acceptedAt, restoredBy }) => acceptedAt && !restoredBy)
+  const isOfCopy = ({ scope }: DataItem): boolean =>
+    scope === 'disposable' || (scope === 'local' && mayLackWork)
+  const mounted = shape.data.filter(({ services }) => services.includes(name))
+  const sharer = shape.data
+    .filter((item) => mounted.some((own) => own === item || (jobRule && areSame(own, item))))
+    // A restored copy gets empty local volumes in place of shared data.
+    .filter((item) => isOfCopy(item) || (item.scope === 'local' && shape.isolation !== undefined))
+    .flatMap(({ services }) => services)
+    .find((other) => other !== name)
+  const other =
+    sharer ??
+    jobRule?.uses.find((used) => data.some((item) => item.services.includes(used) && isOfCopy(item)))
+  return other === undefined ? null : `"${other}" has its own data there`
+}
+
+/** Returns the jobs of a group that run before the new version starts beside the old one. A rolling update has none. */
+export function earlyJobsOf(record: Project): readonly string[] {
+  const { rollout } = record
+  if (rollout === null || rollout.strategy.kind === 'rolling') return []
+  const [old, next] = [rollout.from, rollout.to].map((number) => versionOf(record, number)?.shape)
+  const running =
+    old?.split?.groups.flatMap(({ services }) => services) ?? old?.services.map(({ name }) => name)
+  // A service that the new version adds does not run yet, so a job that uses it has to wait.
+  const canRun = (uses: readonly string[]): boolean => uses.every((used) => running?.includes(used))
+  // A job replaces the containers of its name, which must not be those of a service that still runs.
+  const wasService = (job: string): boolean =>
+    old?.services.some(({ name, isJob }) => name === job && !isJob) === true
+  return (next?.services ?? []).flatMap(({ name, jobRule }) =>
+    jobRule?.isEarly && !wasService(name) && canRun(jobRule.uses) ? name : [],
+  )
+}
+
+/** Returns the early jobs of a group that no host has completed yet. */
+export function pendingEarlyJobsOf(record: Project): readonly string[] {
+  return earlyJobsOf(record).filter((name) => !record.rollout?.jobs?.completed.includes(name))
+}
+
+/**
+ * Returns an early job of another group for which a service of the new version must wait before it starts beside the old version. A job
+ * waits only for the jobs in its `depends_on`, and any other service waits for all.
+ */
+export function awaitedEarlyJob(
+  record: Project,
+  service: string,
+  records: readonly Project[],
+): string | undefined {
+  const { dependencies = [] } = versionOf(record, record.rollout?.to ?? null)?.shape.split ?? {}
+  const isJob = earlyJobsOf(record).includes(service)
+  return groupsOf(projectOf(record), records)
+    .filter(({ name }) => name !== record.name)
+    .flatMap(pendingEarlyJobsOf)
+    .find((job) => !isJob || dependencies.some((each) => each.service === service && each.on === job))
+}
+
+function areSame(a: DataItem, b: DataItem): boolean {
+  return areOverlapping(a.key, b.key) || (Boolean(a.volume?.name) && a.volume?.name === b.volume?.name)
+}
