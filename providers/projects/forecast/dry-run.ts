@@ -1,7 +1,9 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Steps } from '../../../runtime/steps.ts'
 import { reconcileGroups } from '../groups/reconcile.ts'
 import { groupsOf } from '../model/groups.ts'
 import type { Project } from '../project.ts'
+import { without } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { type Cluster, type Node, serves, statusOf } from '../schedule/cluster.ts'
 import { Stopwatch } from '../schedule/stopwatch.ts'
@@ -123,7 +125,10 @@ export class DryRun {
     for (const { name } of groups) this.#records.delete(name)
     for (const next of results) if (next !== null) this.#records.set(next.name, next)
     this.#cluster = { ...cluster, projects: [...this.#records.values()] }
-    return true
+    // The end of a probation changes nothing that runs.
+    return groups.some(
+      (old, at) => results[at] !== old && !isDeepStrictEqual(results[at], without(old, 'probation')),
+    )
   }
 
   #confirm(project: string): boolean {

@@ -76,7 +76,9 @@ function isRight(
   const hosts = running.get(name)
   // A group of jobs has no container to look for.
   if (hosts === undefined) return true
-  const runs = cause === 'dependency' || !['down', 'already-down', 'stopped'].includes(outcome)
+  // A group that is down now may start on another host, which the forecast then names.
+  const recovers = outcome === 'already-down' && after.length > 0
+  const runs = cause === 'dependency' || recovers || !['down', 'already-down', 'stopped'].includes(outcome)
   if (runs !== hosts.length > 0) return false
   if (doubt !== null) return true
   if (outcome === 'takeover' && standby && !(Math.abs(data.seconds * 1000 - standby.lostMs) <= 1000))

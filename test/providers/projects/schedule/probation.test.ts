@@ -9,6 +9,7 @@ import { withNewerImages } from '../../../../providers/projects/updates/decision
 import { isSkippedDigest } from '../../../../providers/projects/updates/images.ts'
 import { copies, on } from '../../../agent/features/projects/groups/site.ts'
 import { safety } from '../../../safety.ts'
+import { forecastsOf } from '../forecast/asking.ts'
 import { GroupsModel } from './groups/model.ts'
 import { composeOf, rollBack } from './groups/simulation.ts'
 import { content, Model, SHARED, VOLUME } from './model.ts'
@@ -124,6 +125,10 @@ t.test('only an error of a new container counts, and a stop of another explains 
     for (const exit of exits) model.pass(2).host('n1').watch.exited(exit)
     t.equal(model.pass(30).record.current, current, name)
   }
+})
+
+t.test('a probation casts no doubt on a forecast', async (t) => {
+  t.has(forecastsOf(updated().pass(10).cluster, ['n1'])[0], { outcome: 'moves', doubt: null })
 })
 
 t.test('all groups go back together, unless another group explains the crash', async (t) => {
