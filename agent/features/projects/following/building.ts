@@ -69,12 +69,15 @@ export async function buildUnwatched(
   }
 }
 
-/**
- * Picks Docker's last line, and the last words of the step that has failed. BuildKit repeats those between two rules of six dashes.
- * The legacy builder prints them before it removes the container of the step.
- */
+/** Picks Docker's last line, and the last words of the step that has failed. */
 function causeIn(lines: readonly string[]): readonly string[] {
-  const end = lines.findLastIndex((line) => line === '------' || /Remov\w+ intermediate container/.test(line))
-  const words = lines[end - 1]?.replace(/^(#\d+ )?\d+\.\d+ /, '')
-  return [...lines.slice(-1), ...(words === undefined || /^-*>/.test(words) ? [] : [words])]
+  // BuildKit runs steps side by side, and begins each line of a step with its number and its seconds.
+  const step = lines.findLast((line) => /^#\d+ ERROR/.test(line))?.split(' ')[0]
+  const ofStep = lines.flatMap(
+    (line) => (line.startsWith(`${step} `) && /^#\d+ \d+\.\d+ (.*)/.exec(line)?.[1]) || [],
+  )
+  // The legacy builder prints the output of a step just before it removes the container of that step.
+  const words =
+    ofStep.at(-1) ?? lines[lines.findLastIndex((line) => /Remov\w+ intermediate container/.test(line)) - 1]
+  return [...lines.slice(-1), ...(words === undefined || words.startsWith('--->') ? [] : [words])]
 }

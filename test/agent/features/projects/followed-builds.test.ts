@@ -25,7 +25,8 @@ const LOGINS = ['base.example', 'other.example'].map((registry) => ({
   username: 'u',
   password: 'p',
 }))
-const FAILURE = '------\n > [2/2] RUN make:\n#5 0.31 sesame-42 is wrong\n------\nexit code: 2\n'
+const FAILURE =
+  '#5 0.31 sesame-42 is wrong\n#6 0.40 another step\n#5 ERROR: exit code: 2\n------\n > [2/2] RUN make:\n------\nexit code: 2\n'
 
 /** A project that follows a source with builds, and hosts that only hash a context. The words `hangs` and `fails` in it steer them. */
 async function setUp(t: Test, flags: object = {}) {
