@@ -8,6 +8,7 @@ import { lstat, mkdir, rmdir, statfs, unlink } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { exists } from '../../../runtime/atomic-file.ts'
+import { CTIME_SETTLED_MS, EXACT_CTIME_TYPES } from '../../../runtime/change-time.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
 import { flush } from '../../helpers/inside/programs.ts'
@@ -17,7 +18,6 @@ import { PoolError } from '../errors.ts'
 import type { CopyOrder } from '../pool.ts'
 import { openEntry, openFolder, pathOfHandle, unlessCode } from './pool-paths.ts'
 import { startWatched } from './stall.ts'
-import { BTRFS_MAGIC } from './subvolumes.ts'
 
 export type PathCopyOrder = Pick<CopyOrder, 'direction' | 'path' | 'isFinal'> & { readonly hostPath: string }
 
@@ -28,10 +28,6 @@ const RSYNC = [
   ...['--filter=-x btrfs.*', '--filter=-x system.*'],
 ]
 const RSYNC_EXIT = { partial: 23, vanished: 24 } as const
-/** On btrfs, ext4 and XFS, the first write through mmap after a flush sets the change time. On tmpfs, for one, it does not. */
-const EXACT_FILE_SYSTEMS = [BTRFS_MAGIC, 0xef53, 0x58465342]
-/** A file that has changed so recently may change again without getting another time. */
-const SETTLED_AFTER_MS = 2000
 
 /** Runs rsync with further arguments and this input, and returns its exit code. */
 type Rsync = (args: readonly string[], input?: Buffer) => Promise<number>
@@ -99,7 +95,7 @@ export class Copier {
     const ends = `${await identityOf(source)} ${await identityOf(target)}`
     const earlier = this.#earlier.get(order.path)
     this.#earlier.delete(order.path)
-    const settledBefore = (Date.now() - SETTLED_AFTER_MS) / 1000
+    const settledBefore = (Date.now() - CTIME_SETTLED_MS) / 1000
     if (!order.isFinal) await flush(source)
     const notes = await noteFiles(source, call.signal, order.isFinal)
     const codes: number[] = []
@@ -119,7 +115,7 @@ export class Copier {
     if (
       order.isFinal ||
       codes.includes(RSYNC_EXIT.partial) ||
-      !EXACT_FILE_SYSTEMS.includes((await statfs(source)).type)
+      !EXACT_CTIME_TYPES.includes((await statfs(source)).type)
     )
       return
     this.#earlier.set(order.path, {

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import type { Test } from 'tap'
 import type { CopyOrder } from '../../../providers/pools/pool.ts'
+import { CTIME_SETTLED_MS } from '../../../runtime/change-time.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { livePool, type PoolSite, sh, signal } from './site.ts'
@@ -90,7 +91,8 @@ export async function fileScenarios(t: Test, site: PoolSite): Promise<void> {
   await t.test('the final pass of a copy is short and exact', async (t) => {
     const map = mapFile(t, `${volume}/mapped`)
     await map('a')
-    await until(() => Date.now() - statSync(`${volume}/mapped`).ctimeMs > 2100, {
+    await until(() => Date.now() - statSync(`${volume}/mapped`).ctimeMs > CTIME_SETTLED_MS + 100, {
+      within: 2 * CTIME_SETTLED_MS,
       why: 'the files count as settled',
     })
     t.ok((await copy('in', { volume: 'old' }, 'live/volumes/old', false)) > 5e6)
