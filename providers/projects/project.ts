@@ -239,6 +239,8 @@ export interface Move {
   readonly backup?: RestoredBackup
   /** Of `move --rejoin`: the items that are not copied, with the places at which another project has them on the target. */
   readonly rejoins?: Home['places']
+  /** The user has given `--accept-loss`, so the copy may lack ACLs, extended attributes and unreadable files. */
+  readonly acceptsLoss?: true
   /** What ran when the move began. If the start fails, the project goes back to it. Absent if there is nothing to go back to. */
   readonly before?: { readonly version: number; readonly home?: Home }
   /** This move is a return: it undoes a change whose start has failed. A return has no `before`, so it is never undone itself. */

@@ -123,6 +123,8 @@ export interface CopyMark {
   readonly places: DataLocations
   /** The comparison has passed, so the project may have started on them. */
   readonly isEqual: boolean
+  /** What the copy lacks, as the end of the report, so that a repeated attempt says it too. */
+  readonly warning?: string
   /** How `places` get the user's names once the record has switched to them. Absent if they keep their own names. */
   readonly swaps?: readonly NameSwap[]
   /** The data of other projects on this host that the project shares again after the switch. */

@@ -31,6 +31,8 @@ export interface MoveOrder {
   readonly data?: 'empty' | { readonly places: Readonly<Record<string, DataPlace>> } | undefined
   /** Gives up its copy of the data that it once shared with a project on `to`, and shares that project's again. */
   readonly rejoins?: boolean | undefined
+  /** The copy may lack ACLs, extended attributes and unreadable files. */
+  readonly acceptsLoss?: boolean | undefined
 }
 
 /**
@@ -53,7 +55,14 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   requireAllowed(data !== undefined ? 'rescue' : copiesItems ? 'operation' : 'relocate', project)
   requirePrivatePaths(name, project.versions.at(-1)?.shape)
   const from = sourceOf(project, order)
-  const next: Move = { id, from, to, step: 'starting', sinceMs: cluster.nowMs }
+  const next: Move = {
+    id,
+    from,
+    to,
+    step: 'starting',
+    sinceMs: cluster.nowMs,
+    ...(order.acceptsLoss && { acceptsLoss: true }),
+  }
   const source = project.assignments.find(({ node }) => node === from)
   if (from !== to && hostsOf(project).includes(to))
     throw refused(`${to} has a copy of "${name}" already; choose another host`)

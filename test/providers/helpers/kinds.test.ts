@@ -60,8 +60,8 @@ t.test('each kind that runs has these privileges and no others', async (t) => {
     look: 'root DAC_OVERRIDE',
     swap: `root DAC_OVERRIDE SYS_ADMIN ${WRITING} writes`,
     mounting: `root DAC_OVERRIDE SYS_ADMIN ${WRITING} unconfined writes`,
-    source: 'root DAC_OVERRIDE',
-    target: `root DAC_OVERRIDE ${WRITING} writes`,
+    source: 'root DAC_OVERRIDE SYS_ADMIN',
+    target: `root DAC_OVERRIDE SYS_ADMIN ${WRITING} writes`,
     du: 'root DAC_OVERRIDE',
   })
 })

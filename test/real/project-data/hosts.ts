@@ -35,9 +35,9 @@ export class TestHost implements DataHost {
   readonly data: LocalData
   moveHelpers: DataHost['moveHelpers']
 
-  constructor(node: string, product: RealEngine['product'] = 'docker') {
+  constructor(node: string, product: RealEngine['product'] = 'docker', launcher: readonly string[] = []) {
     this.node = node
-    this.engine = new RealEngine(product, ['--iptables=false', '--ip-forward=false'])
+    this.engine = new RealEngine(product, ['--iptables=false', '--ip-forward=false'], launcher)
     this.storage = new Storage(
       new DockerEngine({ address: { kind: 'unix', path: this.engine.socket } }),
       node,

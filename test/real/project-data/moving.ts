@@ -65,7 +65,10 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const report = await moves.move('m1', n2)
     t.same(n2.contents(report.places), contents, safety('the copy is equal'))
     t.same(n1.contents(places), contents, safety('the old data stay'))
-    t.match(report.text, /stay on n1, and `constellation projects data whole` lists them$/)
+    t.match(
+      report.text,
+      /stay on n1, and `constellation projects data whole` lists them\. Warning: n1 has a release before/,
+    )
     await isSettled('whole', 'm1')
     t.match(await n1.survey('whole', shape), { places: {}, unused: [], outdated: places })
     t.same((await n2.survey('whole', shape)).places, report.places)

@@ -24,7 +24,10 @@ export function oddFileScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       }
       const contents = n1.contents(places)
       const moves = await Moves.start(t, [n1, n2], project, withHelpers)
-      t.match(await moves.step('m1', n2, 'preparing'), { state: 'checked', text: /can take the data$/ })
+      t.match(await moves.step('m1', n2, 'preparing'), {
+        state: 'checked',
+        text: withHelpers.length > 0 ? /can take the data$/ : /can take the data\. Warning/,
+      })
       const report = await moves.move('m1', n2)
       t.same(n2.contents(report.places), contents, safety('the copy is equal'))
       const copy = n2.pathOf(report.places['volume:db'])

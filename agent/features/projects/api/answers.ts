@@ -318,6 +318,9 @@ export const MoveRequest = Type.Object(
     to: Type.String(),
     from: Type.Optional(text('Needed if there are several copies')),
     empty: Type.Optional(flag('Begin there without the data, which are lost or missing')),
+    acceptLoss: Type.Optional(
+      flag('Move it even if ACLs, extended attributes or unreadable files cannot be copied'),
+    ),
     rejoin: Type.Optional(
       flag('Give up its copy of the data that it has shared with a project on that host, and share again'),
     ),

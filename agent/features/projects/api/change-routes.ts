@@ -140,6 +140,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
       to: body.to,
       from: body.from,
       rejoins: body.rejoin,
+      acceptsLoss: body.acceptLoss,
       data: await dataFor(context, body, reply),
     }
     return (project, cluster) => moveCommandModule().moved(project, order, cluster)

@@ -10,6 +10,7 @@ import {
 } from '../../../../providers/projects/backups/restore/command.ts'
 import { restoredTogether } from '../../../../providers/projects/backups/restore/groups-command.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { lossesOf } from '../../../../providers/projects/data/copy-contract.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { BackupPolicy } from '../../../../providers/projects/model/backup-policy.ts'
@@ -167,6 +168,13 @@ export async function restoreBackup(
           cluster,
         ),
         ...new Set(records.flatMap(({ move }) => (move && gapOn(move.to)) ?? [])),
+        ...new Set(
+          records.flatMap(({ move }) =>
+            move?.backup?.hasData
+              ? `A restore does not bring back: ${lossesOf(move.kind ? 'resticIntoPool' : 'restic')}.`
+              : [],
+          ),
+        ),
         ...(order.backup === undefined ? passedOverNotes(search, found, order.atMs, cluster.nowMs) : []),
       ],
     }

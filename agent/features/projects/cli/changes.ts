@@ -26,6 +26,7 @@ export interface AskingOptions extends ProjectWatchOptions {
 export interface MoveOptions extends AskingOptions {
   readonly from?: string
   readonly empty?: boolean
+  readonly acceptLoss?: boolean
   readonly rejoin?: boolean
   readonly existing?: boolean
 }
@@ -99,6 +100,7 @@ export async function runMove(io: CliIo, address: string, to: string, options: M
     ...(empty ? { empty } : {}),
     ...(existing ? { existing } : {}),
     ...(rejoin ? { rejoin } : {}),
+    ...(options.acceptLoss ? { acceptLoss: true } : {}),
   })
 }
 

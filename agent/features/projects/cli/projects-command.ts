@@ -171,6 +171,7 @@ function moveCommand(io: CliIo): Command {
         'share data again with a project there from which a recovery has separated it',
       ).conflicts(['empty', 'existing']),
     )
+    .option('--accept-loss', 'move it even if ACLs, extended attributes or unreadable files cannot be copied')
     .option('--empty', 'if `constellation projects restore` has no backup: start there without the data')
     .option(...YES_OPTION)
     .action(async (name: string, to: string, options: MoveOptions) =>

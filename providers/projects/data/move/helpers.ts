@@ -9,32 +9,16 @@ import {
 } from '../../../helpers/commands.ts'
 import { HelperError } from '../../../helpers/errors.ts'
 import { exchange } from '../../../helpers/exchange.ts'
+import { hostProgramsProblem } from '../../../helpers/host-programs.ts'
 import { mountOf } from '../../../helpers/mounts.ts'
 import { ownProgram } from '../../../helpers/program.ts'
 import type { RootCommand } from '../../../helpers/root-command.ts'
 import { SocketHelper } from '../../../helpers/socket-helper.ts'
 import type { ProjectStore } from '../../store.ts'
-import type { DataLocations } from '../places.ts'
 import type { InfoClient } from '../storage.ts'
-import { MOVE_ARGUMENT, PLACES_PATH } from './helper/invocation.ts'
-import type { Tree } from './helper/tree.ts'
+import { MOVE_ARGUMENT, OTHER_PLACES_PATH, PLACES_PATH } from './helper/invocation.ts'
+import type { HelperMethodCall, HelperOrder } from './helper-order.ts'
 import { HelperFailure } from './wire.ts'
-
-/** The data that a helper works on. */
-export interface HelperOrder {
-  readonly project: string
-  /** The id of the move. */
-  readonly id: string
-  readonly places: DataLocations
-  readonly isSource: boolean
-}
-
-/** A call of a method of `Tree`. */
-export interface TreeCall {
-  readonly method: keyof Tree
-  readonly args?: readonly unknown[]
-  readonly input?: AsyncIterable<Buffer>
-}
 
 interface HelpersCollaborators extends CommandHelpersCollaborators {
   readonly store: Pick<ProjectStore, 'projects' | 'onChange'>
@@ -47,9 +31,16 @@ interface Helper {
   readonly ended: Promise<void>
 }
 
-const WRITING = ['CHOWN', 'FOWNER', 'FSETID', 'MKNOD', 'SETFCAP']
+/** Without SYS_ADMIN, Linux hides the attributes `trusted.*` and refuses to write `security.*`. */
+const READING = ['SYS_ADMIN']
+const WRITING = [...READING, 'CHOWN', 'FOWNER', 'FSETID', 'MKNOD', 'SETFCAP']
 const CALL_MS = 30_000
-const DEMAND_GNU_TAR = `case $(tar --version) in *GNU*) ;; *) echo 'GNU tar is not installed' >&2; exit 1;; esac`
+const METADATA_METHODS: readonly HelperMethodCall['method'][] = [
+  'survey',
+  'unsupported',
+  'listMetadata',
+  'applyMetadata',
+]
 
 /**
  * Runs a container with `helper/main.ts` for each move from or to this host, from its first call until the data have been copied. It
@@ -62,6 +53,8 @@ export class MoveHelpers {
   /** The running helpers by the name of their project. */
   readonly #helpers = new Map<string, Helper>()
   readonly #unsubscribe: () => void
+  /** Docker ran with userns-remap when the last helper started. */
+  #isRemapped = false
 
   constructor(options: CommandHelpersOptions, collaborators: HelpersCollaborators) {
     this.#options = options
@@ -76,10 +69,15 @@ export class MoveHelpers {
     })
   }
 
+  /** Tells whether this host can have helpers at all, which an agent in a container cannot. @throws DockerError */
+  async canRun(signal: AbortSignal): Promise<boolean> {
+    return (await hostProgramsProblem(this.#with.engine, signal)) === null
+  }
+
   /** Yields the output of a call, and returns its result. @throws HelperFailure; what its input throws; the reason of the signal */
   async *call(
     order: HelperOrder,
-    { method, args = [], input }: TreeCall,
+    { method, args = [], input }: HelperMethodCall,
     signal: AbortSignal,
   ): AsyncGenerator<Buffer, unknown> {
     const fail = (cause: unknown): never => {
@@ -87,11 +85,21 @@ export class MoveHelpers {
       throw new HelperFailure(`${this.#options.node}: ${messageOf(cause)}`, { cause })
     }
     const socket = await this.#connect(order, signal).catch(fail)
+    // Only the engine's archive API translates user ids between such hosts. A survey passes on none.
+    if (this.#isRemapped && method !== 'survey') {
+      socket.destroy()
+      fail(new Error('Docker runs with userns-remap'))
+    }
+    const isOfMetadata = METADATA_METHODS.includes(method)
+    const keys = Object.keys({ ...order.places, ...order.otherPlaces })
+    const roots = Object.fromEntries(keys.map((key) => [key, mountPathOf(order, key)]))
     try {
-      return yield* exchange(socket, { method, args }, signal, input)
+      return yield* exchange(socket, { method, args: isOfMetadata ? [roots, ...args] : args }, signal, input)
     } catch (error) {
-      if (error instanceof HelperError) fail(error)
-      throw error
+      if (!(error instanceof HelperError)) throw error
+      // The metadata step has no fallback, and a new helper sees the files that have replaced its mounts.
+      if (isOfMetadata) await this.end(order.project)
+      return fail(error)
     }
   }
 
@@ -137,29 +145,33 @@ export class MoveHelpers {
     return helper
   }
 
-  async #commandFor({ places, isSource }: HelperOrder, signal: AbortSignal): Promise<RootCommand> {
+  async #commandFor(order: HelperOrder, signal: AbortSignal): Promise<RootCommand> {
     const { SecurityOptions } = await this.#with.engine.use(
       signal,
       (docker, abortSignal) => (docker as unknown as InfoClient).info({ abortSignal }),
       CALL_MS,
     )
-    // Only the engine's archive API translates the owners of files between such hosts.
-    if (SecurityOptions?.includes('name=userns')) throw new Error('Docker runs with userns-remap')
+    this.#isRemapped = SecurityOptions?.includes('name=userns') ?? false
+    const { places, otherPlaces, isSource } = order
     const program = ownProgram(
       this.#options.sources,
       'providers/projects/data/move/helper',
       'providers/projects/data/tar.ts',
       'providers/helpers',
     )
-    const data = Object.entries(places).map(([key, place]) =>
-      mountOf(place, `${PLACES_PATH}/${hash('sha256', key).slice(0, 12)}`, isSource),
+    const data = Object.entries({ ...places, ...otherPlaces }).map(([key, place]) =>
+      mountOf(place, mountPathOf(order, key), isSource),
     )
     return {
-      before: DEMAND_GNU_TAR,
       command: [...program.command, MOVE_ARGUMENT],
       program,
       mounts: data,
-      capabilities: isSource ? [] : WRITING,
+      capabilities: isSource ? READING : WRITING,
     }
   }
+}
+
+/** Returns where a helper has an item. The last name is part of what the passes send, so all releases must agree on it. */
+function mountPathOf({ places }: HelperOrder, key: string): string {
+  return `${key in places ? PLACES_PATH : OTHER_PLACES_PATH}/${hash('sha256', key).slice(0, 12)}`
 }

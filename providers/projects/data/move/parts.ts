@@ -61,12 +61,14 @@ export async function partsOf(
     marks,
     signal,
   )
+  const hasMetadata = (await host.moveHelpers?.get().canRun(signal)) ?? false
   return parts.map((part) => {
     const within = outerOf(part, parts)
     // A pass deletes files. An absolute path is the user's, and both hosts might see the same files there.
     return {
       ...part,
       within,
+      hasMetadata,
       hasPasses: host.moveHelpers !== undefined && within === null && !part.key.startsWith('path:'),
     }
   })

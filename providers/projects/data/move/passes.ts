@@ -1,7 +1,8 @@
 import { ByteReader } from '../../../../runtime/byte-reader.ts'
 import { collecting } from '../../../../runtime/garbage.ts'
 import { resultOf } from '../../../helpers/exchange.ts'
-import type { HelperOrder, MoveHelpers } from './helpers.ts'
+import type { HelperOrder } from './helper-order.ts'
+import type { MoveHelpers } from './helpers.ts'
 import type { SourceClient } from './source-client.ts'
 import { HelperFailure, type Wire } from './wire.ts'
 

@@ -8,6 +8,8 @@ import { type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 /** Opens a socket to a host, by its name. */
 export type Connect = (node: string, signal: AbortSignal) => Promise<Socket>
 
+type RequestFields = Pick<MoveWireRequest, 'key' | 'takesMetadata'>
+
 /** Sends the requests of a target to `MoveSource`. Methods throw as the reads of `Wire`, or the error of a socket. */
 export class SourceClient {
   readonly #connect: Connect
@@ -19,13 +21,13 @@ export class SourceClient {
   }
 
   /** Makes a request whose answer has no data. */
-  ask<Kind extends keyof MoveResults>(kind: Kind, key = ''): Promise<MoveResults[Kind]> {
-    return this.request({ kind, key }, (wire) => wire.readJson() as Promise<MoveResults[Kind]>)
+  ask<Kind extends keyof MoveResults>(kind: Kind, fields: RequestFields = {}): Promise<MoveResults[Kind]> {
+    return this.request({ kind, ...fields }, (wire) => wire.readJson() as Promise<MoveResults[Kind]>)
   }
 
   /** Makes a request, followed by `input`, and lets `read` take the answer. */
   async request<T>(
-    request: Pick<MoveWireRequest, 'kind' | 'key'>,
+    request: Pick<MoveWireRequest, 'kind'> & RequestFields,
     read: (wire: Wire) => Promise<T>,
     input?: AsyncIterable<Buffer>,
   ): Promise<T> {

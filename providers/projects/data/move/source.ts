@@ -15,7 +15,9 @@ import { placeText } from '../places.ts'
 import { homeOf } from '../settle.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
-import type { TreeCall } from './helpers.ts'
+import type { Example } from './helper/file-metadata.ts'
+import { type HelperMethodCall, mountsOf } from './helper-order.ts'
+import { requireAccepted, surveyed } from './losses.ts'
 import { demandRest, partsOf, refusal } from './parts.ts'
 import { HelperFailure, type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 
@@ -80,7 +82,12 @@ export class MoveSource {
     const parts = isKnown ? known.parts : await partsOf(this.#host, project, move, signal)
     if (request.kind === 'list') this.#listed.set(project.name, { id: move.id, parts })
     await demandRest(this.#host, project.name, parts, isLive(request), signal)
+    const survey = () => resultOf(this.#callHelper(request, parts, { method: 'survey' }, signal))
+    if (request.kind === 'survey') return (await survey()) as readonly Example[]
     if (request.kind === 'measure') {
+      // An older target would drop the metadata, and report an equal copy.
+      if (!request.takesMetadata && parts.some(({ hasMetadata }) => hasMetadata))
+        requireAccepted(move, (await surveyed(move, survey)) ?? [], `${move.to} has a release before 0.8.0`)
       await this.#requireRoomForMark(project.name, signal)
       return this.#measured(parts, signal)
     }
@@ -102,8 +109,11 @@ export class MoveSource {
     }
     if (request.kind === 'tree-digest')
       return String(await resultOf(this.#callHelper(request, parts, { method: 'digest' }, signal)))
-    if (request.kind === 'changes' || request.kind === 'live-changes') {
-      const call = { method: 'changes', args: [isLive(request)], input: wire.read() } as const
+    if (request.kind === 'changes' || request.kind === 'live-changes' || request.kind === 'metadata') {
+      const call: HelperMethodCall =
+        request.kind === 'metadata'
+          ? { method: 'listMetadata' }
+          : { method: 'changes', args: [isLive(request)], input: wire.read() }
       for await (const chunk of collecting(this.#callHelper(request, parts, call, signal)))
         await wire.write(FRAMES.data, chunk)
       return null
@@ -138,15 +148,12 @@ export class MoveSource {
   #callHelper(
     { project, id }: MoveWireRequest,
     parts: readonly MovedItem[],
-    call: TreeCall,
+    call: HelperMethodCall,
     signal: AbortSignal,
   ): AsyncGenerator<Buffer, unknown> {
     const { moveHelpers, node } = this.#host
     if (moveHelpers === undefined) throw new HelperFailure(`${node} has no helper`)
-    const places = Object.fromEntries(
-      parts.filter(({ hasPasses }) => hasPasses).map(({ key, place }) => [key, place]),
-    )
-    return moveHelpers.get().call({ project, id, places, isSource: true }, call, signal)
+    return moveHelpers.get().call({ project, id, ...mountsOf(parts), isSource: true }, call, signal)
   }
 
   #moveOf(from: string, { project: name, id, kind }: MoveWireRequest): { project: Project; move: Move } {
@@ -180,7 +187,7 @@ export class MoveSource {
 
 /** Whether a request may be made while the project runs. */
 function isLive({ kind }: Pick<MoveWireRequest, 'kind'>): boolean {
-  return kind === 'measure' || kind === 'live-changes'
+  return kind === 'measure' || kind === 'survey' || kind === 'live-changes'
 }
 
 /** The name of the top entry in the tar of a part. A file is unpacked beside others, so it needs its own. */

@@ -21,6 +21,8 @@ import {
 import { demandMounted } from '../presence.ts'
 import { deleteCopy, settle } from '../settle.ts'
 import { digestOf } from '../tar.ts'
+import { mountsOf } from './helper-order.ts'
+import { MetadataStep } from './metadata.ts'
 import { refusal } from './parts.ts'
 import { Passes } from './passes.ts'
 import { demandRoom } from './room.ts'
@@ -44,6 +46,7 @@ const ROOM_CHECK_BYTES = 64 * 2 ** 20
 export class MoveTarget implements MoveSteps {
   readonly #host: DataHost
   readonly #source: SourceClient
+  readonly #metadata: MetadataStep
   readonly #onProgress: MoveAttempt['tell']
   readonly #project: Project
   readonly #move: Move
@@ -55,6 +58,7 @@ export class MoveTarget implements MoveSteps {
   constructor(host: DataHost, connect: Connect, attempt: MoveAttempt) {
     this.#host = host
     this.#source = new SourceClient(connect, attempt)
+    this.#metadata = new MetadataStep(host, this.#source, attempt)
     this.#onProgress = attempt.tell
     this.#project = attempt.project
     this.#move = attempt.move
@@ -64,7 +68,7 @@ export class MoveTarget implements MoveSteps {
   /** Checks that this host can take the data, and copies what it can while the project runs. */
   async check(): Promise<MoveProgress> {
     await demandDocker(this.#host, this.#project.name, this.#move, this.#signal)
-    const parts = await this.#source.ask('measure')
+    const parts = await this.#source.ask('measure', { takesMetadata: this.#host.moveHelpers !== undefined })
     const marks = await this.#settle()
     const copies = await this.#copiesOf(parts, marks)
     const earlier = marks.copies.find(({ id }) => id === this.#move.id)
@@ -75,10 +79,13 @@ export class MoveTarget implements MoveSteps {
       fresh.map(({ part, place }) => ({ place, bytes: part.bytes })),
       this.#signal,
     )
-    const why = earlier?.isEqual ? null : await this.#copyLive(copies, earlier)
+    const early = copies.filter(({ part }) => part.hasPasses && this.#host.moveHelpers !== undefined)
+    const mark = earlier?.isEqual || early.length === 0 ? null : await this.#createEarly(early, earlier)
+    const warning = await this.#metadata.foresee(copies.map(partHere))
+    const why = mark && (await this.#copyLive(early, mark))
     const bytes = copies.reduce((sum, { part }) => sum + part.bytes, 0)
     const text = `${this.#host.node} can take the data${why === null ? '' : `, but only after the stop (${why})`}`
-    return { state: 'checked', text, bytes, places: {} }
+    return { state: 'checked', text: text + warning, bytes, places: {} }
   }
 
   /** Copies, compares, and has the source mark its data as outdated. */
@@ -93,6 +100,7 @@ export class MoveTarget implements MoveSteps {
     const places = placesOf(copies)
     const earlier = marks.copies.find((copy) => copy.id === id)
     let rest = outermost
+    let warning = earlier?.warning ?? ''
     // An equal copy is never touched again: its report may be on its way, and the project about to start on it.
     if (!earlier?.isEqual) {
       await this.#demandFree(
@@ -111,34 +119,41 @@ export class MoveTarget implements MoveSteps {
         signal,
       )
       for (const copy of rest) await this.#fetch(copy)
+      this.#tell('comparing', 'copying and comparing ACLs and attributes')
+      warning = await this.#metadata.complete(outermost.map(partHere), rest.map(partHere))
       this.#tell('comparing', `writing ${sizeText(this.#bytes)} to the disk`)
       await syncDisks(signal)
     }
     for (const copy of rest) await this.#compare(copy)
     await host.marks.alone(name, () => host.marks.reuse(name, marks.left, Object.values(places), signal))
-    await this.#mark(places, true)
+    await this.#mark(places, true, warning)
     await this.#source.ask('leave')
     const old = Object.fromEntries(outermost.map(({ part }) => [part.key, part.place]))
     const named = { ...placesAfter(places, this.#swaps ?? []), ...rejoins }
     const remark = this.#swaps ? namesRemark(host, this.#project, named) : ''
     return {
       state: 'equal',
-      text: leftBehindText(this.#project, from, { ...old, ...rejoins }) + remark,
+      text: leftBehindText(this.#project, from, { ...old, ...rejoins }) + remark + warning,
       bytes: this.#bytes,
       places: named,
     }
   }
 
-  /** Returns why the helpers cannot copy; null if they have copied, or have nothing to copy. */
-  async #copyLive(copies: readonly Copy[], earlier: CopyMark | undefined): Promise<string | null> {
-    const { storage, marks } = this.#host
+  /** Creates the places into which the passes copy, and returns the mark that lists them. */
+  async #createEarly(early: readonly Copy[], earlier: CopyMark | undefined): Promise<CopyMark> {
+    const mark = await this.#mark({ ...earlier?.places, ...placesOf(early) }, false)
+    for (const { part, place } of early)
+      await this.#host.storage.create(place, volumeLabels(this.#project.name, part.key), this.#signal)
+    return mark
+  }
+
+  /** Copies while the project runs. Returns why the helpers cannot do that; null if they have copied. */
+  async #copyLive(early: readonly Copy[], mark: CopyMark): Promise<string | null> {
+    const { marks } = this.#host
     const { name } = this.#project
     const signal = this.#signal
-    const early = copies.filter(({ part }) => part.hasPasses)
     const passes = this.#passesOf(early, 'copying while it runs')
     if (passes === null) return null
-    const mark = await this.#mark({ ...earlier?.places, ...placesOf(early) }, false)
-    for (const { part, place } of early) await storage.create(place, volumeLabels(name, part.key), signal)
     const why = await this.#failureOf(() => passes.catchUp())
     if (why !== null) {
       await deleteCopy(this.#host, name, mark, signal)
@@ -170,7 +185,7 @@ export class MoveTarget implements MoveSteps {
     const order = {
       project: this.#project.name,
       id: this.#move.id,
-      places: placesOf(copies),
+      ...mountsOf(copies.map(partHere)),
       isSource: false,
     }
     const counted = (stream: AsyncIterable<Buffer>) => this.#counted(stream, copies, what)
@@ -190,7 +205,7 @@ export class MoveTarget implements MoveSteps {
     }
   }
 
-  async #mark(places: DataLocations, isEqual: boolean): Promise<CopyMark> {
+  async #mark(places: DataLocations, isEqual: boolean, warning = ''): Promise<CopyMark> {
     const { marks } = this.#host
     const { name } = this.#project
     const { id, rejoins } = this.#move
@@ -198,6 +213,7 @@ export class MoveTarget implements MoveSteps {
       id,
       places,
       isEqual,
+      ...(warning !== '' && { warning }),
       ...(this.#swaps && { swaps: this.#swaps }),
       ...(rejoins && { rejoins }),
     }
@@ -291,7 +307,7 @@ export class MoveTarget implements MoveSteps {
     if ('volume' in place && !(await storage.has(place, this.#signal)))
       throw refusal(`${placeText(place)} has gone from ${node}`)
     const both = [
-      this.#source.ask('digest', part.key),
+      this.#source.ask('digest', { key: part.key }),
       storage.read(place, topOf(part), this.#signal, digestOf),
     ]
     // Both must have ended before another attempt deletes what is being read.
@@ -310,6 +326,11 @@ export class MoveTarget implements MoveSteps {
   #tell(state: MoveProgress['state'], text: string): void {
     this.#onProgress({ state, text, bytes: this.#bytes, places: {} })
   }
+}
+
+/** Returns a part with the place of its copy. */
+function partHere({ part, place }: Copy): MovedItem {
+  return { ...part, place }
 }
 
 function placesOf(copies: readonly Copy[]): DataLocations {

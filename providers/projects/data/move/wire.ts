@@ -7,6 +7,7 @@ import { ProjectError } from '../../errors.ts'
 import { upgradeWireError } from '../../old-records.ts'
 import type { DataPlace } from '../../project.ts'
 import { STALL_MS } from '../storage.ts'
+import type { Example } from './helper/file-metadata.ts'
 
 /* The target of a move opens a socket to the source for each request. The source answers with data frames and a result. */
 
@@ -24,20 +25,26 @@ export interface MovedItem {
   readonly within: { readonly key: string; readonly subpath: string } | null
   /** The source offers it in passes, which begin while the project runs. Releases before 0.7.0 do not. */
   readonly hasPasses?: boolean
+  /** The source answers `survey` and `metadata`. Releases before 0.8.0 and agents in containers do not. */
+  readonly hasMetadata?: boolean
 }
 
 /** What the source answers to each kind of request. */
 export interface MoveResults {
-  /** While the project still runs. */
+  /** The parts with their sizes, while the project still runs. */
   readonly measure: readonly MovedItem[]
   readonly list: readonly MovedItem[]
-  /** After the data frames, which hold a tar. */
+  /** The result follows data frames with a tar of one part. */
   readonly send: null
   readonly digest: string
   /** These two take `Tree.index` in data frames, and give `Tree.changes`, for all parts that have passes. */
   readonly 'live-changes': null
   readonly changes: null
   readonly 'tree-digest': string
+  /** Examples of what a copy could lose. The project may still run. */
+  readonly survey: readonly Example[]
+  /** The result follows data frames with the output of `listMetadata`. */
+  readonly metadata: null
   /** The source has marked its data as outdated. */
   readonly leave: null
 }
@@ -45,10 +52,12 @@ export interface MoveResults {
 export interface MoveWireRequest<Kind extends keyof MoveResults = keyof MoveResults> {
   readonly kind: Kind
   readonly project: string
-  /** Of the move. */
+  /** The id of the move. */
   readonly id: string
-  /** Of the part, for `send` and `digest`. */
+  /** The key of the part, for `send` and `digest`. */
   readonly key?: string
+  /** In `measure`, the target says that it will take the metadata step. Releases before 0.8.0 do not. */
+  readonly takesMetadata?: boolean
 }
 
 /** The helper container of either host cannot copy the data. The engine's archive API may still do that. */

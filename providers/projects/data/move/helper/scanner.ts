@@ -9,9 +9,10 @@ import { createHash, hash, randomUUID } from 'node:crypto'
 import { type BigIntStats, lstatSync, readdirSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { CTIME_SETTLED_MS, EXACT_CTIME_TYPES } from '../../../../../runtime/change-time.ts'
 import { run } from '../../../../helpers/inside/programs.ts'
 import { entriesOf } from '../../tar.ts'
-import { pack } from './tar-program.ts'
+import { pack, requireGnuTar } from './tar-program.ts'
 
 /** A file, a folder, a link or a device. Names have one character for each byte. */
 export interface ScannedEntry {
@@ -32,7 +33,7 @@ export type ScanKind = 'live' | 'stopped' | 'quiet'
 export interface ScanLimits {
   /** How old a ctime must be at the start of a live scan, so that it proves something later. */
   readonly settledMs: number
-  /** Bounds the memory. */
+  /** A scan fails if there are more entries, because it holds all of them in memory. */
   readonly entriesMax: number
 }
 
@@ -53,9 +54,7 @@ interface Found {
 }
 
 export const FOLDER_MARK = '/'
-export const SCAN_LIMITS: ScanLimits = { settledMs: 10_000, entriesMax: 500_000 }
-/** ext4, XFS and btrfs. Others may keep no ctime, take it from another clock, or never clean their pages, as tmpfs. */
-const TRUSTED_TYPES = [0xef53, 0x58465342, 0x9123683e]
+export const SCAN_LIMITS: ScanLimits = { settledMs: CTIME_SETTLED_MS, entriesMax: 500_000 }
 /** These complaints of tar are about files whose inode or ctime has changed, so the next scan reads them anyway. */
 const HARMLESS =
   /(No such file or directory|Not a directory|changed as we read it|removed before we read it|due to previous errors)$/
@@ -66,7 +65,7 @@ const ENTRIES_PER_TURN = 1_000
 export class Scanner {
   readonly #folder: string
   readonly #limits: ScanLimits
-  /** By `stampOf`. */
+  /** The inodes of the last scan, by their `stampOf`. */
   #inodes = new Map<string, Inode>()
 
   constructor(folder: string, limits: ScanLimits) {
@@ -76,6 +75,7 @@ export class Scanner {
 
   /** Returns the entries in a fixed order, each folder before its contents. @throws Error */
   async scan(kind: ScanKind, signal: AbortSignal): Promise<ScannedEntry[]> {
+    await requireGnuTar()
     const settledNs = BigInt(Date.now() - this.#limits.settledMs) * 1_000_000n
     const cleaned = kind === 'live' ? await this.#cleanPages(signal) : new Set()
     const found = await this.#walk(kind, signal)
@@ -107,7 +107,7 @@ export class Scanner {
     const devices = new Set<bigint>()
     for (const path of readdirSync(this.#folder).map((name) => join(this.#folder, name))) {
       const { dev } = lstatSync(path, { bigint: true })
-      if (devices.has(dev) || !TRUSTED_TYPES.includes(statfsSync(path).type)) continue
+      if (devices.has(dev) || !EXACT_CTIME_TYPES.includes(statfsSync(path).type)) continue
       await run(['sync', '--file-system', path], {
         signal: AbortSignal.any([signal, AbortSignal.timeout(SYNC_MS)]),
       })

@@ -1,8 +1,9 @@
-/* Node.js can neither read file capabilities nor create devices, so the host's GNU tar reads and writes the files. */
+/* The host's GNU tar reads and writes the files of a pass, with their holes, capabilities and device numbers. */
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
+import { outputOf } from '../../../../../runtime/program.ts'
 
 /** One run of tar. */
 export interface TarRun {
@@ -28,6 +29,14 @@ const EXTRACT = [
   '--ignore-zeros',
   '--warning=no-timestamp',
 ]
+
+let isGnuTar = false
+
+/** @throws Error unless the host's tar is GNU tar, whose options and complaints the passes rely on */
+export async function requireGnuTar(): Promise<void> {
+  isGnuTar ||= (await outputOf('tar', '--version')).includes('GNU')
+  if (!isGnuTar) throw new Error('GNU tar is not installed')
+}
 
 /** Yields an archive of exactly these entries, whose names have one character for each byte. @throws Error */
 export function pack(

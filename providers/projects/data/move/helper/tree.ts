@@ -10,10 +10,9 @@ import { setImmediate } from 'node:timers/promises'
 import { ByteReader } from '../../../../../runtime/byte-reader.ts'
 import type { HelperCall } from '../../../../helpers/protocol.ts'
 import { hardLinkOf } from '../../tar.ts'
+import { readList, writeList } from './lists.ts'
 import { FOLDER_MARK, SCAN_LIMITS, type ScannedEntry, Scanner } from './scanner.ts'
 import { pack, type TarRun, unpack } from './tar-program.ts'
-
-const ITEMS_PER_CHUNK = 500
 
 /** The data of one move on one host, with a subfolder for each volume or folder. Call one method at a time. All throw Error. */
 export class Tree {
@@ -96,24 +95,6 @@ async function* archiveOf(entries: readonly ScannedEntry[], run: TarRun): AsyncG
   if (links.length === 0) return
   for (const { name, firstName } of links) yield hardLinkOf(name, firstName)
   yield* pack([...new Set(links.map(({ name }) => posix.dirname(name)))], '--sparse', run)
-}
-
-/** A list travels as JSON arrays, each after its length in bytes. A length of zero ends it. */
-async function writeList(items: readonly unknown[], output: HelperCall['output']): Promise<void> {
-  for (let at = 0; at < items.length; at += ITEMS_PER_CHUNK) {
-    const chunk = Buffer.from(`\0\0\0\0${JSON.stringify(items.slice(at, at + ITEMS_PER_CHUNK))}`)
-    chunk.writeUInt32BE(chunk.length - 4)
-    await output(chunk)
-  }
-  await output(Buffer.alloc(4))
-}
-
-async function* readList<Item>(reader: ByteReader): AsyncGenerator<Item> {
-  for (;;) {
-    const length = (await reader.read(4)).readUInt32BE()
-    if (length === 0) return
-    yield* JSON.parse((await reader.read(length)).toString())
-  }
 }
 
 function ignore(): void {}

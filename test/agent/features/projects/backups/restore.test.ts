@@ -121,6 +121,7 @@ t.test('the preview says what becomes of an excluded volume, and of the only tar
   await change({ homes: [{ node: 'n1', places: { 'volume:media': { volume: 'shop_media' } } }] })
   const notes = async (order) => (await restore('shop', { by, dryRun: true, ...order }, {})).notes.join()
   t.match(await notes({}), /On n1, the volume "media" stays as it is/)
+  t.match(await notes({}), 'A restore does not bring back: holes in sparse files, hard links to')
   t.match(await notes({ on: 'n2' }), /On n2, the volume "media" starts EMPTY/)
   t.match(await notes({ on: 'n1', as: 'copy' }), /On n1, the volume "media" starts EMPTY/)
   t.notMatch(await notes({ on: 'n2' }), /all backups/)

@@ -274,6 +274,7 @@ t.test('data are given up only with --yes, or by who types the name', async (t) 
     const [write] = (await run(`${line} --yes`, script)).writes
     t.match(`${write?.line} ${write?.body}`, /volumes=true|"(empty|existing)":true/)
   }
+  t.match((await run('projects move shop n3 --accept-loss -d', script)).writes[0]?.body, /"acceptLoss":true/)
   const { out, writes } = await run('projects remove shop --yes -d', script)
   t.same(
     writes.map(({ line }) => line),

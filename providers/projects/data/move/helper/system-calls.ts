@@ -1,0 +1,65 @@
+/*
+ * The calls of the C library that `node:fs` lacks. No program that every host has can remove an extended attribute. Names and values
+ * have one character for each byte, and no call follows a symbolic link.
+ */
+
+import { getSystemErrorName } from 'node:util'
+
+const ffi = process.getBuiltinModule('node:ffi') as typeof import('node:ffi')
+const { functions: libc } = ffi.dlopen(null, {
+  llistxattr: { arguments: ['pointer', 'pointer', 'u64'], return: 'i64' },
+  lgetxattr: { arguments: ['pointer', 'pointer', 'pointer', 'u64'], return: 'i64' },
+  lsetxattr: { arguments: ['pointer', 'pointer', 'pointer', 'u64', 'i32'], return: 'i32' },
+  lremovexattr: { arguments: ['pointer', 'pointer'], return: 'i32' },
+  utimensat: { arguments: ['i32', 'pointer', 'pointer', 'i32'], return: 'i32' },
+  lseek: { arguments: ['i32', 'i64', 'i32'], return: 'i64' },
+  __errno_location: { arguments: [], return: 'pointer' },
+})
+const ERRNO = libc.__errno_location()
+const [AT_FDCWD, AT_SYMLINK_NOFOLLOW, SEEK_HOLE, UTIME_OMIT] = [-100, 0x100, 4, 2n ** 30n - 2n]
+const SECOND_NS = 1_000_000_000n
+/** The kernel's limit for a value, and for the list of names. */
+const BYTES_MAX = 65_536
+const answer = Buffer.alloc(BYTES_MAX)
+
+/** Returns the names of a file's extended attributes; none if its file system has no such thing. @throws Error with a `code` */
+export function attributeNames(path: string): string[] {
+  const names = textOf(libc.llistxattr(cString(path), answer, BigInt(BYTES_MAX)), 'ENOTSUP')
+  return names?.split('\0').slice(0, -1) ?? []
+}
+
+/** Returns null if the file lacks the attribute. @throws Error with a `code`, which is `ENOTSUP` if no file there can have it */
+export function getAttribute(path: string, name: string): string | null {
+  return textOf(libc.lgetxattr(cString(path), cString(name), answer, BigInt(BYTES_MAX)), 'ENODATA')
+}
+
+/** Sets an attribute, or removes it if the value is undefined. Read it back to learn whether the file system has stored it. */
+export function trySetAttribute(path: string, name: string, value: string | undefined): void {
+  if (value === undefined) libc.lremovexattr(cString(path), cString(name))
+  else libc.lsetxattr(cString(path), cString(name), cString(value), BigInt(value.length), 0)
+}
+
+/** Sets the modification time in nanoseconds since 1970, which `fs.lutimes` would round. Read it back, as an attribute. */
+export function trySetModified(path: string, timeNs: bigint): void {
+  const fraction = ((timeNs % SECOND_NS) + SECOND_NS) % SECOND_NS
+  const times = BigInt64Array.of(0n, UTIME_OMIT, (timeNs - fraction) / SECOND_NS, fraction)
+  libc.utimensat(AT_FDCWD, cString(path), Buffer.from(times.buffer), AT_SYMLINK_NOFOLLOW)
+}
+
+/** Tells whether an open file of this size has a hole. */
+export function hasHole(descriptor: number, size: bigint): boolean {
+  const offset = libc.lseek(descriptor, 0n, SEEK_HOLE)
+  return offset >= 0n && offset < size
+}
+
+function cString(text: string): Buffer {
+  return Buffer.from(`${text}\0`, 'latin1')
+}
+
+/** Returns what the last call has put into `answer`; null if it has failed with the tolerated code. */
+function textOf(length: bigint, tolerated: string): string | null {
+  if (length >= 0n) return answer.toString('latin1', 0, Number(length))
+  const code = getSystemErrorName(-ffi.getInt32(ERRNO))
+  if (code === tolerated) return null
+  throw Object.assign(new Error(`extended attributes cannot be read: ${code}`), { code })
+}

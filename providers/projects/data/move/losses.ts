@@ -1,0 +1,72 @@
+/* Which losses a move needs the user's consent for, and how it names them. */
+
+import { shorten } from '../../../../runtime/text.ts'
+import { itemText } from '../../model/data-keys.ts'
+import type { Move } from '../../project.ts'
+import { PROPERTIES, type Property } from '../copy-contract.ts'
+import type { Example } from './helper/file-metadata.ts'
+import { refusal } from './parts.ts'
+import { HelperFailure } from './wire.ts'
+
+/** Without these an application may fail, or its files may be open to other users. Other losses are only reported. */
+const GRAVE: readonly Property[] = ['unreadable', 'acls', 'attributes']
+const ADVICE = 'To move it nevertheless, add --accept-loss'
+const NAME_CHARACTERS_MAX = 80
+
+/** Returns the losses that stop this move. Nobody can be asked during the return from a failed start, so only missing files stop that. */
+export function unaccepted({ acceptsLoss, undoes }: Move, losses: readonly Example[]): readonly Example[] {
+  return acceptsLoss
+    ? []
+    : losses.filter(({ property }) => (undoes ? property === 'unreadable' : GRAVE.includes(property)))
+}
+
+/** @param why the reason for losses other than unreadable files @throws ProjectError `PRJ_REFUSED` if one of them stops the move */
+export function requireAccepted(move: Move, losses: readonly Example[], why: string): void {
+  const grave = unaccepted(move, losses)
+  if (grave.length === 0) return
+  const reason = grave.every(({ property }) => property === 'unreadable') ? '' : `: ${shorten(why, 300)}`
+  throw refusal(`the copy would lack ${lossText(grave)}${reason}. ${ADVICE}`)
+}
+
+/** Names each lost property with one file that has it. */
+export function lossText(losses: readonly Example[]): string {
+  const firsts = Object.keys(PROPERTIES).flatMap(
+    (each) => losses.find(({ property }) => property === each) ?? [],
+  )
+  return firsts
+    .map(({ property, key, name }) => {
+      const path = shorten(Buffer.from(`.${name}`, 'latin1').toString(), NAME_CHARACTERS_MAX)
+      return `${PROPERTIES[property]} (see ${name && `${JSON.stringify(path)} in `}${itemText(key)})`
+    })
+    .join(', ')
+}
+
+/**
+ * Runs the survey of the source's helper. Returns null if that fails, and the move may go on without knowing what it loses.
+ * @throws ProjectError `PRJ_REFUSED` if it may not; what `survey` throws, except HelperFailure
+ */
+export async function surveyed(
+  move: Move,
+  survey: () => Promise<unknown>,
+): Promise<readonly Example[] | null> {
+  const found = await examplesFrom(survey)
+  if (!(found instanceof HelperFailure)) return found
+  if (move.acceptsLoss || move.undoes) return null
+  throw refusal(
+    `the copy might lack ${GRAVE.map((each) => PROPERTIES[each]).join(', ')}, since the data cannot be examined (${shorten(found.message, 300)}). ${ADVICE}`,
+  )
+}
+
+/** Returns the result of a helper's call, or its failure. The call has a second try, for which a failed helper has been replaced. */
+export async function examplesFrom(
+  call: () => Promise<unknown>,
+): Promise<readonly Example[] | HelperFailure> {
+  for (let isLast = false; ; isLast = true) {
+    try {
+      return (await call()) as readonly Example[]
+    } catch (error) {
+      if (!(error instanceof HelperFailure)) throw error
+      if (isLast) return error
+    }
+  }
+}

@@ -1,0 +1,101 @@
+/*
+ * Neither the passes nor Docker's archive API bring ACLs, extended attributes or exact times, and that API skips unreadable files. So a
+ * move ends with a step in which the source's helper lists every entry, and the target's helper completes and checks its copy of each.
+ */
+
+import { collecting } from '../../../../runtime/garbage.ts'
+import { resultOf } from '../../../helpers/exchange.ts'
+import { type CopierName, LOSSES, lossesOf } from '../copy-contract.ts'
+import type { DataHost } from '../data-host.ts'
+import type { Example } from './helper/file-metadata.ts'
+import { type HelperMethodCall, mountsOf } from './helper-order.ts'
+import { examplesFrom, lossText, requireAccepted, surveyed, unaccepted } from './losses.ts'
+import type { SourceClient } from './source-client.ts'
+import type { MoveAttempt } from './steps.ts'
+import { HelperFailure, type MovedItem } from './wire.ts'
+
+/** The target's side of that step. Methods throw ProjectError `PRJ_REFUSED` for a loss that needs consent, or as those of `MoveTarget`. */
+export class MetadataStep {
+  readonly #host: DataHost
+  readonly #source: SourceClient
+  readonly #attempt: MoveAttempt
+
+  constructor(host: DataHost, source: SourceClient, attempt: MoveAttempt) {
+    this.#host = host
+    this.#source = source
+    this.#attempt = attempt
+  }
+
+  /**
+   * Finds the losses that are certain before the project stops, and returns a warning to append to the report, or "".
+   * @param parts with their places on this host, of which only those with passes exist yet
+   */
+  async foresee(parts: readonly MovedItem[]): Promise<string> {
+    const { move } = this.#attempt
+    const found = await this.#survey(parts)
+    if (found === null)
+      return this.#blindWarning(parts.filter(({ hasPasses, within }) => !hasPasses && !within))
+    const { unreadable = [], others = [] } = Object.groupBy(unaccepted(move, found), ({ property }) =>
+      property === 'unreadable' ? property : 'others',
+    )
+    const early = parts.filter(({ hasPasses }) => hasPasses)
+    const lost =
+      others.length === 0
+        ? []
+        : await examplesFrom(() => this.#call(early, { method: 'unsupported', args: [others] }))
+    if (lost instanceof HelperFailure) return this.#warning([...unreadable, ...others], lost.message)
+    return this.#warning([...unreadable, ...lost])
+  }
+
+  /**
+   * Completes the copies of the stopped project, and returns a warning as `foresee` does.
+   * @param archived the parts that have come through the archive API
+   */
+  async complete(parts: readonly MovedItem[], archived: readonly MovedItem[]): Promise<string> {
+    if (parts.length === 0) return ''
+    if (!parts.every(({ hasMetadata }) => hasMetadata)) return this.#blindWarning(archived)
+    const lost = await examplesFrom(() =>
+      this.#source.request({ kind: 'metadata' }, (wire) =>
+        this.#call(parts, { method: 'applyMetadata', input: collecting(wire.read()) }),
+      ),
+    )
+    if (!(lost instanceof HelperFailure)) return this.#warning(lost)
+    const found = await this.#survey(parts)
+    if (found === null) return this.#blindWarning(archived)
+    const isLost = ({ key, property }: Example): boolean =>
+      LOSSES[copierAlone(archived.some((part) => part.key === key))].some((each) => each === property)
+    return this.#warning(found.filter(isLost), lost.message)
+  }
+
+  /** Returns null if the source cannot tell what its data have. */
+  async #survey(parts: readonly MovedItem[]): Promise<readonly Example[] | null> {
+    if (parts.length === 0) return []
+    return parts.every(({ hasMetadata }) => hasMetadata)
+      ? surveyed(this.#attempt.move, () => this.#source.ask('survey'))
+      : null
+  }
+
+  async #call(parts: readonly MovedItem[], call: HelperMethodCall): Promise<unknown> {
+    const { moveHelpers, node } = this.#host
+    const { project, move, signal } = this.#attempt
+    if (moveHelpers === undefined) throw new HelperFailure(`${node} has no helper`)
+    const order = { project: project.name, id: move.id, ...mountsOf(parts), isSource: false }
+    return resultOf(moveHelpers.get().call(order, call, signal))
+  }
+
+  #warning(
+    lost: readonly Example[],
+    why = `the file system of ${this.#host.node} does not store them`,
+  ): string {
+    requireAccepted(this.#attempt.move, lost, why)
+    return lost.length === 0 ? '' : `. Warning: the copy lacks ${lossText(lost)}`
+  }
+
+  #blindWarning(archived: readonly MovedItem[]): string {
+    return `. Warning: ${this.#attempt.move.from} has a release before 0.8.0 or no helper container, so these are not copied if the data have any: ${lossesOf(copierAlone(archived.length > 0))}`
+  }
+}
+
+function copierAlone(isArchived: boolean): CopierName {
+  return isArchived ? 'archiveAlone' : 'passesAlone'
+}
