@@ -7,6 +7,7 @@ import { api } from '../lab/contenders/constellation.ts'
 import type { Host } from '../real/hosts/host.ts'
 import type { Cluster } from './cluster.ts'
 import { nameOf } from './compose.ts'
+import { createWithMetadata, withoutMetadata } from './metadata.ts'
 import { type Contents, isUser, type Model, mountsOf, type Project, type Store } from './model.ts'
 import {
   containersOn,
@@ -30,11 +31,15 @@ export interface Look extends Observation {
 }
 
 export class Watch {
+  /** The stores that a dump has saved. It uses the tar of BusyBox, which drops ACLs and attributes. */
+  readonly everDumped = new Set<string>()
   readonly #cluster: Cluster
   readonly #model: Model
   readonly #prefix: string
   /** How many lines of starts have been taken, by project and host. */
   readonly #taken = new Map<string, number>()
+  /** The file names of the markers that were written with an ACL and an attribute. */
+  readonly #withMetadata = new Set<string>()
   readonly #reported = new Set<string>()
 
   constructor(cluster: Cluster, model: Model, prefix: string) {
@@ -102,7 +107,7 @@ export class Watch {
         named,
         vanished: await this.#vanished([...services.mounted, ...named]),
       }
-      const violations = judge(this.#model, look, before).filter(
+      const violations = [...judge(this.#model, look, before), ...(await this.#stripped(look))].filter(
         ({ rule, lasting }) => rules.includes(rule) && !this.#reported.has(lasting ?? ''),
       )
       const mayPass =
@@ -160,18 +165,36 @@ export class Watch {
   /** Writes the next marker as a database would, with fsync. If that fails, as on a full disk, it may be there or not. */
   async writeMarker(store: Store, dir: string): Promise<void> {
     const before = store.possible
-    const file = `${dir}/${markerFile(this.#prefix, this.#model.write(store, Date.now()))}`
+    const file = markerFile(this.#prefix, this.#model.write(store, Date.now()))
     try {
-      for (const [path, flags] of [
-        [file, 'w'],
-        [dir, 'r'],
-      ] as const) {
-        await using handle = await open(path, flags)
+      await createWithMetadata(dir, file)
+      this.#withMetadata.add(file)
+      for (const path of [`${dir}/${file}`, dir]) {
+        await using handle = await open(path)
         await handle.sync()
       }
-    } catch {
+    } catch (error) {
+      // Without these programs no marker would be written, and every sequence would pass.
+      if (/spawn|not supported/.test(String(error))) throw error
       this.#model.allow(store, before)
     }
+  }
+
+  /** Reports the stores in which a marker has lost its ACL or its attribute. */
+  async #stripped({ mounted }: Look): Promise<Violation[]> {
+    const violations: Violation[] = []
+    for (const { store, host, dir, markers } of mounted) {
+      if (this.everDumped.has(store)) continue
+      const files = markers.split(' ').map((number) => markerFile(this.#prefix, Number(number)))
+      const [file] = await withoutMetadata(
+        dir,
+        files.filter((each) => this.#withMetadata.has(each)),
+      )
+      const text = `the marker ${file} of ${store} on ${host} has lost its ACL or its attribute`
+      if (file !== undefined)
+        violations.push({ rule: '1', kind: 'stripped', text, lasting: `stripped ${store}` })
+    }
+    return violations
   }
 
   /** Whether the product still means to run a project that is down. */

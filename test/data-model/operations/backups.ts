@@ -127,6 +127,7 @@ export async function backUp(play: Play, project: Project, how: string): Promise
     ofDb.length > 0 &&
     ofDb.every(({ store, isDisposable }) => store[0] === name.at(-1) && !isDisposable)
   const dumped = isDumpable ? ofDb.map(({ store }) => store) : project.dumped
+  for (const store of isDumpable ? dumped : []) play.watch.everDumped.add(store)
   if (isDumpable)
     flags += ` --dump 'db=cd /data; tar -c $(ls -d ${dumped.join(' ')})' --load 'db=tar -x -C /data'`
   const contents = play.model.contentsOf(project)
