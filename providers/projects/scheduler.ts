@@ -1,11 +1,10 @@
 /*
- * The scheduler turns records and reports into assignments. `project.ts` describes the model.
+ * The scheduler turns records and reports into assignments. `README.md` describes the model.
  *
- * In each round it calls `reconcile` for every project, and commits the record if it has changed. `reconcile` does no I/O. It
- * chooses hosts (`schedule/placing.ts`), advances an operation (`schedule/operations/`) or a rollout (`schedule/rollout.ts`), rolls out changed secrets
- * (`schedule/versions.ts`), and then retries, scales and fails back (`schedule/improving.ts`, `schedule/scaling.ts`). After each decision, `schedule/assigning.ts` derives
- * what each host must run. Users' commands (`schedule/deploy.ts`, `schedule/commands.ts`, `schedule/move-command.ts`) are pure functions on the record too,
- * but the node that receives the request commits their result.
+ * In each round it calls `reconcileGroups` (`groups/reconcile.ts`) for every project, and commits the records that have changed. That
+ * function does no I/O, and its decisions are in `schedule/`. It chooses hosts, advances an operation or a rollout, rolls out changed
+ * secrets, and then retries, scales and fails back. After each decision, `schedule/assigning.ts` derives what each host must run. Users'
+ * commands, such as `schedule/deploy.ts`, are pure functions on the record too, but the node that receives the request commits their result.
  *
  * The scheduler runs on the node that holds the lease `projects`. That node need not be the Raft leader, but it needs a leader to
  * commit and to renew the lease.
@@ -28,11 +27,11 @@ import { type ConsensusClient, type HeldLease, type KvOperation, textToKey } fro
 import { isConsensusError } from '../../consensus/errors.ts'
 import { reconcileGroups } from './groups/reconcile.ts'
 import { byProject, projectOf } from './model/groups.ts'
-import type { Project } from './project.ts'
+import type { Project } from './model/project.ts'
+import type { ProjectStore, RecordSwap } from './model/store.ts'
 import { eventsBetween } from './schedule/changes.ts'
 import { type Cluster, statusOf } from './schedule/cluster.ts'
 import { Stopwatch } from './schedule/stopwatch.ts'
-import type { ProjectStore, RecordSwap } from './store.ts'
 
 interface SchedulerCollaborators {
   readonly store: ProjectStore
@@ -51,7 +50,7 @@ interface SchedulerCollaborators {
 const TICK_MS = 500
 const SWEPT_MAX = 24
 
-/** Applies `reconcile` to the records and commits the results. Each acquisition of the scheduler's lease creates a new instance. */
+/** Applies `reconcileGroups` to the records and commits the results. Each acquisition of the scheduler's lease creates a new instance. */
 export class Scheduler {
   readonly #with: SchedulerCollaborators
   #stopwatches = new Map<string, Stopwatch>()

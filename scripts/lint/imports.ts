@@ -80,8 +80,7 @@ function* upwardImportsIn(graph: ImportGraph): Iterable<string> {
 }
 
 function* upstairsImportsIn(graph: ImportGraph): Iterable<string> {
-  const partOf = (file: string): string =>
-    /^(\w+(?=\/)|scheduler\.ts)/.exec(file.slice(PROJECTS.length))?.[0] ?? 'model'
+  const partOf = (file: string): string => file.slice(PROJECTS.length).split('/')[0] ?? ''
   const floorOf = (file: string): number => PROJECT_FLOORS.findIndex((parts) => parts.includes(partOf(file)))
   for (const [file, imports] of graph) {
     if (!file.startsWith(PROJECTS)) continue

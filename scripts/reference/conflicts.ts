@@ -1,4 +1,4 @@
-import { ACTIVITIES, type Activity, CONFLICTS } from '../../providers/projects/conflicts.ts'
+import { ACTIVITIES, type Activity, CONFLICTS } from '../../providers/projects/model/conflicts.ts'
 import { table, withBlocks } from './tables.ts'
 
 /** Writes the table of what may begin during what into a page. */

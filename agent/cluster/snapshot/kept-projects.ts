@@ -1,8 +1,8 @@
 /* The projects whose record a snapshot must not replace, because only the present record says where their data are. */
 
 import { projectOf } from '../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../providers/projects/project.ts'
-import { isRemoved, isVerification } from '../../../providers/projects/record.ts'
+import type { Project } from '../../../providers/projects/model/project.ts'
+import { isRemoved, isVerification } from '../../../providers/projects/model/record.ts'
 
 /** A record of the cluster, beside what the snapshot has. */
 interface Comparison {

@@ -1,11 +1,16 @@
 import { type KeyRecord, keyToText } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
 import { projectOf } from '../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../providers/projects/project.ts'
-import { isRemoved, isVerification, liveVersions, sourcesOf } from '../../../providers/projects/record.ts'
+import type { Project } from '../../../providers/projects/model/project.ts'
+import {
+  isRemoved,
+  isVerification,
+  liveVersions,
+  sourcesOf,
+} from '../../../providers/projects/model/record.ts'
+import { PROJECT_EXAMPLE, sealedNamesOf } from '../../../providers/projects/model/store.ts'
+import type { Version } from '../../../providers/projects/model/version.ts'
 import { abortOperation } from '../../../providers/projects/schedule/operations/advance.ts'
-import { PROJECT_EXAMPLE, sealedNamesOf } from '../../../providers/projects/store.ts'
-import type { Version } from '../../../providers/projects/version.ts'
 import { counted } from '../../../runtime/words.ts'
 import { PROJECTS_PREFIX } from '../../security/secrets/names.ts'
 import { named, type PartOutcome, quoted, type RestoreTarget } from './decision.ts'

@@ -1,5 +1,5 @@
-import { sourcesOf } from '../../../providers/projects/record.ts'
-import { ProjectStore } from '../../../providers/projects/store.ts'
+import { sourcesOf } from '../../../providers/projects/model/record.ts'
+import { ProjectStore } from '../../../providers/projects/model/store.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { ProjectsContext } from './api/context.ts'

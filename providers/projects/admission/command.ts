@@ -7,8 +7,8 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { pathOfAgent } from '../../../runtime/program.ts'
 import { abortable, deadline } from '../../../runtime/wait.ts'
 import { dockerConfigOf } from '../images/logins.ts'
+import type { RegistryLogin } from '../model/version.ts'
 import { digestOf } from '../runner/folders.ts'
-import type { RegistryLogin } from '../version.ts'
 import type { Subject } from './subject.ts'
 
 /** How the admission command of this host is run. */

@@ -1,13 +1,13 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { deadline } from '../../../runtime/wait.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
-import { ProjectError } from '../errors.ts'
 import type { EngineImages } from '../images/engine-images.ts'
 import type { LocalImage } from '../images/local-image.ts'
 import { reasonOf } from '../images/registry-answer.ts'
 import type { WantedImage } from '../images/tags.ts'
+import { ProjectError } from '../model/errors.ts'
 import { parseName, repositoryOf } from '../model/image-names.ts'
-import type { RegistryLogin } from '../version.ts'
+import type { RegistryLogin } from '../model/version.ts'
 
 /** An image as the admission command is told about it. */
 export interface Subject {

@@ -1,7 +1,7 @@
 import type { RepositoryAccess } from '../../restic/repository.ts'
-import type { DatabaseDump, TargetAccess } from '../model/backup-policy.ts'
+import type { DatabaseDump, TargetAccess } from '../model/backups/policy.ts'
+import type { ProjectStore } from '../model/store.ts'
 import { refused } from '../schedule/placement-change.ts'
-import type { ProjectStore } from '../store.ts'
 
 /**
  * Adds the decrypted password and credential to a target.

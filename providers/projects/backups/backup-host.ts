@@ -3,9 +3,9 @@ import type { DataHost } from '../data/data-host.ts'
 import type { Standbys } from '../data/standby/standbys.ts'
 import type { EngineImages } from '../images/engine-images.ts'
 import type { Images } from '../images/images.ts'
+import type { ProjectStore } from '../model/store.ts'
 import type { Roots } from '../runner/folders.ts'
 import type { Runner } from '../runner/runner.ts'
-import type { ProjectStore } from '../store.ts'
 import type { ManifestReader } from './manifest.ts'
 
 /** What the code that creates and restores backups needs of this host. */

@@ -13,10 +13,10 @@ import {
   taskStateOf,
 } from '../../schedules/queue.ts'
 import { failureOf } from '../../schedules/task-runner.ts'
-import { backupsIn, type StoredBackup } from '../model/backup-tags.ts'
+import { backupsIn, type StoredBackup } from '../model/backups/tags.ts'
+import { withAddress } from '../model/wording.ts'
 import { type Cluster, isLost, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
-import { withAddress } from '../wording.ts'
 import { repositoryAccessOf } from './access.ts'
 import type { BackupHost } from './backup-host.ts'
 import { type BackupTask, upHostsOf } from './tasks.ts'

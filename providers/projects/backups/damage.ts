@@ -1,6 +1,6 @@
 import { ResticError } from '../../restic/errors.ts'
 import { NEW_QUEUE, withResults } from '../../schedules/queue.ts'
-import { backupQueueOf } from '../model/backup-policy.ts'
+import { backupQueueOf } from '../model/backups/policy.ts'
 import type { BackupHost } from './backup-host.ts'
 
 /**

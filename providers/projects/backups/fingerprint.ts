@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { DatabaseDump } from '../model/backup-policy.ts'
-import type { Version } from '../version.ts'
+import type { DatabaseDump } from '../model/backups/policy.ts'
+import type { Version } from '../model/version.ts'
 import type { BackupItem } from './manifest.ts'
 
 const DATABASE_IMAGE =

@@ -1,11 +1,11 @@
 /* What the backup of one group needs to know about the others. */
 
 import { signOf } from '../../restic/patterns.ts'
-import { modeOf } from '../mode.ts'
-import type { BackupPolicy } from '../model/backup-policy.ts'
+import type { BackupPolicy } from '../model/backups/policy.ts'
 import { projectOf } from '../model/groups.ts'
-import type { Project } from '../project.ts'
-import { liveVersions, versionOf } from '../record.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Project } from '../model/project.ts'
+import { liveVersions, versionOf } from '../model/record.ts'
 import { refused } from '../schedule/placement-change.ts'
 import type { SavedGroup, SavedSplit } from './manifest.ts'
 import { localKeysOf } from './selection.ts'

@@ -13,12 +13,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
 import type { Repository, RepositoryAccess, Restic, ResticSnapshotChoice } from '../../restic/repository.ts'
-import { ProjectError } from '../errors.ts'
-import type { BackupPolicy, DatabaseDump } from '../model/backup-policy.ts'
-import type { Project } from '../project.ts'
+import type { BackupPolicy, DatabaseDump } from '../model/backups/policy.ts'
+import { ProjectError } from '../model/errors.ts'
+import type { Project } from '../model/project.ts'
+import type { Standby } from '../model/standby.ts'
+import type { Bundle, Version } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { Standby } from '../standby.ts'
-import type { Bundle, Version } from '../version.ts'
 
 /** A local data item of the version. */
 export interface BackupItem {

@@ -1,18 +1,18 @@
 import { parseTarget } from '../../restic/target.ts'
 import { type QueuedTask, type QueueState, taskStateOf } from '../../schedules/queue.ts'
-import { whyBusy } from '../conflicts.ts'
-import { modeOf } from '../mode.ts'
 import {
   type BackupMethod,
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
   type TargetAccess,
-} from '../model/backup-policy.ts'
+} from '../model/backups/policy.ts'
+import { whyBusy } from '../model/conflicts.ts'
 import { groupsOf } from '../model/groups.ts'
-import { isPooled } from '../pooled.ts'
-import type { Project } from '../project.ts'
-import { copiesOf, isRemoved } from '../record.ts'
+import { modeOf } from '../model/mode.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { Project } from '../model/project.ts'
+import { copiesOf, isRemoved } from '../model/record.ts'
 import { type Cluster, currentReport, nodeOf, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { hasCurrentCopy } from '../schedule/standby/choosing.ts'

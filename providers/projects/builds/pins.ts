@@ -2,8 +2,8 @@ import { hash } from 'node:crypto'
 import { abridged, byKey } from '../../../runtime/text.ts'
 import type { ImageChoice } from '../images/choice.ts'
 import { type ImageName, ourTag } from '../model/image-names.ts'
+import type { ImageBuild, PinnedImage } from '../model/version.ts'
 import type { Node } from '../schedule/cluster.ts'
-import type { ImageBuild, PinnedImage } from '../version.ts'
 import type { BuildWish } from './wish.ts'
 
 /** What is known about an image with `build:`. */

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { PassThrough } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { readUpTo } from '../../../runtime/read.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
 import type { Environment } from '../spec/environment.ts'
 
 /** How a program of a build is run. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parseName } from '../model/image-names.ts'
+import type { BuildResult, ImageBuild, Version } from '../model/version.ts'
 import { refusal } from '../spec/collecting/disk.ts'
-import type { BuildResult, ImageBuild, Version } from '../version.ts'
 import { baseImagesOf } from './base-images.ts'
 import type { BuildContexts } from './context.ts'
 import type { BuildDefinition } from './definitions.ts'

@@ -1,4 +1,4 @@
-import type { ImageBuild } from '../version.ts'
+import type { ImageBuild } from '../model/version.ts'
 
 /** What `deploy --build` says about an image. */
 export interface BuildWish {

@@ -1,6 +1,6 @@
 import type { Contribution } from '../../traefik/instance/contribution.ts'
 import type { ServiceCounts, TraefikMetrics } from '../../traefik/metrics.ts'
-import { LABELS } from '../project.ts'
+import { LABELS } from '../model/project.ts'
 import { type Comparison, NO_COUNTS, sumOf, type VersionCounts } from './counts.ts'
 
 /** An HTTP load balancer behind which a service of a project runs in two versions. */

@@ -5,9 +5,9 @@
  */
 
 import { abridged } from '../../../runtime/text.ts'
-import { whyBusy } from '../conflicts.ts'
-import type { CanaryProgress, Project } from '../project.ts'
-import { canaryPercent, copiesOf, stepsOf } from '../record.ts'
+import { whyBusy } from '../model/conflicts.ts'
+import type { CanaryProgress, Project } from '../model/project.ts'
+import { canaryPercent, copiesOf, stepsOf } from '../model/record.ts'
 import { assign } from '../schedule/assigning.ts'
 import { type Cluster, isLost, serves } from '../schedule/cluster.ts'
 import { promoted } from '../schedule/commands.ts'

@@ -1,7 +1,7 @@
 import { itemText, splitKey } from '../model/data-keys.ts'
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
+import type { DataItem, ProjectShape, Version } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { DataItem, ProjectShape, Version } from '../version.ts'
 import { type DataHistory, type DataOrigin, firstKeyOf, historyOf, namesOf, originsOf } from './origins.ts'
 import { type DataLocations, nestedPlace } from './places.ts'
 

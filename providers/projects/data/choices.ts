@@ -1,7 +1,7 @@
 /* Turns the origins of a version's items into places on this host. */
 
-import type { DataPlace } from '../project.ts'
-import type { DataItem } from '../version.ts'
+import type { DataPlace } from '../model/project.ts'
+import type { DataItem } from '../model/version.ts'
 import type { DataHost } from './data-host.ts'
 import { continuedVolume, declaredPlace } from './declared.ts'
 import type { ProjectMarks } from './marks.ts'

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
-import type { DataPlace, Project, RestoredBackup } from '../project.ts'
-import type { ProjectStore } from '../store.ts'
+import type { DataPlace, Project, RestoredBackup } from '../model/project.ts'
+import type { ProjectStore } from '../model/store.ts'
 import type { DataMarks } from './marks.ts'
 import type { MoveHelpers } from './move/helpers.ts'
 import type { MoveAttempt, MoveSteps } from './move/steps.ts'

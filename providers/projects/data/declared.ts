@@ -1,9 +1,9 @@
 /* Where a host has the data of an item that becomes disposable, or stops being disposable or shared. */
 
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
-import { type DataPlace, LABELS } from '../project.ts'
+import { type DataPlace, LABELS } from '../model/project.ts'
+import type { DataItem } from '../model/version.ts'
 import { tidy } from '../spec/mounts.ts'
-import type { DataItem } from '../version.ts'
 import { serviceOf } from './changes.ts'
 import type { DataHost } from './data-host.ts'
 import { leftMarkOf, type ProjectMarks } from './marks.ts'

@@ -4,7 +4,7 @@ import { posix } from 'node:path'
 import { promisify } from 'node:util'
 import { mountRows } from '../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
 import { pathBelow, tidy } from '../spec/mounts.ts'
 
 /** The mount points of a host. */

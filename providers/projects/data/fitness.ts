@@ -1,5 +1,5 @@
-import type { Project } from '../project.ts'
-import type { Version } from '../version.ts'
+import type { Project } from '../model/project.ts'
+import type { Version } from '../model/version.ts'
 import type { DataHost } from './data-host.ts'
 import { placeText, usualPlace } from './places.ts'
 import { demandMounted, demandPresent } from './presence.ts'

@@ -1,6 +1,6 @@
 import { compareText } from '../../../runtime/text.ts'
+import type { DataItem, ProjectShape, ServiceShape, Version } from '../model/version.ts'
 import { tidy } from '../spec/mounts.ts'
-import type { DataItem, ProjectShape, ServiceShape, Version } from '../version.ts'
 import type { Storage } from './storage.ts'
 
 /** The items of a version, with the `VOLUME`s of its images that the files do not cover. @throws DockerError, also for a missing image */

@@ -5,9 +5,9 @@
 
 import { posix } from 'node:path'
 import { splitKey } from '../model/data-keys.ts'
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
+import type { ProjectShape } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { ProjectShape } from '../version.ts'
 import type { DataHost } from './data-host.ts'
 import { type DataLocations, placeText } from './places.ts'
 import { noData } from './presence.ts'

@@ -4,8 +4,8 @@
  */
 
 import { splitKey } from '../model/data-keys.ts'
-import type { DataPlace, Project } from '../project.ts'
-import type { DataItem } from '../version.ts'
+import type { DataPlace, Project } from '../model/project.ts'
+import type { DataItem } from '../model/version.ts'
 import { type DataLocations, holds } from './places.ts'
 
 /** What a project has had up to the version that runs. */

@@ -4,9 +4,9 @@ import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { splitKey } from '../model/data-keys.ts'
-import type { DataPlace, Project } from '../project.ts'
+import type { DataPlace, Project } from '../model/project.ts'
+import type { DataItem } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { DataItem } from '../version.ts'
 
 /** By the key of the data item. */
 export type DataLocations = Readonly<Record<string, DataPlace>>

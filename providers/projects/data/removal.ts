@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { ownLinkTo } from '../../restic/name-changes.ts'
 import { splitKey } from '../model/data-keys.ts'
-import type { DataPlace, Project } from '../project.ts'
+import type { DataPlace, Project } from '../model/project.ts'
 import { type AccountPlace, accountPlaceText, placeId } from './account/account.ts'
 import { inventoryOf } from './account/inventory.ts'
 import { accountOf } from './account/verdicts.ts'

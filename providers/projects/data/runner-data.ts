@@ -1,5 +1,5 @@
-import type { DataPlace, Project } from '../project.ts'
-import type { Bundle, DataItem, FileOwner, Version } from '../version.ts'
+import type { DataPlace, Project } from '../model/project.ts'
+import type { Bundle, DataItem, FileOwner, Version } from '../model/version.ts'
 
 /** Stops the containers of these services, runs `work`, and removes them if it succeeds. */
 export type WriterReplacement = (services: readonly string[], work: () => Promise<void>) => Promise<void>

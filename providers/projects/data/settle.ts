@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { DataPlace, Home, Project } from '../project.ts'
+import type { DataPlace, Home, Project } from '../model/project.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import { noteRestoreElsewhere } from './account/notes.ts'
 import { usersOf, userText } from './account/users.ts'

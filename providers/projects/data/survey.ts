@@ -1,4 +1,4 @@
-import type { DataPlace, Home } from '../project.ts'
+import type { DataPlace, Home } from '../model/project.ts'
 import type { DataLocations } from './places.ts'
 
 /** A pool that a project with a standby has left on a host. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { ByteReader } from '../../../runtime/byte-reader.ts'
 import { BLOCK_BYTES, TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
-import type { FileOwner } from '../version.ts'
+import type { FileOwner } from '../model/version.ts'
 
 /*
  * As much of tar as the engine's archive API needs. A comparison must not decode names, which may be no UTF-8, and must not take an

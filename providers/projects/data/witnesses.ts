@@ -10,7 +10,7 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks, syncDisksSoon } from './file-systems.ts'
 import type { ProjectMarks } from './marks.ts'

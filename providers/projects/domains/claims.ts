@@ -1,8 +1,8 @@
+import type { Project } from '../model/project.ts'
+import { isRemoved, liveVersions } from '../model/record.ts'
 import type { Routing } from '../model/routing.ts'
-import type { Project } from '../project.ts'
-import { isRemoved, liveVersions } from '../record.ts'
+import type { ProjectShape } from '../model/version.ts'
 import type { Remark } from '../spec/remark.ts'
-import type { ProjectShape } from '../version.ts'
 
 /** Returns the domains that are in force: those of the version that runs or rolls out. */
 export function routingOf(project: Project | undefined): Routing | undefined {

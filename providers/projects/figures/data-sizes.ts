@@ -1,10 +1,10 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { holds } from '../data/places.ts'
 import { projectOf } from '../model/groups.ts'
-import { isPooled } from '../pooled.ts'
-import type { DataPlace, Project } from '../project.ts'
-import { isRemoved } from '../record.ts'
-import { dataName } from '../version.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { DataPlace, Project } from '../model/project.ts'
+import { isRemoved } from '../model/record.ts'
+import { dataName } from '../model/version.ts'
 import type { Subject } from './history.ts'
 
 /** A volume or a folder with local data of a project. */

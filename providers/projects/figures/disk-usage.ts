@@ -5,7 +5,7 @@ import { HelperContainers } from '../../helpers/containers.ts'
 import { hostPrograms } from '../../helpers/host-programs.ts'
 import { mountOf } from '../../helpers/mounts.ts'
 import { OneOffHelpers, type OneOffSpec } from '../../helpers/one-off.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
 
 const LIMIT_SECONDS = 600
 /** A container with this label does not count as a user of the data, which would refuse their move. Its value is the node. */

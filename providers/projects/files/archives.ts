@@ -3,7 +3,7 @@
 import { posix } from 'node:path'
 import type { FileEntry } from '../../restic/file-entry.ts'
 import { type TarMember, TYPES } from '../data/tar.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
 
 type Members = AsyncIterable<TarMember>
 

@@ -5,9 +5,9 @@ import type { FileEntry } from '../../restic/file-entry.ts'
 import { outermost } from '../backups/manifest.ts'
 import { type DataUse, useOf, usesOf } from '../backups/selection.ts'
 import { pathInPool } from '../data/standby/layout.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
+import type { ProjectShape } from '../model/version.ts'
 import { pathBelow, tidy } from '../spec/mounts.ts'
-import type { ProjectShape } from '../version.ts'
 import type { FilesClient } from './order.ts'
 
 /** A path in the local data. */

@@ -8,7 +8,7 @@
 
 import type { FileEntry } from '../../restic/file-entry.ts'
 import type { TarMember } from '../data/tar.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
 
 /** What a host is to do. */
 export interface FilesOrder {

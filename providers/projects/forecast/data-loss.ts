@@ -1,9 +1,9 @@
 import { lasting } from '../../../runtime/words.ts'
-import { isPooled } from '../pooled.ts'
-import type { Project } from '../project.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { Project } from '../model/project.ts'
+import { LAG_MS } from '../model/standby.ts'
 import { nodeOf } from '../schedule/cluster.ts'
 import { poolReportOf } from '../schedule/standby/choosing.ts'
-import { LAG_MS } from '../standby.ts'
 import type { DataLoss } from './answers.ts'
 import type { Present } from './present.ts'
 

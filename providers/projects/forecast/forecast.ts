@@ -8,8 +8,8 @@
 
 import type { Steps } from '../../../runtime/steps.ts'
 import { projectOf } from '../model/groups.ts'
-import type { Project } from '../project.ts'
-import { isRemoved, isVerification } from '../record.ts'
+import type { Project } from '../model/project.ts'
+import { isRemoved, isVerification } from '../model/record.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import type { GroupForecast, Outcome, ProjectForecast } from './answers.ts'
 import { doubtsAbout } from './doubts.ts'

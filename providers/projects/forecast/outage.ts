@@ -1,4 +1,4 @@
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
 
 /** The loss of some hosts at the same moment. */
 export interface Outage {

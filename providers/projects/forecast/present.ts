@@ -1,5 +1,5 @@
 import { byProject } from '../model/groups.ts'
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import type { ForecastFacts } from './outage.ts'
 

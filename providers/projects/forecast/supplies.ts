@@ -1,7 +1,7 @@
-import type { Project } from '../project.ts'
-import { mountedBy, versionOf } from '../record.ts'
+import type { Project } from '../model/project.ts'
+import { mountedBy, versionOf } from '../model/record.ts'
+import type { PinnedImage } from '../model/version.ts'
 import { type Cluster, nodeOf, statusOf } from '../schedule/cluster.ts'
-import type { PinnedImage } from '../version.ts'
 import type { ForecastFacts } from './outage.ts'
 
 /** An image or a source that a host needs and cannot get. */

@@ -1,7 +1,7 @@
 import { compareText } from '../../../runtime/text.ts'
 import { isSplit } from '../model/groups.ts'
-import type { Project } from '../project.ts'
-import { copiesOf, without } from '../record.ts'
+import type { Project } from '../model/project.ts'
+import { copiesOf, without } from '../model/record.ts'
 
 /**
  * Gives each copy of a group a number from 1 on, which its containers have in their host names. A copy that replaces another

@@ -1,10 +1,11 @@
 /* Begins `rollback --with-data` in all groups. `restoring.ts` takes its steps, and `returning.ts` undoes it if the start fails. */
 
-import { modeOf } from '../mode.ts'
 import { addressOf, groupsOf, projectOf } from '../model/groups.ts'
-import { isPooled } from '../pooled.ts'
-import type { Move, Project } from '../project.ts'
-import { isRemoved, without } from '../record.ts'
+import { modeOf } from '../model/mode.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { Move, Project } from '../model/project.ts'
+import { isRemoved, without } from '../model/record.ts'
+import type { PoolSnapshot } from '../model/snapshots.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import { refused } from '../schedule/placement-change.ts'
 import {
@@ -14,7 +15,6 @@ import {
   rolledBackWithData,
   snapshotLeftBy,
 } from '../schedule/standby/commands.ts'
-import type { PoolSnapshot } from '../snapshots.ts'
 import { rolledBackTogether } from './commands.ts'
 
 interface GroupsDataRollback extends Omit<DataRollback, 'snapshots'> {

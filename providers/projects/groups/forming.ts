@@ -3,11 +3,11 @@ import { listed } from '../../../runtime/words.ts'
 import { serviceOf } from '../data/changes.ts'
 import { shortHash } from '../data/places.ts'
 import { areOverlapping } from '../model/data-keys.ts'
+import { PROJECT_NAME } from '../model/project.ts'
 import type { GroupData, GroupShape } from '../model/split.ts'
-import { PROJECT_NAME } from '../project.ts'
+import type { ProjectShape } from '../model/version.ts'
 import { refused } from '../schedule/placement-change.ts'
 import type { ServiceTie } from '../spec/relations.ts'
-import type { ProjectShape } from '../version.ts'
 
 /** All that decides how a project is divided. */
 export interface GroupingFacts {

@@ -5,12 +5,12 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { RolloutAbort } from '../diagnosis.ts'
-import { modeOf } from '../mode.ts'
+import type { RolloutAbort } from '../model/diagnosis.ts'
 import { projectOf } from '../model/groups.ts'
-import type { Project } from '../project.ts'
-import { copiesOf, isRemoved, liveVersions, versionOf, without } from '../record.ts'
-import type { CopyReport } from '../report.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Project } from '../model/project.ts'
+import { copiesOf, isRemoved, liveVersions, versionOf, without } from '../model/record.ts'
+import type { CopyReport } from '../model/report.ts'
 import { assign } from '../schedule/assigning.ts'
 import { type Cluster, statusOf } from '../schedule/cluster.ts'
 import { abortRollout } from '../schedule/rollout.ts'

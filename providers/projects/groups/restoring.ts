@@ -5,8 +5,8 @@
  */
 
 import { isRestoredTogether, restoredGroupsOf } from '../model/groups.ts'
-import type { ChangeOutcome, Move, Project } from '../project.ts'
-import { isRemoved, versionOf } from '../record.ts'
+import type { ChangeOutcome, Move, Project } from '../model/project.ts'
+import { isRemoved, versionOf } from '../model/record.ts'
 import { assign } from '../schedule/assigning.ts'
 import { type Cluster, hasDone, isLost, type SchedulerView } from '../schedule/cluster.ts'
 import { removed } from '../schedule/commands.ts'

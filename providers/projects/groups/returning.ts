@@ -1,21 +1,21 @@
 /* Groups that were restored together share one version, so they go back together if the start of one of them fails. */
 
 import { labelOf, restoredGroupsOf } from '../model/groups.ts'
-import { rollbackEpochOf } from '../pooled.ts'
-import type { Move, Project } from '../project.ts'
-import { isRemoved, without } from '../record.ts'
+import { rollbackEpochOf } from '../model/pooled.ts'
+import type { Move, Project } from '../model/project.ts'
+import { isRemoved, without } from '../model/record.ts'
 import { assign } from '../schedule/assigning.ts'
 import { advanceOperation } from '../schedule/operations/advance.ts'
 import { whyNoReturn, withReturn } from '../schedule/operations/returning.ts'
 import type { Operation } from '../schedule/operations/rules.ts'
 import { whyStartFails } from '../schedule/operations/starting.ts'
-import { isOnProbation, isReturning } from '../schedule/operations/together.ts'
+import { isReturning, mayStillReturn } from '../schedule/operations/together.ts'
 import { endMove, restoreCommand } from '../schedule/way-back.ts'
 import type { ViewOfGroup } from './rollout.ts'
 
 /** Takes the step that `isMovedTogether` is about. Returns `groups` itself if there is nothing to do. */
 export function advanceReturnOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
-  const [starting, returning] = [groups.filter(isOnProbation), groups.filter(isReturning)]
+  const [starting, returning] = [groups.filter(mayStillReturn), groups.filter(isReturning)]
   const changed = starting.length > 0 ? judged(starting, viewOf) : advanced(returning, groups, viewOf)
   if (changed.size === 0) return groups
   return groups.map((each) => {

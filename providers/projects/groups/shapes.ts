@@ -2,8 +2,8 @@ import { hash } from 'node:crypto'
 import { splitKey } from '../model/data-keys.ts'
 import { groupWith } from '../model/groups.ts'
 import type { GroupShape, SplitShape } from '../model/split.ts'
+import type { DataItem, ProjectShape, Version } from '../model/version.ts'
 import type { ServiceRelations } from '../spec/relations.ts'
-import type { DataItem, ProjectShape, Version } from '../version.ts'
 
 /** Describes a split project for the versions of all its groups. */
 export function splitShapeOf(

@@ -1,6 +1,6 @@
 import { byProject, labelOf } from '../model/groups.ts'
-import type { Project } from '../project.ts'
-import { isRemoved } from '../record.ts'
+import type { Project } from '../model/project.ts'
+import { isRemoved } from '../model/record.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import { upstreamOf } from '../schedule/dependencies.ts'
 import { type ProjectStatus, summaryOf } from '../schedule/summary.ts'

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../runtime/json.ts'
 import { isSplit, splitOf } from '../model/groups.ts'
-import type { Placement, Project } from '../project.ts'
-import { liveVersions, without } from '../record.ts'
+import type { Placement, Project } from '../model/project.ts'
+import { liveVersions, without } from '../model/record.ts'
+import type { ProjectShape } from '../model/version.ts'
 import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
 import type { StandbyWish } from '../schedule/standby/wish.ts'
 import type { ServiceWish, ServiceWishes } from '../spec/wishes.ts'
-import type { ProjectShape } from '../version.ts'
 import type { FormedGroup } from './forming.ts'
 
 /** The flags of a deploy that say where a project or one of its groups runs. */

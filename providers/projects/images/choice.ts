@@ -1,5 +1,5 @@
 import { type ImageName, ourTag } from '../model/image-names.ts'
-import type { PinnedImage } from '../version.ts'
+import type { PinnedImage } from '../model/version.ts'
 import type { RegistryAnswer } from './registry-answer.ts'
 
 /** An image that a host has. */

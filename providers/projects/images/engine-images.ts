@@ -7,7 +7,7 @@ import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { LineSplitter } from '../../docker/engine/events.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
 import { DockerError } from '../../docker/errors.ts'
-import type { RegistryLogin } from '../version.ts'
+import type { RegistryLogin } from '../model/version.ts'
 import { type LocalImage, readImage, textsOf } from './local-image.ts'
 import { authOf, type RegistryAnswer, readDistribution, readFailure, reasonOf } from './registry-answer.ts'
 

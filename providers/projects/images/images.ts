@@ -1,4 +1,4 @@
-import type { RegistryLogin, Version } from '../version.ts'
+import type { RegistryLogin, Version } from '../model/version.ts'
 
 /** The images of this host. */
 export interface Images {

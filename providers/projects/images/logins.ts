@@ -6,7 +6,7 @@ import { fieldsOf, isObject, parseJson } from '../../../runtime/json.ts'
 import { outputOf } from '../../../runtime/program.ts'
 import { readIfThere } from '../../../runtime/read.ts'
 import { DOCKER_HUB, parseName, registryOf } from '../model/image-names.ts'
-import type { RegistryLogin } from '../version.ts'
+import type { RegistryLogin } from '../model/version.ts'
 import { IDENTITY_TOKEN } from './registry-answer.ts'
 
 /** The caller's logins, and what kept others from being read. The warnings hold no secret. */

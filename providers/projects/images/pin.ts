@@ -3,7 +3,7 @@ import type { Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
 import { builtTagsOf, ourTag, parseName, repositoryOf } from '../model/image-names.ts'
-import type { PinnedImage, RegistryLogin } from '../version.ts'
+import type { PinnedImage, RegistryLogin } from '../model/version.ts'
 import type { ImageChoice, ImageEvidence } from './choice.ts'
 import type { ImageHost } from './questions.ts'
 

@@ -1,7 +1,7 @@
 import { fieldsOf } from '../../../runtime/json.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { DIGEST } from '../model/image-names.ts'
-import type { RegistryLogin } from '../version.ts'
+import type { RegistryLogin } from '../model/version.ts'
 
 /**
  * What a registry says about a name.

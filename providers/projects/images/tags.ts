@@ -1,8 +1,8 @@
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
 import { builtTag, builtTagsOf, DIGEST, OURS, ourTag, parseName, repositoryOf } from '../model/image-names.ts'
-import type { Project } from '../project.ts'
-import type { PinnedImage } from '../version.ts'
+import type { Project } from '../model/project.ts'
+import type { PinnedImage } from '../model/version.ts'
 import type { EngineImages } from './engine-images.ts'
 import type { LocalImage } from './local-image.ts'
 

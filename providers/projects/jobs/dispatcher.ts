@@ -16,9 +16,9 @@ import {
   withRun,
   withTimes,
 } from '../model/job-history.ts'
+import type { ProjectStore } from '../model/store.ts'
 import type { Copy } from '../runner/copy.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
-import type { ProjectStore } from '../store.ts'
 import { hostOfJob, type ProjectJob, pauseOf, scheduledJobsOf } from './jobs.ts'
 
 interface DispatcherCollaborators {

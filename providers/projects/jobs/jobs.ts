@@ -1,13 +1,13 @@
 import { compareText } from '../../../runtime/text.ts'
-import { whyBusy } from '../conflicts.ts'
+import { whyBusy } from '../model/conflicts.ts'
 import { projectOf } from '../model/groups.ts'
-import type { Assignment, Project } from '../project.ts'
-import { isRemoved, versionOf } from '../record.ts'
+import type { Assignment, Project } from '../model/project.ts'
+import { isRemoved, versionOf } from '../model/record.ts'
+import type { JobSchedule } from '../model/version.ts'
 import { type Cluster, currentReport, serves } from '../schedule/cluster.ts'
 import { unmetDependencies, waitingText } from '../schedule/dependencies.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { isolationOf } from '../spec/isolation.ts'
-import type { JobSchedule } from '../version.ts'
 
 /** A service with a schedule. */
 export interface ProjectJob {

@@ -1,5 +1,5 @@
 import { lasting } from '../../../runtime/words.ts'
-import type { JobSchedule } from '../version.ts'
+import type { JobSchedule } from '../model/version.ts'
 
 /** Such as `at "0 3 * * *" (Europe/Berlin), for at most 30 min`. */
 export function scheduleText({ cron, timeZone, timeoutMs }: JobSchedule): string {

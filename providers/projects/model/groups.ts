@@ -1,8 +1,8 @@
 import { byName } from '../../../runtime/text.ts'
-import type { Move, Project } from '../project.ts'
-import { liveVersions } from '../record.ts'
-import type { ProjectShape } from '../version.ts'
+import type { Move, Project } from './project.ts'
+import { liveVersions } from './record.ts'
 import type { GroupData, SplitShape } from './split.ts'
+import type { ProjectShape } from './version.ts'
 
 /* Pure functions that find the records of a split project. */
 

@@ -1,4 +1,4 @@
-import type { PinnedImage } from '../version.ts'
+import type { PinnedImage } from './version.ts'
 
 /** The parts of the name of an image. */
 export interface ImageName {

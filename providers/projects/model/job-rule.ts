@@ -8,11 +8,11 @@
  * project it runs on each host.
  */
 
-import type { Project } from '../project.ts'
-import { versionOf, without } from '../record.ts'
-import type { DataItem, ProjectShape, ServiceShape } from '../version.ts'
 import { areOverlapping } from './data-keys.ts'
 import { groupsOf, projectOf } from './groups.ts'
+import type { Project } from './project.ts'
+import { versionOf, without } from './record.ts'
+import type { DataItem, ProjectShape, ServiceShape } from './version.ts'
 
 /** What decides whether the copies of a group share the work of a job. */
 export interface CopyFacts extends Pick<Project, 'homes'> {

@@ -1,5 +1,5 @@
 import { brotliCompressSync, constants } from 'node:zlib'
-import type { Bundle } from '../version.ts'
+import type { Bundle } from './version.ts'
 
 /** A bundle without its logins to registries. */
 export type BundleFiles = Omit<Bundle, 'logins'>

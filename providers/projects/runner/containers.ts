@@ -10,8 +10,8 @@ import { refusalIn, unlessStatus } from '../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { stopMs } from '../../docker/stops.ts'
 import type { InfoClient } from '../data/storage.ts'
-import { DEFAULT_CHECK, type FirstCheck } from '../health-limit.ts'
-import { LABELS } from '../project.ts'
+import { DEFAULT_CHECK, type FirstCheck } from '../model/health-limit.ts'
+import { LABELS } from '../model/project.ts'
 
 /** A container of a Compose project. */
 export interface ProjectContainer extends Container {

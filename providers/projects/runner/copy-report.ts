@@ -1,4 +1,4 @@
-import type { CopyReport } from '../report.ts'
+import type { CopyReport } from '../model/report.ts'
 import type { CopyContext } from './copy-context.ts'
 import type { CopyCondition } from './supervisor.ts'
 

@@ -1,5 +1,5 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
-import type { DataItem } from '../version.ts'
+import type { DataItem } from '../model/version.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { RestartPolicy, ServicePlan } from './plan/plan.ts'
 import type { TrackedContainer } from './saved-state.ts'

@@ -1,6 +1,6 @@
 import { DockerError } from '../../docker/errors.ts'
 import { NetworkError } from '../../networks/errors.ts'
-import { NotYet } from '../errors.ts'
+import { NotYet } from '../model/errors.ts'
 
 /** Tells whether the step that threw this error may succeed later without a change to the project. */
 export function isTransient(error: unknown): boolean {

@@ -1,5 +1,5 @@
 import { Loop } from '../../../runtime/loop.ts'
-import { isPooled } from '../pooled.ts'
+import { isPooled } from '../model/pooled.ts'
 import type { CopyContext } from './copy-context.ts'
 
 const RETRY_MS = 500

@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path'
 import { exists, syncPath } from '../../../runtime/atomic-file.ts'
 import { isObject } from '../../../runtime/json.ts'
 import { byKey } from '../../../runtime/text.ts'
-import { ProjectError } from '../errors.ts'
+import { ProjectError } from '../model/errors.ts'
+import type { FileOwner, ProjectFile } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { FileOwner, ProjectFile } from '../version.ts'
 
 /** Where the agent keeps files for its projects. The engine must see both under the same paths. */
 export interface Roots {

@@ -4,9 +4,9 @@ import type { ConsensusClient } from '../../../consensus/client.ts'
 import type { RecordMap } from '../../../consensus/records/record-map.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { Loop } from '../../../runtime/loop.ts'
-import type { CopyReport } from '../report.ts'
-import type { PoolReport } from '../standby.ts'
-import type { ProjectStore } from '../store.ts'
+import type { CopyReport } from '../model/report.ts'
+import type { PoolReport } from '../model/standby.ts'
+import type { ProjectStore } from '../model/store.ts'
 
 interface ReportingCollaborators {
   /** By project; null to delete its report. */

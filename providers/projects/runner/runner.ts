@@ -1,5 +1,5 @@
 /*
- * The runner makes the containers of this host match its assignments. `../project.ts` describes the model.
+ * The runner makes the containers of this host match its assignments. `README.md` describes the model.
  *
  * `Runner` has one `Copy` (`copy.ts`) for each project on this host. A copy runs three loops, which share a `CopyContext`:
  * - The task loop carries out the assignment (`task.ts`). It prepares files and images (`plan/`), waits for the lease if the copy is
@@ -25,9 +25,9 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import type { ClusterNetworks } from '../../networks/networks.ts'
-import type { Project } from '../project.ts'
-import type { CopyReport } from '../report.ts'
-import type { Version } from '../version.ts'
+import type { Project } from '../model/project.ts'
+import type { CopyReport } from '../model/report.ts'
+import type { Version } from '../model/version.ts'
 import type { ImageAdmission, RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
 import type { DumpLoad, DumpLoads } from './dumps/loads.ts'

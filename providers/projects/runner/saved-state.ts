@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import { KeptFile } from '../../../runtime/kept-file.ts'
-import type { CopyDiagnosis } from '../diagnosis.ts'
-import type { Project } from '../project.ts'
-import type { CopyReport } from '../report.ts'
+import type { CopyDiagnosis } from '../model/diagnosis.ts'
+import type { Project } from '../model/project.ts'
+import type { CopyReport } from '../model/report.ts'
 import type { Share } from './collaborators.ts'
 import type { Dependency, RestartPolicy } from './plan/plan.ts'
 

@@ -1,7 +1,7 @@
 import { isSplit, labelOf } from '../model/groups.ts'
-import { kindOfMove, POOL_MOVES } from '../operation.ts'
-import type { Project } from '../project.ts'
-import { canaryPercent, copiesOf, copiesWanted, versionOf } from '../record.ts'
+import { kindOfMove, POOL_MOVES } from '../model/operation.ts'
+import type { Project } from '../model/project.ts'
+import { canaryPercent, copiesOf, copiesWanted, versionOf } from '../model/record.ts'
 
 /** A change of a project, for the log and the event stream. `text` follows the project's name, as in "shop goes to n2". */
 export interface ProjectEvent {

@@ -1,9 +1,9 @@
-import { type Action, type Activity, conflictOf, operationText } from '../conflicts.ts'
-import { ProjectError } from '../errors.ts'
-import { type ModeKind, modeOf } from '../mode.ts'
+import { type Action, type Activity, conflictOf, operationText } from '../model/conflicts.ts'
+import { ProjectError } from '../model/errors.ts'
 import { isSplit, projectOf } from '../model/groups.ts'
-import type { Move, Placement, Project, Rollout } from '../project.ts'
-import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
+import { type ModeKind, modeOf } from '../model/mode.ts'
+import type { Move, Placement, Project, Rollout } from '../model/project.ts'
+import { copiesOf, isRemoved, liveVersions, without } from '../model/record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { whyNoMemory } from './memory.ts'
@@ -13,7 +13,7 @@ import { isExpendable } from './regrouping.ts'
 
 /* The preconditions that several commands share. */
 
-/** Refuses a command that the table in `../conflicts.ts` does not permit now. @throws ProjectError `PRJ_BUSY` */
+/** Refuses a command that the table in `model/conflicts.ts` does not permit now. @throws ProjectError `PRJ_BUSY` */
 export function requireAllowed(action: Action, project: Project): void {
   const activity = conflictOf(action, project)
   if (activity !== null) throw busyWith(activity, project)

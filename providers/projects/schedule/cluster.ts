@@ -1,8 +1,8 @@
 import { zoneIn } from '../../../runtime/zones.ts'
-import type { Assignment, Project } from '../project.ts'
-import type { CopyReport, MoveReport } from '../report.ts'
-import type { PoolReport } from '../standby.ts'
-import type { SecretRecord } from '../store.ts'
+import type { Assignment, Project } from '../model/project.ts'
+import type { CopyReport, MoveReport } from '../model/report.ts'
+import type { PoolReport } from '../model/standby.ts'
+import type { SecretRecord } from '../model/store.ts'
 
 /** A member of the cluster, as placement sees it. */
 export interface Node {

@@ -1,5 +1,5 @@
-import type { Assignment, Placement, Project } from '../project.ts'
-import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
+import type { Assignment, Placement, Project } from '../model/project.ts'
+import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../model/record.ts'
 import { assign, reissued } from './assigning.ts'
 import { busyWith, placed, requireAllowed, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'

@@ -1,7 +1,7 @@
 import { groupsOf, groupWith, projectOf } from '../model/groups.ts'
+import type { Project } from '../model/project.ts'
+import { liveVersions, versionOf } from '../model/record.ts'
 import type { ServiceDependency } from '../model/split.ts'
-import type { Project } from '../project.ts'
-import { liveVersions, versionOf } from '../record.ts'
 import { type Cluster, type Node, serves } from './cluster.ts'
 
 /** What the state of a dependency is read from. A host's runner has it too. */

@@ -1,9 +1,9 @@
 import { compareText } from '../../../runtime/text.ts'
 import { spreadOverZones } from '../../../runtime/zones.ts'
 import { projectOf } from '../model/groups.ts'
-import type { Assignment, HostSelector, Project } from '../project.ts'
-import { copiesOf, liveVersions, mountedBy } from '../record.ts'
-import type { Version } from '../version.ts'
+import type { Assignment, HostSelector, Project } from '../model/project.ts'
+import { copiesOf, liveVersions, mountedBy } from '../model/record.ts'
+import type { Version } from '../model/version.ts'
 import { type Cluster, hasDone, type Node, nodeOf, projectsOn, troubleOf, zoneOf } from './cluster.ts'
 import { whyNoMemory } from './memory.ts'
 

@@ -1,7 +1,7 @@
 /* What the scheduler concludes from the checks by which a host tries whether it could start a project (`../runner/fitness/`). */
 
-import { operationOf } from '../operation.ts'
-import type { Move, Project } from '../project.ts'
+import { operationOf } from '../model/operation.ts'
+import type { Move, Project } from '../model/project.ts'
 import type { Cluster } from './cluster.ts'
 
 /** Returns what a host has found in the way of the current version; null if it has found nothing, or does not check. */

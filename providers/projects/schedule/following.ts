@@ -1,7 +1,7 @@
 import { type Revision, short } from '../../sources/source.ts'
-import { mayBegin } from '../conflicts.ts'
-import type { FollowedSource, HandledRevision, Project } from '../project.ts'
-import { isRemoved, versionOf, without } from '../record.ts'
+import { mayBegin } from '../model/conflicts.ts'
+import type { FollowedSource, HandledRevision, Project } from '../model/project.ts'
+import { isRemoved, versionOf, without } from '../model/record.ts'
 import { isSameContent, type VersionContent } from './versions.ts'
 
 /* Pure functions for a project that follows a source: when to deploy the source's current revision, and how to record the result. */

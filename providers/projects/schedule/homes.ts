@@ -1,8 +1,8 @@
 import { abridged } from '../../../runtime/text.ts'
-import { isPooled } from '../pooled.ts'
-import type { Home, Placement, Project } from '../project.ts'
-import { copiesOf, liveVersions, namedHosts, versionOf } from '../record.ts'
-import { dataName, type ProjectShape } from '../version.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { Home, Placement, Project } from '../model/project.ts'
+import { copiesOf, liveVersions, namedHosts, versionOf } from '../model/record.ts'
+import { dataName, type ProjectShape } from '../model/version.ts'
 import { type Cluster, currentReport } from './cluster.ts'
 
 const KEYS_SHOWN = 3

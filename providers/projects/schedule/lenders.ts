@@ -3,9 +3,9 @@
 import { awaitedItems, othersIn, sharedOn } from '../data/account/sharing.ts'
 import { areOverlapping } from '../model/data-keys.ts'
 import { addressOf, projectOf } from '../model/groups.ts'
-import { isPooled } from '../pooled.ts'
-import type { Project, SharedItem } from '../project.ts'
-import type { ProjectShape } from '../version.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { Project, SharedItem } from '../model/project.ts'
+import type { ProjectShape } from '../model/version.ts'
 import { type Cluster, statusOf } from './cluster.ts'
 import { refused } from './placement-change.ts'
 

@@ -1,8 +1,8 @@
 import { sized } from '../../../runtime/words.ts'
-import { modeOf } from '../mode.ts'
-import type { Project } from '../project.ts'
-import { copiesOf, liveVersions } from '../record.ts'
-import type { Version } from '../version.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Project } from '../model/project.ts'
+import { copiesOf, liveVersions } from '../model/record.ts'
+import type { Version } from '../model/version.ts'
 import { type Cluster, nodeOf, projectsOn } from './cluster.ts'
 
 /* Placement by memory compares reservations, never the memory in use, so that its answers do not change with the load. */

@@ -1,7 +1,7 @@
 /* How many copies of a project are updated at a time. */
-import { modeOf } from '../mode.ts'
-import type { Assignment, Project, Rollout } from '../project.ts'
-import { versionOf } from '../record.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Assignment, Project, Rollout } from '../model/project.ts'
+import { versionOf } from '../model/record.ts'
 import { type Cluster, currentReport, serves, statusOf } from './cluster.ts'
 
 /** How a rollout goes on after its first copy, which always begins alone. */

@@ -1,6 +1,6 @@
-import { modeOf } from '../mode.ts'
-import type { Assignment, Project } from '../project.ts'
-import { copiesOf, copiesWanted, newAssignment, withAssignment, without } from '../record.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Assignment, Project } from '../model/project.ts'
+import { copiesOf, copiesWanted, newAssignment, withAssignment, without } from '../model/record.ts'
 import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
 import { candidates, isAmong, ranked, spread, whyNot } from './eligibility.ts'
 

@@ -1,5 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { LACKS_ADDRESSES, MEMORY_MIB, MOUNTS_SOURCES, RUNS_PROJECTS } from '../project.ts'
+import { LACKS_ADDRESSES, MEMORY_MIB, MOUNTS_SOURCES, RUNS_PROJECTS } from '../model/project.ts'
 import type { Node } from './cluster.ts'
 
 /** How long after the first suspicion a silent host counts as lost. */

@@ -1,8 +1,8 @@
 /* The decisions that the scheduler takes for each record by itself. `groups/reconcile.ts` calls them for all groups of a project. */
 
-import { mayBegin } from '../conflicts.ts'
+import { mayBegin } from '../model/conflicts.ts'
 import { isRestoredTogether } from '../model/groups.ts'
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
 import { assign } from './assigning.ts'
 import { type Cluster, currentReport, type SchedulerView, statusOf } from './cluster.ts'
 import { lacksUpstream } from './dependencies.ts'

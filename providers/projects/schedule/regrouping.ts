@@ -1,7 +1,7 @@
-import { modeOf } from '../mode.ts'
-import type { Assignment, Project } from '../project.ts'
-import { isRemoved, versionOf } from '../record.ts'
-import type { ProjectShape } from '../version.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Assignment, Project } from '../model/project.ts'
+import { isRemoved, versionOf } from '../model/record.ts'
+import type { ProjectShape } from '../model/version.ts'
 import { type Cluster, currentReport, statusOf } from './cluster.ts'
 
 /* Services that pass from one group to another. */

@@ -1,10 +1,10 @@
-import { isGivenUp, type RolloutAbort } from '../diagnosis.ts'
-import { modeOf } from '../mode.ts'
-import { isPooled } from '../pooled.ts'
-import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
-import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
-import type { CopyReport } from '../report.ts'
-import { GIVEN_UP, NOTHING_CHANGED, rolloutText } from '../wording.ts'
+import { isGivenUp, type RolloutAbort } from '../model/diagnosis.ts'
+import { modeOf } from '../model/mode.ts'
+import { isPooled } from '../model/pooled.ts'
+import type { Assignment, ChangeOutcome, Project, Rollout } from '../model/project.ts'
+import { copiesOf, versionOf, withOutcome, without } from '../model/record.ts'
+import type { CopyReport } from '../model/report.ts'
+import { GIVEN_UP, NOTHING_CHANGED, rolloutText } from '../model/wording.ts'
 import {
   type Cluster,
   currentReport,

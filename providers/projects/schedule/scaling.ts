@@ -1,5 +1,5 @@
-import type { Project } from '../project.ts'
-import { copiesOf, copiesWanted } from '../record.ts'
+import type { Project } from '../model/project.ts'
+import { copiesOf, copiesWanted } from '../model/record.ts'
 import type { SchedulerView } from './cluster.ts'
 import { candidates } from './eligibility.ts'
 import { isSteady } from './improving.ts'

@@ -1,7 +1,7 @@
-import type { Project } from '../project.ts'
-import { versionOf } from '../record.ts'
-import { SEALED } from '../store.ts'
-import type { Version } from '../version.ts'
+import type { Project } from '../model/project.ts'
+import { versionOf } from '../model/record.ts'
+import { SEALED } from '../model/store.ts'
+import type { Version } from '../model/version.ts'
 import type { Cluster } from './cluster.ts'
 
 /* A restore can leave a version without its sealed files or secrets, and a lost cluster key can lock them. No host can start such a version. */

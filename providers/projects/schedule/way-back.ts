@@ -1,11 +1,11 @@
 /* What a record notes so that a failed start can be undone, and how a return is reported. `operations/returning.ts` takes its steps. */
 
-import { isGivenUp } from '../diagnosis.ts'
-import { kindOfMove } from '../operation.ts'
-import { dataHolderOf, isPooled, rollbackEpochOf } from '../pooled.ts'
-import type { ChangeOutcome, FailedStart, Move, Project, Rollout } from '../project.ts'
-import { withOutcome } from '../record.ts'
-import { rolloutText } from '../wording.ts'
+import { isGivenUp } from '../model/diagnosis.ts'
+import { kindOfMove } from '../model/operation.ts'
+import { dataHolderOf, isPooled, rollbackEpochOf } from '../model/pooled.ts'
+import type { ChangeOutcome, FailedStart, Move, Project, Rollout } from '../model/project.ts'
+import { withOutcome } from '../model/record.ts'
+import { rolloutText } from '../model/wording.ts'
 import { type Cluster, statusOf } from './cluster.ts'
 
 /**

@@ -1,7 +1,7 @@
-import { ProjectError } from '../errors.ts'
-import type { Project } from '../project.ts'
-import { without } from '../record.ts'
-import type { ProjectShape } from '../version.ts'
+import { ProjectError } from '../model/errors.ts'
+import type { Project } from '../model/project.ts'
+import { without } from '../model/record.ts'
+import type { ProjectShape } from '../model/version.ts'
 
 /**
  * Returns the shape of a project that runs beside its original: it has no ports or routes, and all its data are its own.

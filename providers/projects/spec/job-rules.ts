@@ -1,5 +1,5 @@
 import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
-import type { JobRule, ServiceShape } from '../version.ts'
+import type { JobRule, ServiceShape } from '../model/version.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { isMeetingPlace } from './mounts.ts'
 import type { Volume } from './volumes.ts'

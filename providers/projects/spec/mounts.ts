@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import type { Bundle, DataItem } from '../version.ts'
+import type { Bundle, DataItem } from '../model/version.ts'
 
 /** An entry of a service's `volumes`, as `docker compose config` gives it. */
 export interface Mount {

@@ -1,7 +1,7 @@
 import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
 import { areOverlapping, itemText } from '../model/data-keys.ts'
 import type { ServiceDependency } from '../model/split.ts'
-import type { DataItem } from '../version.ts'
+import type { DataItem } from '../model/version.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { isMeetingPlace } from './mounts.ts'
 import { printable, type Remarks } from './remark.ts'

@@ -2,7 +2,7 @@ import { parseGoDuration } from '../../../runtime/duration.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { cronProblem, timeZoneNamed } from '../../schedules/cron.ts'
-import type { JobSchedule } from '../version.ts'
+import type { JobSchedule } from '../model/version.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { quoted, type Remarks } from './remark.ts'
 

@@ -4,7 +4,7 @@ import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts
 import { isBehindTraefik } from '../../docker/labels/labels.ts'
 import { DOMAIN_ROUTERS } from '../../traefik/targets/own-objects.ts'
 import { parseName } from '../model/image-names.ts'
-import type { MountShape, ServiceShape } from '../version.ts'
+import type { MountShape, ServiceShape } from '../model/version.ts'
 import { imageNameOf } from './builds.ts'
 import type { ProjectData } from './data.ts'
 import { withJobRules } from './job-rules.ts'

@@ -2,7 +2,7 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { isRateLimit, type RegistryAnswer } from '../images/registry-answer.ts'
 import type { TagCheck } from '../model/auto-update.ts'
 import { DOCKER_HUB, registryOf } from '../model/image-names.ts'
-import type { Project } from '../project.ts'
+import type { Project } from '../model/project.ts'
 import { type WatchedImage, watchedImages, watchedProjects } from './images.ts'
 
 /** What a check has learnt. `platforms` is empty unless an engine has asked. */

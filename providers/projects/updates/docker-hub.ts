@@ -1,7 +1,7 @@
 import { type HttpResponse, httpRequest, parseRetryAfter } from '../../../runtime/http-request.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { DIGEST, type ImageName } from '../model/image-names.ts'
-import type { RegistryLogin } from '../version.ts'
+import type { RegistryLogin } from '../model/version.ts'
 import type { TagAnswer } from './checks.ts'
 
 const HUB_URLS = { auth: 'https://auth.docker.io', registry: 'https://registry-1.docker.io' }

@@ -1,10 +1,10 @@
 import type { TagCheck } from '../model/auto-update.ts'
 import { byProject } from '../model/groups.ts'
 import { type ImageName, parseName, repositoryOf } from '../model/image-names.ts'
-import type { ChangeOutcome, Project } from '../project.ts'
-import { isRemoved, versionOf } from '../record.ts'
+import type { ChangeOutcome, Project } from '../model/project.ts'
+import { isRemoved, versionOf } from '../model/record.ts'
+import type { Version } from '../model/version.ts'
 import { isolationOf } from '../spec/isolation.ts'
-import type { Version } from '../version.ts'
 
 /** The records of one project, the main one first. */
 export type ProjectGroups = readonly [Project, ...Project[]]

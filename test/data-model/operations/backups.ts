@@ -2,7 +2,7 @@
 
 import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
 import type { PoolSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
-import { isInFuture } from '../../../providers/projects/model/backup-dates.ts'
+import { isInFuture } from '../../../providers/projects/model/backups/dates.ts'
 import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
 
 import { type ProjectOperation, storesIn, when } from '../operation.ts'

@@ -3,7 +3,7 @@
 import { basename } from 'node:path'
 import type { Test } from 'tap'
 import type { CopierName } from '../../../providers/projects/data/copy-contract.ts'
-import type { Move } from '../../../providers/projects/project.ts'
+import type { Move } from '../../../providers/projects/model/project.ts'
 import { livePool, signal, snapshot, transfer } from '../pools/site.ts'
 import type { Moves } from '../project-data/moves.ts'
 import { accessTo, agentOf, orderOf } from '../restic/site.ts'

@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
 import { ANCHOR_LABEL } from '../../../providers/projects/data/anchor/anchor.ts'
 import { AnchorKeeper } from '../../../providers/projects/data/anchor/keeper.ts'
-import type { Project } from '../../../providers/projects/project.ts'
+import type { Project } from '../../../providers/projects/model/project.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'

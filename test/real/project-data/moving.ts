@@ -3,7 +3,7 @@ import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, writeFi
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
-import type { DataPlace } from '../../../providers/projects/project.ts'
+import type { DataPlace } from '../../../providers/projects/model/project.ts'
 import { sizeText } from '../../../runtime/text.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'

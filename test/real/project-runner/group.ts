@@ -1,6 +1,6 @@
 import type { Test } from 'tap'
 import { emptyShapeOf, shapeOfGroup, splitShapeOf } from '../../../providers/projects/groups/shapes.ts'
-import type { Rollout } from '../../../providers/projects/project.ts'
+import type { Rollout } from '../../../providers/projects/model/project.ts'
 import { analyse } from '../../../providers/projects/spec/analyse.ts'
 import type { RealEngine } from '../docker/engine.ts'
 import type { Bench } from './bench.ts'

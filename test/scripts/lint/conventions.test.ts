@@ -30,7 +30,7 @@ t.test('only the readers of old records search a sentence for words', async (t) 
     '/^backup/.exec(last.text)',
   ]) {
     t.match(problemsOf('agent/a.ts', text), [/decide by a field/], text)
-    t.strictSame(problemsOf('providers/projects/old-records.ts', text), [], text)
+    t.strictSame(problemsOf('providers/projects/model/old-records.ts', text), [], text)
   }
   t.strictSame(problemsOf('agent/a.ts', 'message.includes(node)'), [])
 })

@@ -1,8 +1,8 @@
 import type { AccountEntry, Inventory } from '../../../../providers/projects/data/account/account.ts'
 import type { DeletionOrder } from '../../../../providers/projects/data/account/deletion.ts'
 import type { Intent } from '../../../../providers/projects/data/account/users.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { Host } from '../../../contract/host.ts'
 

@@ -4,7 +4,7 @@ import {
   PLACE_STATES,
 } from '../../../../providers/projects/data/account/account.ts'
 import { accountOf, type Evidence } from '../../../../providers/projects/data/account/verdicts.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { DataDeletion } from '../../../../providers/projects/schedule/commands.ts'
 import type { ProjectsContext } from '../api/context.ts'

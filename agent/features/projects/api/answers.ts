@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox'
-import { POOL_MOVES, type PoolMoveKind } from '../../../../providers/projects/operation.ts'
+import { POOL_MOVES, type PoolMoveKind } from '../../../../providers/projects/model/operation.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 import { AutoUpdateDetail } from '../updates/answers.ts'
 import { BackupEntry, BackupStatus } from './backups/answers.ts'

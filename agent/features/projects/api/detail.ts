@@ -1,8 +1,9 @@
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
-import { modeOf } from '../../../../providers/projects/mode.ts'
-import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
-import type { ChangeOutcome, DataPlace, Project } from '../../../../providers/projects/project.ts'
-import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/record.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
+import type { ChangeOutcome, DataPlace, Project } from '../../../../providers/projects/model/project.ts'
+import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/model/record.ts'
+import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import {
@@ -12,7 +13,6 @@ import {
   type ProjectStatus,
   summaryOf,
 } from '../../../../providers/projects/schedule/summary.ts'
-import type { DataItem } from '../../../../providers/projects/version.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { DeploySources } from '../deploy/sources.ts'
 import type { ProjectDetail, ProjectSummary } from './answers.ts'

@@ -1,5 +1,5 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { without } from '../../../../providers/projects/record.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
 import { ROLLING } from '../../../../providers/projects/schedule/versions.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { bodyOf } from '../../../http/base/api-requests.ts'

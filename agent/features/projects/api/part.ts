@@ -1,4 +1,4 @@
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'

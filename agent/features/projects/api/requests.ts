@@ -1,4 +1,4 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { withErrorStatus } from '../../../http/base/api-requests.ts'
 import type { Handler } from '../../../http/route-table.ts'
 import type { Refusal } from './deploy/answers.ts'

@@ -1,5 +1,5 @@
 import { type TSchema, Type } from 'typebox'
-import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/model/project.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 
 /* The parts that the bodies of requests and answers share. */

@@ -1,5 +1,5 @@
 import { splitOf } from '../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import {
   type DependencyFacts,
   unmetDependencies,

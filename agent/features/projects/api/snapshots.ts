@@ -1,14 +1,14 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { dataHolderOf } from '../../../../providers/projects/pooled.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { poolReportOf } from '../../../../providers/projects/schedule/standby/choosing.ts'
-import { requirePooled } from '../../../../providers/projects/schedule/standby/commands.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { dataHolderOf } from '../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import {
   misdatedAt,
   type PoolSnapshot,
   snapshotAt,
   snapshotsIn,
-} from '../../../../providers/projects/snapshots.ts'
+} from '../../../../providers/projects/model/snapshots.ts'
+import { poolReportOf } from '../../../../providers/projects/schedule/standby/choosing.ts'
+import { requirePooled } from '../../../../providers/projects/schedule/standby/commands.ts'
 import type { ProjectsContext } from './context.ts'
 import type { DataRestoreRequest, PoolSnapshotList } from './standby-answers.ts'
 

@@ -1,5 +1,5 @@
-import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved } from '../../../../providers/projects/record.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import {
   type StandbyStatus,

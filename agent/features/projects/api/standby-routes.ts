@@ -1,5 +1,5 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'

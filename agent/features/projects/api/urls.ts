@@ -1,4 +1,4 @@
-import { LABELS } from '../../../../providers/projects/project.ts'
+import { LABELS } from '../../../../providers/projects/model/project.ts'
 import { explainService } from '../../../../providers/traefik/explain.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'

@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { ProjectsContext } from './context.ts'
 

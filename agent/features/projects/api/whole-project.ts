@@ -8,9 +8,9 @@ import {
   labelOf,
   projectOf,
 } from '../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { explanationOf, rolloutText } from '../../../../providers/projects/model/wording.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
-import { explanationOf, rolloutText } from '../../../../providers/projects/wording.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { GroupDetail, ProjectDetail, ProjectSummary } from './answers.ts'
 import type { ProjectsContext } from './context.ts'

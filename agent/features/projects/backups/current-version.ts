@@ -2,8 +2,8 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
-import { versionOf } from '../../../../providers/projects/record.ts'
-import type { Version } from '../../../../providers/projects/version.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
+import type { Version } from '../../../../providers/projects/model/version.ts'
 import { outlinesOf } from '../deploy/outline.ts'
 import type { BackupsContext } from './context.ts'
 import type { RestoreSource } from './groups.ts'

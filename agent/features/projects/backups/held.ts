@@ -1,9 +1,9 @@
 /* The backups that lie on a host of the cluster, for everybody who is about to do without that host. */
 
 import { standingOf } from '../../../../providers/projects/backups/standing.ts'
-import { type BackupPolicy, CLUSTER_POLICY } from '../../../../providers/projects/model/backup-policy.ts'
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../providers/projects/model/backups/policy.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { taskStateOf } from '../../../../providers/schedules/queue.ts'
 import { byName } from '../../../../runtime/text.ts'

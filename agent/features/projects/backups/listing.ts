@@ -1,6 +1,6 @@
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import type { StoredBackup } from '../../../../providers/projects/model/backup-tags.ts'
+import type { StoredBackup } from '../../../../providers/projects/model/backups/tags.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import type { BackupsContext } from './context.ts'

@@ -4,9 +4,9 @@ import type {
   BackupMethod,
   BackupPolicy,
   DatabaseDump,
-} from '../../../../providers/projects/model/backup-policy.ts'
-import type { StoredBackup } from '../../../../providers/projects/model/backup-tags.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+} from '../../../../providers/projects/model/backups/policy.ts'
+import type { StoredBackup } from '../../../../providers/projects/model/backups/tags.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { Retention } from '../../../../providers/restic/snapshot.ts'
 import type { RestoreCall } from '../../../cluster/snapshot/backups.ts'
 import type { Choices } from '../../../cluster/snapshot/decision.ts'

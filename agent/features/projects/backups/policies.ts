@@ -4,17 +4,17 @@ import { repositoryAccessOf } from '../../../../providers/projects/backups/acces
 import { presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
 import { withMounts } from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
   type DatabaseDump,
   type TargetAccess,
-} from '../../../../providers/projects/model/backup-policy.ts'
-import { dataHolderOf } from '../../../../providers/projects/pooled.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions, without } from '../../../../providers/projects/record.ts'
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { dataHolderOf } from '../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved, liveVersions, without } from '../../../../providers/projects/model/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'

@@ -1,9 +1,9 @@
 import { checkQueueOf } from '../../../../providers/projects/backups/checks.ts'
 import type { BackupRecords } from '../../../../providers/projects/backups/standing.ts'
 import { backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
-import { type BackupPolicy, backupQueueOf } from '../../../../providers/projects/model/backup-policy.ts'
+import { type BackupPolicy, backupQueueOf } from '../../../../providers/projects/model/backups/policy.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 
 /** Returns the tasks of a policy with the results of their runs, as this node has them. */

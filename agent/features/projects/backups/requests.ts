@@ -1,12 +1,12 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
   backupQueueOf,
   CLUSTER_POLICY,
-} from '../../../../providers/projects/model/backup-policy.ts'
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import {
   NEW_QUEUE,
   type QueueState,

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
-import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/model/backup-policy.ts'
+import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/model/backups/policy.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { keyRefusal } from '../deploy/sealed.ts'
 import type { BackupsContext } from './context.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
-import { backupQueueOf, type TargetAccess } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf, type TargetAccess } from '../../../../providers/projects/model/backups/policy.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'

@@ -2,7 +2,7 @@ import { PassThrough, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { BuildAcceptance, BuildOrder } from '../../../../providers/projects/builds/host-builder.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { fieldsIn, framesOf, HEARTBEAT_MS, KINDS, SILENT_MS_MAX, send } from '../exec/frames.ts'
 import { unlessSilent } from '../logs/lines.ts'
 

@@ -1,5 +1,5 @@
-import { stepsOf } from '../../../../providers/projects/record.ts'
-import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import { stepsOf } from '../../../../providers/projects/model/record.ts'
+import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
 
 /** Adds a note to the plan of a canary with steps if no service will have two versions to compare. @param shape that of the whole project */

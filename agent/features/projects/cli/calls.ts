@@ -2,7 +2,7 @@ import {
   upgradeCopyStatus,
   upgradeOutcome,
   upgradeVersion,
-} from '../../../../providers/projects/old-records.ts'
+} from '../../../../providers/projects/model/old-records.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import type { ApiClient, ApiRequest, ApiResponse } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'

@@ -1,4 +1,4 @@
-import type { Placement } from '../../../../providers/projects/project.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import type { Placement } from '../../../../providers/projects/project.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
 import { withNameFirst } from '../../../cli/command-tree.ts'

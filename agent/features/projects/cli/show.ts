@@ -1,5 +1,5 @@
-import { dataName } from '../../../../providers/projects/version.ts'
-import { explanationOf } from '../../../../providers/projects/wording.ts'
+import { dataName } from '../../../../providers/projects/model/version.ts'
+import { explanationOf } from '../../../../providers/projects/model/wording.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'

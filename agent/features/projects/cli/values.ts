@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
-import { parseCopies, parseHosts } from '../../../../providers/projects/placement-text.ts'
-import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
+import { parseCopies, parseHosts } from '../../../../providers/projects/model/placement-text.ts'
+import type { HostSelector, Placement } from '../../../../providers/projects/model/project.ts'
 
 /** As `parseHosts`. @throws InvalidArgumentError, like all functions here */
 export function hosts(value: string): HostSelector {

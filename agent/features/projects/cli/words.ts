@@ -1,5 +1,5 @@
-import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
-import type { PoolSnapshot } from '../../../../providers/projects/snapshots.ts'
+import type { HostSelector, Placement } from '../../../../providers/projects/model/project.ts'
+import type { PoolSnapshot } from '../../../../providers/projects/model/snapshots.ts'
 import { counted } from '../../../../runtime/words.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it finds the colours of a terminal

@@ -1,6 +1,6 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
-import { stepsOf } from '../../../../providers/projects/record.ts'
+import { stepsOf } from '../../../../providers/projects/model/record.ts'
 import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { LEVEL, type Level } from '../../../cluster/levels/table.ts'

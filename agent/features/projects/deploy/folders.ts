@@ -4,7 +4,7 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { holds } from '../../../../providers/projects/data/places.ts'
 import { splitKey } from '../../../../providers/projects/model/data-keys.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { DeployPlan, DeployRequest } from '../api/deploy/answers.ts'
 
 /** Records the folder of a deploy. A deploy that changes nothing else records nothing, so that one from a new checkout stays a no-op. */

@@ -1,10 +1,10 @@
 import { type DataChanges, dataChanges } from '../../../../providers/projects/data/changes.ts'
 import { withImageVolumes } from '../../../../providers/projects/data/items.ts'
 import { historyOf } from '../../../../providers/projects/data/origins.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { versionOf } from '../../../../providers/projects/record.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
+import type { DataItem, Version } from '../../../../providers/projects/model/version.ts'
 import { whyNotWithData } from '../../../../providers/projects/schedule/homes.ts'
-import type { DataItem, Version } from '../../../../providers/projects/version.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { DeployInquiry } from './inquiry.ts'
 

@@ -1,5 +1,5 @@
-import { modeOf } from '../../../../providers/projects/mode.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { memoryShortage } from '../../../../providers/projects/schedule/memory.ts'

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { DeploySources } from './sources.ts'
 

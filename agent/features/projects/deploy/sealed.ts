@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
-import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
-import { SEALED, sealedNamesOf } from '../../../../providers/projects/store.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
+import { SEALED, sealedNamesOf } from '../../../../providers/projects/model/store.ts'
 import type { Clock } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import type { Refusal } from '../api/deploy/answers.ts'

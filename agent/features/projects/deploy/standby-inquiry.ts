@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { StandbyOrder } from '../../../../providers/projects/schedule/standby/wish.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'

@@ -1,5 +1,5 @@
-import { dataHolderOf, isPooled } from '../../../../providers/projects/pooled.ts'
-import { isRemoved } from '../../../../providers/projects/record.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import { placeName } from '../api/detail.ts'
 import type { PlanRemarks } from './adoption.ts'
 import type { DeployChange } from './effects.ts'

@@ -1,8 +1,8 @@
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
-import { modeOf } from '../../../../providers/projects/mode.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved } from '../../../../providers/projects/record.ts'
-import type { ProjectShape } from '../../../../providers/projects/version.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
+import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
 

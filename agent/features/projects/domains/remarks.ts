@@ -12,11 +12,11 @@ import {
   type Routing,
   unpublishedOf,
 } from '../../../../providers/projects/model/routing.ts'
+import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
 import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { TLS_PORTS } from '../../../../providers/projects/spec/routes/web-ports.ts'
 import { isFixed } from '../../../../providers/projects/spec/shape.ts'
-import type { ProjectShape } from '../../../../providers/projects/version.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
 import type { DomainSurvey } from './survey.ts'
 

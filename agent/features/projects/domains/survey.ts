@@ -1,6 +1,6 @@
 import { serviceName } from '../../../../providers/docker/catalog/translate.ts'
+import { LABELS } from '../../../../providers/projects/model/project.ts'
 import type { DomainRoute } from '../../../../providers/projects/model/routing.ts'
-import { LABELS } from '../../../../providers/projects/project.ts'
 import { takesHost } from '../../../../providers/projects/spec/routes/own-labels.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { DOMAIN_ROUTERS, OWN_RESOLVER } from '../../../../providers/traefik/targets/own-objects.ts'

@@ -1,8 +1,8 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { modeOf } from '../../../../providers/projects/mode.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { addressOf, groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { ExecOrder } from './requests.ts'
 
 /** What the choice of a host goes by. */

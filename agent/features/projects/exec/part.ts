@@ -1,7 +1,7 @@
 import { type Duplex, duplexPair } from 'node:stream'
 import type { PeerId } from '../../../../discovery/mesh/types.ts'
 import type { BackupHost } from '../../../../providers/projects/backups/backup-host.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'

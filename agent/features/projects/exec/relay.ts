@@ -2,7 +2,7 @@ import { addAbortSignal, type Duplex, PassThrough, type Writable } from 'node:st
 import type { FastifyReply } from 'fastify'
 import { Check } from 'typebox/value'
 import { isUnknownPurpose, MeshError } from '../../../../discovery/mesh/errors.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { liftTimeLimit } from '../../../http/base/body.ts'

@@ -3,7 +3,6 @@ import { hostProgramsProblem } from '../../../../providers/helpers/host-programs
 import { pathOfPlace } from '../../../../providers/pools/engine-view.ts'
 import { mountPointOf, mountPoints, roomAt } from '../../../../providers/projects/data/file-systems.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import {
   type DataSize,
   DataSizes,
@@ -14,9 +13,10 @@ import { measurePath } from '../../../../providers/projects/figures/disk-usage.t
 import { DiskWatch, type WatchedDisk } from '../../../../providers/projects/figures/disks.ts'
 import type { FigureHistory, Subject } from '../../../../providers/projects/figures/history.ts'
 import { engineFacts } from '../../../../providers/projects/figures/usage.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
-import type { DataPlace } from '../../../../providers/projects/project.ts'
-import { isVerification } from '../../../../providers/projects/record.ts'
+import type { DataPlace } from '../../../../providers/projects/model/project.ts'
+import { isVerification } from '../../../../providers/projects/model/record.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { abortable } from '../../../../runtime/wait.ts'

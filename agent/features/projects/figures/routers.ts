@@ -1,5 +1,5 @@
 import type { ProjectRouter } from '../../../../providers/projects/figures/requests.ts'
-import { LABELS } from '../../../../providers/projects/project.ts'
+import { LABELS } from '../../../../providers/projects/model/project.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { objectAt } from '../../../../providers/traefik/syntax/json.ts'
 import { Collector } from '../../../../runtime/immutable-map.ts'

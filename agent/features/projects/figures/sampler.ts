@@ -10,7 +10,7 @@ import {
 } from '../../../../providers/projects/figures/history.ts'
 import { STEPS, stepAt } from '../../../../providers/projects/figures/series.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { coarseTimers } from '../../../../runtime/coarse-timers.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'

@@ -1,6 +1,6 @@
 import type { FastifyReply } from 'fastify'
 import { Check } from 'typebox/value'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { LISTED_MAX } from '../../../../providers/restic/file-entry.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { bodyOf, nameIn } from '../../../http/base/api-requests.ts'

@@ -1,6 +1,6 @@
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { isVerification } from '../../../../providers/projects/record.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isVerification } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import { whyUnreadable } from '../../../../providers/projects/schedule/unreadable.ts'

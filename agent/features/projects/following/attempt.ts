@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import type { FollowedSource, Project } from '../../../../providers/projects/project.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import type { FollowedSource, Project } from '../../../../providers/projects/model/project.ts'
 import {
   dueAtMs,
   isRepeated,

@@ -1,6 +1,6 @@
 import { isUnbuilt } from '../../../../providers/projects/builds/pins.ts'
 import { buildPlanned } from '../../../../providers/projects/builds/project-builds.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import type { Revision } from '../../../../providers/sources/source.ts'
 import { pause } from '../../../../runtime/wait.ts'

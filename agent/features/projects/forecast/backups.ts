@@ -1,4 +1,4 @@
-import { CLUSTER_POLICY } from '../../../../providers/projects/model/backup-policy.ts'
+import { CLUSTER_POLICY } from '../../../../providers/projects/model/backups/policy.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
 import type { Forecast } from '../../../contract/forecast.ts'
 import type { ProjectsContext } from '../api/context.ts'

@@ -1,6 +1,6 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { hostOfJob, pauseOf, scheduledJobsOf } from '../../../../providers/projects/jobs/jobs.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import {
   type HistoryEntry,

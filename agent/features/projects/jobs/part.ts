@@ -1,4 +1,4 @@
-import { liveVersions } from '../../../../providers/projects/record.ts'
+import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'

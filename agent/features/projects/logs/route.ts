@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { PassThrough } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { badRequest, HttpError, notFound } from '../../../http/base/errors.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'

@@ -1,5 +1,5 @@
 import { ClusterNetworks } from '../../../../providers/networks/networks.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { zoneIn } from '../../../../runtime/zones.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'

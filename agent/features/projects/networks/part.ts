@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterNetworks } from '../../../../providers/networks/networks.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsOptions } from '../settings.ts'

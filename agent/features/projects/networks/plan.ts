@@ -1,4 +1,4 @@
-import { liveVersions } from '../../../../providers/projects/record.ts'
+import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { Remark } from '../../../../providers/projects/spec/remark.ts'
 import { listed } from '../../../../runtime/words.ts'

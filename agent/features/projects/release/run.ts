@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { dataName } from '../../../../providers/projects/version.ts'
+import { dataName } from '../../../../providers/projects/model/version.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { connect } from '../../../cli/client-command.ts'

@@ -1,6 +1,6 @@
 import { type BackupTask, backupTasksOf } from '../../../../providers/projects/backups/tasks.ts'
 import type { UpdateAttempt } from '../../../../providers/projects/model/auto-update.ts'
-import { backupQueueOf } from '../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../providers/projects/model/backups/policy.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { needsBackup } from '../../../../providers/projects/updates/decisions.ts'
 import type { ProjectGroups } from '../../../../providers/projects/updates/images.ts'

@@ -1,8 +1,8 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { DOCKER_HUB } from '../../../../providers/projects/model/image-names.ts'
-import { copiesOf, versionOf } from '../../../../providers/projects/record.ts'
+import { copiesOf, versionOf } from '../../../../providers/projects/model/record.ts'
 import {
   checkAfter,
   NEVER_CHECKED,

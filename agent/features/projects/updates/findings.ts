@@ -1,6 +1,7 @@
-import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { TagCheck, UpdateAttempt } from '../../../../providers/projects/model/auto-update.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { explanationOf } from '../../../../providers/projects/model/wording.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { NEVER_CHECKED } from '../../../../providers/projects/updates/checks.ts'
 import {
@@ -13,7 +14,6 @@ import {
   watchedImages,
   watchedProjects,
 } from '../../../../providers/projects/updates/images.ts'
-import { explanationOf } from '../../../../providers/projects/wording.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { finding, PROJECT_CODES } from '../findings/codes.ts'

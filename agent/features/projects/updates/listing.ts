@@ -1,6 +1,6 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { versionOf } from '../../../../providers/projects/record.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { NEVER_CHECKED, registryLimits } from '../../../../providers/projects/updates/checks.ts'
 import {

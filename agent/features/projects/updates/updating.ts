@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { UpdateAttempt } from '../../../../providers/projects/model/auto-update.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { ourTag } from '../../../../providers/projects/model/image-names.ts'
-import type { Project, Rollout } from '../../../../providers/projects/project.ts'
+import type { Project, Rollout } from '../../../../providers/projects/model/project.ts'
+import type { PinnedImage, Version } from '../../../../providers/projects/model/version.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import {
   runObstacle,
@@ -20,7 +21,6 @@ import {
   watchedImages,
   watchedProjects,
 } from '../../../../providers/projects/updates/images.ts'
-import type { PinnedImage, Version } from '../../../../providers/projects/version.ts'
 import { commit } from '../deploy/records.ts'
 import { backUpForUpdate } from './backup.ts'
 import { checkTag, type UpdatesContext } from './checking.ts'

@@ -1,4 +1,4 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import {

@@ -1,12 +1,12 @@
 import { isLike } from '../../../../consensus/records/json.ts'
-import { copiesOf } from '../../../../providers/projects/record.ts'
+import { copiesOf } from '../../../../providers/projects/model/record.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import {
   type CpuReport,
   isUncounted,
   loadBetween,
   measureCpu,
 } from '../../../../providers/projects/schedule/load.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 

@@ -1,4 +1,4 @@
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { Host } from '../../../contract/host.ts'
 
 /** A part of this host that costs nothing until a project needs it. */

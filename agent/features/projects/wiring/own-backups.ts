@@ -20,8 +20,8 @@ import {
   type BackupPolicy,
   backupQueueOf,
   CLUSTER_POLICY,
-} from '../../../../providers/projects/model/backup-policy.ts'
-import { backupsIn } from '../../../../providers/projects/model/backup-tags.ts'
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { backupsIn } from '../../../../providers/projects/model/backups/tags.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'

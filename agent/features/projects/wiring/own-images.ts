@@ -5,7 +5,7 @@ import { HostImages } from '../../../../providers/projects/images/host-images.ts
 import type { Images } from '../../../../providers/projects/images/images.ts'
 import { type ImageHost, offerAnswers } from '../../../../providers/projects/images/questions.ts'
 import { Tags } from '../../../../providers/projects/images/tags.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import type { Host } from '../../../contract/host.ts'
 import { type OwnBuilds, setUpOwnBuilds } from '../builds/own-builds.ts'

@@ -10,7 +10,8 @@ import {
   MOUNTS_SOURCES,
   type Project,
   RUNS_PROJECTS,
-} from '../../../../providers/projects/project.ts'
+} from '../../../../providers/projects/model/project.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { LogKeeper } from '../../../../providers/projects/runner/collaborators.ts'
 import type { Roots } from '../../../../providers/projects/runner/folders.ts'
 import { Subnets } from '../../../../providers/projects/runner/networks/subnets.ts'
@@ -22,7 +23,6 @@ import {
 import { supportsStartInterval } from '../../../../providers/projects/runner/plan/start-interval.ts'
 import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
 import { Runner } from '../../../../providers/projects/runner/runner.ts'
-import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { Timer } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'

@@ -1,4 +1,4 @@
-import { LABELS } from '../../../../providers/projects/project.ts'
+import { LABELS } from '../../../../providers/projects/model/project.ts'
 import type { Contribution } from '../../../../providers/traefik/instance/contribution.ts'
 import type { DocumentPart } from '../../../../providers/traefik/parts/part.ts'
 import { matchersOf, parseRule, type RouterRule } from '../../../../providers/traefik/rules/parse.ts'

@@ -1,5 +1,5 @@
-import type { Placement } from '../../../../providers/projects/project.ts'
-import { dataName } from '../../../../providers/projects/version.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
+import { dataName } from '../../../../providers/projects/model/version.ts'
 import type { SecretList } from '../../../features/projects/api/answers.ts'
 import type { DeployPlan } from '../../../features/projects/api/deploy/answers.ts'
 import type { Api } from './api.ts'

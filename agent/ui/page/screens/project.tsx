@@ -1,6 +1,6 @@
 import { Fragment, type VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { dataName } from '../../../../providers/projects/version.ts'
+import { dataName } from '../../../../providers/projects/model/version.ts'
 import type { ProjectDetail, ProjectList } from '../../../features/projects/api/answers.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'

@@ -3,9 +3,9 @@
 import { firstKeyOf, historyOf, originsOf } from '../../data/origins.ts'
 import type { DataLocations } from '../../data/places.ts'
 import { areOverlapping } from '../../model/data-keys.ts'
-import type { Project } from '../../project.ts'
-import { versionOf } from '../../record.ts'
-import type { ProjectShape } from '../../version.ts'
+import type { Project } from '../../model/project.ts'
+import { versionOf } from '../../model/record.ts'
+import type { ProjectShape } from '../../model/version.ts'
 import type { BackupItem } from '../manifest.ts'
 import { localKeysOf } from '../selection.ts'
 

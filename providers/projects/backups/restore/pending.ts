@@ -4,8 +4,8 @@ import { arrivedMark, RESTORE_MARKS, RESTORE_STATES, type RestoreMark } from '..
 import { discardStaged } from '../../data/names/arrival.ts'
 import { rename } from '../../data/names/renaming.ts'
 import { deletePlace, homeOf } from '../../data/settle.ts'
-import type { Project } from '../../project.ts'
-import { versionOf } from '../../record.ts'
+import type { Project } from '../../model/project.ts'
+import { versionOf } from '../../model/record.ts'
 import type { BackupHost } from '../backup-host.ts'
 
 const RETRY_MS = 5_000

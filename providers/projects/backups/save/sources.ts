@@ -8,8 +8,8 @@ import { demandCurrent, demandMounted, demandPresent } from '../../data/presence
 import { homeOf, settle } from '../../data/settle.ts'
 import { readIndex } from '../../data/standby/layout.ts'
 import { demandSameVolumes } from '../../data/witnesses.ts'
-import { dataHolderOf, epochOf, type PooledProject } from '../../pooled.ts'
-import type { Project } from '../../project.ts'
+import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { BackupHost } from '../backup-host.ts'
 

@@ -8,7 +8,7 @@
  */
 
 import { createHash } from 'node:crypto'
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace } from '../../model/project.ts'
 import { placeText } from '../places.ts'
 
 /** A volume, a path, a pool, or one snapshot in a pool. */

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
 import { deletePlace } from '../settle.ts'
 import { poolsOf } from '../standby/found-pools.ts'
 import type { PoolHost } from '../standby/project-pool.ts'

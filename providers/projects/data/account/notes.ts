@@ -1,6 +1,6 @@
 /* What a host must remember about replaced data. All functions throw DockerError. */
 
-import type { Move, Project } from '../../project.ts'
+import type { Move, Project } from '../../model/project.ts'
 import type { DataHost } from '../data-host.ts'
 import type { ProjectMarks } from '../marks.ts'
 

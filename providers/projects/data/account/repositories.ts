@@ -1,6 +1,6 @@
 /* Keeps backup repositories and data apart: a restore or a move would take the backups along, and each backup would contain the last. */
 
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace } from '../../model/project.ts'
 import type { DataHost } from '../data-host.ts'
 import { placeText } from '../places.ts'
 import { overlapsWith, userText } from './users.ts'

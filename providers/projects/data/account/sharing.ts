@@ -4,10 +4,10 @@
  */
 
 import { addressOf } from '../../model/groups.ts'
-import { isPooled } from '../../pooled.ts'
-import type { DataPlace, Move, Project, SharedItem } from '../../project.ts'
-import { isRemoved, versionOf, without } from '../../record.ts'
-import type { Version } from '../../version.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { DataPlace, Move, Project, SharedItem } from '../../model/project.ts'
+import { isRemoved, versionOf, without } from '../../model/record.ts'
+import type { Version } from '../../model/version.ts'
 import { type DataLocations, holds } from '../places.ts'
 import { isOnlyRead, nameOnHost } from './uses.ts'
 

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace } from '../../model/project.ts'
 import type { PoolHost } from '../standby/project-pool.ts'
 import { TOP } from '../storage.ts'
 import type { FoundPlace, Inventory } from './account.ts'

@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import type Docker from 'dockerode'
 import { mountRows } from '../../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../../runtime/read.ts'
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace } from '../../model/project.ts'
 import { isSystemPath, pathBelow, tidy } from '../../spec/mounts.ts'
 
 /** What a host knows about the other names of its volumes and paths. */

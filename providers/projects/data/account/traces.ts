@@ -1,5 +1,5 @@
-import { isPooled } from '../../pooled.ts'
-import type { DataPlace, Project } from '../../project.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
 import type { DataHost } from '../data-host.ts'
 import { type KeptMark, type LeftMark, leftMarkOf, type ProjectMarks, placesOfMark } from '../marks.ts'
 import { type DataLocations, holds, usualPlace } from '../places.ts'

@@ -1,8 +1,8 @@
 import { compareText } from '../../../../runtime/text.ts'
 import { areOverlapping } from '../../model/data-keys.ts'
-import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../pooled.ts'
-import type { Project } from '../../project.ts'
-import { isRemoved } from '../../record.ts'
+import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { isRemoved } from '../../model/record.ts'
 import { holds } from '../places.ts'
 import { type AccountEntry, type FoundPlace, type Inventory, PLACE_STATES, placeId } from './account.ts'
 

@@ -2,7 +2,7 @@
 
 import { shorten } from '../../../../runtime/text.ts'
 import { itemText } from '../../model/data-keys.ts'
-import type { Move } from '../../project.ts'
+import type { Move } from '../../model/project.ts'
 import { PROPERTIES, type Property } from '../copy-contract.ts'
 import type { Example } from './helper/file-metadata.ts'
 import { refusal } from './parts.ts'

@@ -1,5 +1,5 @@
 import { sizeText } from '../../../../runtime/text.ts'
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace } from '../../model/project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
 import { mountPointOf, mountPoints, roomAt } from '../file-systems.ts'

@@ -1,5 +1,5 @@
-import type { Move, Project } from '../../project.ts'
-import type { MoveReport } from '../../report.ts'
+import type { Move, Project } from '../../model/project.ts'
+import type { MoveReport } from '../../model/report.ts'
 
 /** What the target says; the id of the move is added to it. */
 export type MoveProgress = Omit<MoveReport, 'id'>

@@ -1,8 +1,8 @@
 /* Data that come under the user's names. All functions throw ProjectError, DockerError or ResticError. */
 
 import { abridged } from '../../../../runtime/text.ts'
-import type { DataPlace, Home, Project } from '../../project.ts'
-import type { ProjectShape } from '../../version.ts'
+import type { DataPlace, Home, Project } from '../../model/project.ts'
+import type { ProjectShape } from '../../model/version.ts'
 import type { DataHost } from '../data-host.ts'
 import type { KeptMark, NameSwap, ProjectMarks, RenamedMark } from '../marks.ts'
 import { type DataLocations, groupsOf, holds, placeText, shortHash } from '../places.ts'

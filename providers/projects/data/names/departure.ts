@@ -1,7 +1,7 @@
 /* Stale data that leave the user's names. Call these functions within `DataMarks.alone`. They throw ProjectError, DockerError or ResticError. */
 
-import { ProjectError } from '../../errors.ts'
-import type { DataPlace } from '../../project.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { DataPlace } from '../../model/project.ts'
 import { type PlaceUser, usersOf, userText } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'

@@ -1,7 +1,7 @@
 /* The names of data that begin empty after `move --empty`, `move --existing` or a restore. Call these functions within `DataMarks.alone`. */
 
-import type { DataPlace, Project } from '../../project.ts'
-import type { DataItem } from '../../version.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
+import type { DataItem } from '../../model/version.ts'
 import type { DataHost } from '../data-host.ts'
 import { leftMarkOf, type ProjectMarks } from '../marks.ts'
 import { holds, shortHash, usualPlace } from '../places.ts'

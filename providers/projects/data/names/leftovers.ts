@@ -4,9 +4,9 @@
  */
 
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import type { DataPlace, Project } from '../../project.ts'
-import { versionOf } from '../../record.ts'
-import type { DataItem } from '../../version.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
+import { versionOf } from '../../model/record.ts'
+import type { DataItem } from '../../model/version.ts'
 import type { DataHost } from '../data-host.ts'
 import { canContinue } from '../declared.ts'
 import { isOnLocalDisk } from '../file-systems.ts'

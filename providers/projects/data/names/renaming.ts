@@ -2,7 +2,7 @@
 
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import type { NameChange } from '../../../restic/name-changes.ts'
-import type { DataPlace } from '../../project.ts'
+import type { DataPlace } from '../../model/project.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
 import type { KeptMark, NameSwap, ProjectMarks } from '../marks.ts'

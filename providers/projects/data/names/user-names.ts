@@ -16,9 +16,9 @@
  */
 
 import { splitKey } from '../../model/data-keys.ts'
-import type { DataPlace, Project } from '../../project.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
+import type { ProjectShape } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
-import type { ProjectShape } from '../../version.ts'
 import { type ProjectMarks, placesOfMark } from '../marks.ts'
 import { type DataLocations, nestedPlace, usualPlace } from '../places.ts'
 

@@ -4,12 +4,12 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { readEnvFile } from '../../../compose/dotenv.ts'
 import { entriesOf, fieldOf, scalarText } from '../../../compose/values.ts'
+import type { Bundle } from '../../model/version.ts'
 import { NAMES, OVERRIDES } from '../../spec/collecting/discover.ts'
 import { OF_THE_USER } from '../../spec/environment.ts'
 import { type LoadedProject, load } from '../../spec/load.ts'
 import { Remarks } from '../../spec/remark.ts'
 import { volumesOf } from '../../spec/volumes.ts'
-import type { Bundle } from '../../version.ts'
 
 /** Returns the text of a file by its path from the folder of the project; null if there is none. */
 export type FolderReader = (path: string) => Promise<string | null>

@@ -2,8 +2,8 @@
 
 import { posix } from 'node:path'
 import type { Release } from '../../model/release.ts'
+import type { Bundle } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
-import type { Bundle } from '../../version.ts'
 import { syncDisks } from '../file-systems.ts'
 import type { Storage } from '../storage.ts'
 import { compareFolder, envLines, type FolderReader, filesOfCompose, pathInFolder } from './compose-folder.ts'

@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import type { FileOwner } from '../../version.ts'
+import type { FileOwner } from '../../model/version.ts'
 import { isMissingPath, type Storage, TOP } from '../storage.ts'
 import { EMPTY_TAR, entriesOf, folderTarOf, TYPES, tarOf } from '../tar.ts'
 

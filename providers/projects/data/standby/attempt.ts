@@ -1,4 +1,4 @@
-import type { PooledProject } from '../../pooled.ts'
+import type { PooledProject } from '../../model/pooled.ts'
 import type { MoveAttempt, MoveProgress } from '../move/steps.ts'
 import { placesIn, readIndex } from './layout.ts'
 import type { PoolKeeper } from './pool-keeper.ts'

@@ -4,11 +4,11 @@
  */
 
 import { posix } from 'node:path'
-import { ProjectError } from '../../errors.ts'
-import type { PooledProject } from '../../pooled.ts'
-import type { DataPlace } from '../../project.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { PooledProject } from '../../model/pooled.ts'
+import type { DataPlace } from '../../model/project.ts'
+import type { DataItem } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
-import type { DataItem } from '../../version.ts'
 import { allUsersOf, refusalFor } from '../account/users.ts'
 import { canContinue } from '../declared.ts'
 import { demandRest } from '../move/parts.ts'

@@ -1,5 +1,5 @@
-import { isInFuture } from '../../model/backup-dates.ts'
-import type { DataPlace } from '../../project.ts'
+import { isInFuture } from '../../model/backups/dates.ts'
+import type { DataPlace } from '../../model/project.ts'
 import { holds } from '../places.ts'
 import type { FoundPool, HostSurvey } from '../survey.ts'
 import { namedVolumesIn } from './given-names.ts'

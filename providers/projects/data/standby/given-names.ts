@@ -5,7 +5,7 @@
 
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { DataItem } from '../../version.ts'
+import type { DataItem } from '../../model/version.ts'
 import type { DataHistory } from '../origins.ts'
 import type { DataLocations } from '../places.ts'
 import { POOL_LABEL } from '../storage.ts'

@@ -5,8 +5,8 @@
 
 import { itemText } from '../../model/data-keys.ts'
 import { addressOf } from '../../model/groups.ts'
-import { isPooled } from '../../pooled.ts'
-import type { SharedItem } from '../../project.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { SharedItem } from '../../model/project.ts'
 import { awaitedItems, isBorrowed, sharedOn } from '../account/sharing.ts'
 import { noData } from '../presence.ts'
 import type { Borrowing } from '../runner-data.ts'

@@ -1,5 +1,5 @@
 /*
- * The standby copies of one host. `../../standby.ts` describes the model.
+ * The standby copies of one host. `model/standby.ts` describes the model.
  *
  * `standbys.ts` has a `PoolKeeper` for each project with a standby, and connects it to the runner, the moves and other hosts.
  * - `project-pool.ts` begins and ends epochs and creates snapshots, `layout.ts` maps data items to folders, and `pruning.ts` chooses
@@ -12,11 +12,11 @@ import { backoffMs } from '../../../../runtime/backoff.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
-import { POOL_MOVES } from '../../operation.ts'
-import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../pooled.ts'
-import type { Project } from '../../project.ts'
-import { isRemoved, versionOf } from '../../record.ts'
-import { LAG_MS, type PoolReport, ROUND_MS } from '../../standby.ts'
+import { POOL_MOVES } from '../../model/operation.ts'
+import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { isRemoved, versionOf } from '../../model/record.ts'
+import { LAG_MS, type PoolReport, ROUND_MS } from '../../model/standby.ts'
 import { showPool } from '../names/pool-names.ts'
 import type { ProjectPool } from './project-pool.ts'
 import { prunableIn } from './pruning.ts'

@@ -1,5 +1,5 @@
-import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../pooled.ts'
-import { historyIn } from '../../snapshots.ts'
+import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import { historyIn } from '../../model/snapshots.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /** Returns the names of the snapshots that a takeover, the next increment or the start of the epoch needs on this host. */

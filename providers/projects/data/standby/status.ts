@@ -1,5 +1,5 @@
 import type { PoolSpace } from '../../../pools/pool.ts'
-import type { PoolSnapshot } from '../../snapshots.ts'
+import type { PoolSnapshot } from '../../model/snapshots.ts'
 
 /** What a host answers when it is asked about its pool of a project. Unlike a `PoolReport`, it changes with every copy. */
 export interface PoolStatus {

@@ -1,6 +1,6 @@
 import { shorten } from '../../../../runtime/text.ts'
 import { counted } from '../../../../runtime/words.ts'
-import type { DatabaseDump } from '../../model/backup-policy.ts'
+import type { DatabaseDump } from '../../model/backups/policy.ts'
 
 const LISTED_MAX = 20
 const LINE_CHARS = 200

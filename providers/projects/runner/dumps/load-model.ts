@@ -1,5 +1,5 @@
-import { ProjectError } from '../../errors.ts'
-import type { DatabaseDump } from '../../model/backup-policy.ts'
+import type { DatabaseDump } from '../../model/backups/policy.ts'
+import { ProjectError } from '../../model/errors.ts'
 import { pathBelow, tidy } from '../../spec/mounts.ts'
 import { serviceIn } from '../exec/processes.ts'
 import { creationOf, type HostBindings } from '../plan/creation.ts'

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
-import type { DatabaseDump } from '../../model/backup-policy.ts'
+import type { DatabaseDump } from '../../model/backups/policy.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import { MARIADB, POSTGRES, type ServerScripts, SQLITE } from './scripts.ts'
 

@@ -5,7 +5,7 @@ import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { abortable } from '../../../../runtime/wait.ts'
 import { execIn } from '../../../docker/engine/process.ts'
 import { copyOutput } from '../../../docker/engine/process-output.ts'
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
 
 /** The command that prints or loads a dump, and where it runs. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { troubleOf } from '../decisions.ts'

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../../runtime/errors.ts'
 import { abortable, within } from '../../../../runtime/wait.ts'
-import { NotYet, ProjectError } from '../../errors.ts'
+import { NotYet, ProjectError } from '../../model/errors.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { CopyCondition, Supervisor } from '../supervisor.ts'
 

@@ -1,10 +1,10 @@
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import { whyBusy } from '../../conflicts.ts'
-import { NotYet, ProjectError } from '../../errors.ts'
-import { isPooled } from '../../pooled.ts'
-import { type Assignment, LABELS, type Project } from '../../project.ts'
-import { isRemoved } from '../../record.ts'
+import { whyBusy } from '../../model/conflicts.ts'
+import { NotYet, ProjectError } from '../../model/errors.ts'
+import { isPooled } from '../../model/pooled.ts'
+import { type Assignment, LABELS, type Project } from '../../model/project.ts'
+import { isRemoved } from '../../model/record.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
 
 /** What one-off containers need to know of their `CopyContext`. */

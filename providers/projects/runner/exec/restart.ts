@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { STEADY_MS } from '../decisions.ts'

@@ -6,7 +6,7 @@
 
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
-import type { Fitness } from '../../report.ts'
+import type { Fitness } from '../../model/report.ts'
 import { isCheckedFirst } from '../../schedule/fitness.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { isTransient } from '../errors.ts'

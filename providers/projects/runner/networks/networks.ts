@@ -1,4 +1,4 @@
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { digestOf } from '../folders.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'

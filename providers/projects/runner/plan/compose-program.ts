@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { onPath, pathOfAgent } from '../../../../runtime/program.ts'
 import { readUpTo } from '../../../../runtime/read.ts'
 import type { EngineAddress } from '../../../docker/engine/types.ts'
-import { NotYet, ProjectError } from '../../errors.ts'
+import { NotYet, ProjectError } from '../../model/errors.ts'
 
 /** The Compose of this host. */
 export interface ComposeProgram {

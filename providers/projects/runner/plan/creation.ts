@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
-import { ProjectError } from '../../errors.ts'
-import { type DataPlace, LABELS } from '../../project.ts'
+import { ProjectError } from '../../model/errors.ts'
+import { type DataPlace, LABELS } from '../../model/project.ts'
 import { digestOf } from '../folders.ts'
 import type { Model, ModelMount, ModelResource, ModelService } from './model.ts'
 import type { ServicePlan, VersionPlan } from './plan.ts'

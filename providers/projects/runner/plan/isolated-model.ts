@@ -1,5 +1,5 @@
+import type { ProjectShape } from '../../model/version.ts'
 import { isSystemPath, pathBelow, tidy } from '../../spec/mounts.ts'
-import type { ProjectShape } from '../../version.ts'
 import type { Model, ModelMount, ModelNetwork, ModelService } from './model.ts'
 
 /** These labels keep a container out of the catalog, even if its image has other labels or the agent lists every container. */

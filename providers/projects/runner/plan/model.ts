@@ -1,4 +1,4 @@
-import type { ProjectShape } from '../../version.ts'
+import type { ProjectShape } from '../../model/version.ts'
 
 /** An entry of a service's `volumes`. */
 export interface ModelMount {

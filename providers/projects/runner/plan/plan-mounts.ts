@@ -1,7 +1,7 @@
 import { join, posix } from 'node:path'
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { Bundle, FileOwner, ProjectFile, Version } from '../../model/version.ts'
 import { pathBelow, tidy, useOf } from '../../spec/mounts.ts'
-import type { Bundle, FileOwner, ProjectFile, Version } from '../../version.ts'
 import { digestOf, type Folders, type PlacedFiles } from '../folders.ts'
 import type { Model, ModelGrant, ModelMount, ModelResource } from './model.ts'
 

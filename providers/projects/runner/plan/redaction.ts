@@ -8,9 +8,9 @@ import {
   secretsInEnvironment,
   secretsInSecret,
 } from '../../../docker/masking/secret-values.ts'
+import type { Bundle, ProjectFile } from '../../model/version.ts'
 import { load } from '../../spec/load.ts'
 import { Shipped } from '../../spec/shipped.ts'
-import type { Bundle, ProjectFile } from '../../version.ts'
 import type { Model } from './model.ts'
 import type { VersionPlan } from './plan.ts'
 

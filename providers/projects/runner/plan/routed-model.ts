@@ -1,6 +1,6 @@
 import { unpublishedOf } from '../../model/routing.ts'
+import type { ProjectShape } from '../../model/version.ts'
 import { routeLabels } from '../../spec/routes/route-labels.ts'
-import type { ProjectShape } from '../../version.ts'
 import type { Model, ModelService } from './model.ts'
 
 /** Adds the labels of a version's domains to the model of Compose, and removes the ports that the version does not publish. */

@@ -1,6 +1,6 @@
 /* Docker runs the first health check only after a whole interval. In a takeover or a move, each such wait is downtime. */
 import { formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
-import { DEFAULT_CHECK } from '../../health-limit.ts'
+import { DEFAULT_CHECK } from '../../model/health-limit.ts'
 import type { ModelService } from './model.ts'
 
 /** The HEALTHCHECK of an image, as the engine reports it. Times are in nanoseconds, and 0 means unset. */

@@ -6,8 +6,8 @@
 
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { DataLocations } from '../../data/places.ts'
-import { isPooled } from '../../pooled.ts'
-import type { DataItem } from '../../version.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { DataItem } from '../../model/version.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { isTransient } from '../errors.ts'
 import { createNetworks, removeNetworks, renewNetworks } from '../networks/networks.ts'

@@ -1,5 +1,5 @@
 import { messageOf } from '../../../../runtime/errors.ts'
-import type { Version } from '../../version.ts'
+import type { Version } from '../../model/version.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { comingBack } from '../decisions.ts'

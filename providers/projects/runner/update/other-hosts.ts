@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { modeOf } from '../../mode.ts'
 import { awaitedEarlyJob, isTrackedJob, whyInEveryCopy } from '../../model/job-rule.ts'
+import { modeOf } from '../../model/mode.ts'
+import { snapshotsIn } from '../../model/snapshots.ts'
+import type { DataItem, Version } from '../../model/version.ts'
 import { waitingText } from '../../schedule/dependencies.ts'
-import { snapshotsIn } from '../../snapshots.ts'
-import type { DataItem, Version } from '../../version.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 

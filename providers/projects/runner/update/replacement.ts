@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ProjectError } from '../../errors.ts'
-import type { DataItem } from '../../version.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { DataItem } from '../../model/version.ts'
 import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'

@@ -1,5 +1,5 @@
-import type { Project } from '../../project.ts'
-import type { CopyReport } from '../../report.ts'
+import type { Project } from '../../model/project.ts'
+import type { CopyReport } from '../../model/report.ts'
 import { STEADY_MS } from '../decisions.ts'
 
 /** What a host still waits for faults of its own, once the version has stayed up for `STEADY_MS` on another host. */

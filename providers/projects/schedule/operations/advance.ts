@@ -1,7 +1,7 @@
-/* Takes the steps of every kind of operation. `../../operation.ts` describes them, and `rules.ts` what a kind decides. */
+/* Takes the steps of every kind of operation. `model/operation.ts` describes them, and `rules.ts` what a kind decides. */
 
-import type { Project } from '../../project.ts'
-import type { MoveReport } from '../../report.ts'
+import type { Project } from '../../model/project.ts'
+import type { MoveReport } from '../../model/report.ts'
 import { type Cluster, hasDone, isLost, type SchedulerView, troubleOf } from '../cluster.ts'
 import { isOverdue } from '../rollout.ts'
 import { rulesOf } from './kinds/table.ts'

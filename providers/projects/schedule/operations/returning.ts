@@ -4,10 +4,10 @@
  * `../way-back.ts` decides whether an operation may be undone, and begins the return of a `rollback --with-data`.
  */
 
-import { modeOf } from '../../mode.ts'
 import { restoredGroupsOf } from '../../model/groups.ts'
-import type { FailedStart, Move, Project } from '../../project.ts'
-import { withHostReplaced } from '../../record.ts'
+import { modeOf } from '../../model/mode.ts'
+import type { FailedStart, Move, Project } from '../../model/project.ts'
+import { withHostReplaced } from '../../model/record.ts'
 import { isLost } from '../cluster.ts'
 import { whyNot } from '../eligibility.ts'
 import { endMove, returnIdOf } from '../way-back.ts'

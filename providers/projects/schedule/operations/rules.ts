@@ -1,7 +1,7 @@
-/* The contract between `advance.ts` and the kinds of operation. `../../operation.ts` describes the steps. */
+/* The contract between `advance.ts` and the kinds of operation. `model/operation.ts` describes the steps. */
 
-import type { ChangeOutcome, Move, Project } from '../../project.ts'
-import type { MoveReport } from '../../report.ts'
+import type { ChangeOutcome, Move, Project } from '../../model/project.ts'
+import type { MoveReport } from '../../model/report.ts'
 import type { SchedulerView } from '../cluster.ts'
 
 /** An operation as the scheduler sees it in one round. `move` is `project.move`. */

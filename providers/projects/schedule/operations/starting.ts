@@ -1,9 +1,9 @@
 /* The last step of every operation, in which the target starts the project. */
 
-import { operationOf } from '../../operation.ts'
-import type { Assignment, Project } from '../../project.ts'
-import { copiesOf } from '../../record.ts'
-import { LEASELESS_MS } from '../../standby.ts'
+import { operationOf } from '../../model/operation.ts'
+import type { Assignment, Project } from '../../model/project.ts'
+import { copiesOf } from '../../model/record.ts'
+import { LEASELESS_MS } from '../../model/standby.ts'
 import { awaitedBy } from '../assigning.ts'
 import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
 import { isOverdue } from '../rollout.ts'

@@ -1,8 +1,8 @@
 /* The questions and the edits that the kinds of operation share. */
 
-import type { Assignment, Move, Project } from '../../project.ts'
-import { copiesOf, newAssignment, withAssignment, withHostReplaced } from '../../record.ts'
-import type { MoveReport } from '../../report.ts'
+import type { Assignment, Move, Project } from '../../model/project.ts'
+import { copiesOf, newAssignment, withAssignment, withHostReplaced } from '../../model/record.ts'
+import type { MoveReport } from '../../model/report.ts'
 import { type Cluster, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
 import { withCopy, withLeaving } from '../placing.ts'
 import { isOverdue } from '../rollout.ts'

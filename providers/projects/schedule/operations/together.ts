@@ -1,14 +1,14 @@
 import { restoredGroupsOf } from '../../model/groups.ts'
-import type { Project } from '../../project.ts'
+import type { Project } from '../../model/project.ts'
 import { awaitsReturn } from '../way-back.ts'
 
 /** Tells whether the groups of a project take the present step of this record's move together. */
 export function isMovedTogether(record: Project): boolean {
-  return isOnProbation(record) || isReturning(record)
+  return mayStillReturn(record) || isReturning(record)
 }
 
 /** Tells whether a restored group may still have to go back, because not all groups have started yet. */
-export function isOnProbation({ move }: Project): boolean {
+export function mayStillReturn({ move }: Project): boolean {
   return move?.step === 'starting' && move.before !== undefined && restoredGroupsOf(move) !== undefined
 }
 

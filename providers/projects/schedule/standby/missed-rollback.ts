@@ -4,10 +4,10 @@
  */
 
 import { groupsOf, projectOf } from '../../model/groups.ts'
-import { type PooledProject, rollbackEpochOf, withStandby } from '../../pooled.ts'
-import type { Project } from '../../project.ts'
-import { versionOf, without } from '../../record.ts'
-import { snapshotsIn } from '../../snapshots.ts'
+import { type PooledProject, rollbackEpochOf, withStandby } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { versionOf, without } from '../../model/record.ts'
+import { snapshotsIn } from '../../model/snapshots.ts'
 import type { Cluster } from '../cluster.ts'
 import { abortRollout } from '../rollout.ts'
 import { restoreCommand } from '../way-back.ts'

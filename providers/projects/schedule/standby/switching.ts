@@ -1,9 +1,16 @@
-import { mayBegin } from '../../conflicts.ts'
-import { modeOf } from '../../mode.ts'
-import type { PoolMoveKind } from '../../operation.ts'
-import { dataHolderOf, epochOf, isPooled, withEpoch, withoutStandby, withStandby } from '../../pooled.ts'
-import type { Move, Project } from '../../project.ts'
-import { newAssignment, withAssignment } from '../../record.ts'
+import { mayBegin } from '../../model/conflicts.ts'
+import { modeOf } from '../../model/mode.ts'
+import type { PoolMoveKind } from '../../model/operation.ts'
+import {
+  dataHolderOf,
+  epochOf,
+  isPooled,
+  withEpoch,
+  withoutStandby,
+  withStandby,
+} from '../../model/pooled.ts'
+import type { Move, Project } from '../../model/project.ts'
+import { newAssignment, withAssignment } from '../../model/record.ts'
 import { type Cluster, nodeOf, type SchedulerView, statusOf } from '../cluster.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { wayBackOf } from '../way-back.ts'

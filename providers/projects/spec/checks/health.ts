@@ -1,7 +1,7 @@
 import { formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
 import type { Tree } from '../../../compose/tree.ts'
 import { durationText, fieldOf, itemsOf, scalarText } from '../../../compose/values.ts'
-import { DEFAULT_CHECK, type FirstCheck, healthLimitMs } from '../../health-limit.ts'
+import { DEFAULT_CHECK, type FirstCheck, healthLimitMs } from '../../model/health-limit.ts'
 import type { LoadedProject } from '../load.ts'
 import type { Remark } from '../remark.ts'
 

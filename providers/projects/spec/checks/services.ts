@@ -1,7 +1,7 @@
 import { formMistakes } from '../../../compose/form-findings.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../compose/values.ts'
 import { parseName } from '../../model/image-names.ts'
-import type { ServiceShape } from '../../version.ts'
+import type { ServiceShape } from '../../model/version.ts'
 import type { LoadedProject, LoadedService } from '../load.ts'
 import { checkNetworks, checkPorts } from '../networks.ts'
 import { quoted, quotedKey, type Remarks } from '../remark.ts'

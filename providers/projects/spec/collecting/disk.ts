@@ -1,7 +1,7 @@
 import { opendirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { withSlashes } from '../../../../runtime/slash-path.ts'
-import { ProjectError } from '../../errors.ts'
+import { ProjectError } from '../../model/errors.ts'
 import { printable, remarkLine } from '../remark.ts'
 
 /** What a path leads to. */

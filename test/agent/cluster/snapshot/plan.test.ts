@@ -24,7 +24,7 @@ import {
   SETTINGS_KEY,
   SOURCES_PREFIX,
 } from '../../../../consensus/client.ts'
-import { PROJECT_EXAMPLE } from '../../../../providers/projects/store.ts'
+import { PROJECT_EXAMPLE } from '../../../../providers/projects/model/store.ts'
 import { Machine } from '../../../consensus/state/machine.ts'
 import { openAuthority, sealAuthority } from '../../security/tls/sealed.ts'
 import { META } from './fixtures.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { releaseGoal } from '../../../../agent/features/projects/release/run.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { reconcile } from '../../../providers/projects/schedule/reconcile.ts'
 import { clientOf } from '../../security/access/fixtures.ts'
 import { requestOf, WEB, WITH_DB } from './api/server.ts'

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { passedOverNotes, withoutMisdated } from '../../../../agent/features/projects/backups/choice.ts'
-import { afterMsOf, retentionOf } from '../../../../providers/projects/model/backup-dates.ts'
-import { backupsIn, tagsOf } from '../../../../providers/projects/model/backup-tags.ts'
+import { afterMsOf, retentionOf } from '../../../../providers/projects/model/backups/dates.ts'
+import { backupsIn, tagsOf } from '../../../../providers/projects/model/backups/tags.ts'
 
 const DAY_MS = 86_400_000
 

@@ -4,7 +4,7 @@ import type { BackupHost } from '../../../../providers/projects/backups/backup-h
 import { DataMarks } from '../../../../providers/projects/data/marks.ts'
 import type { Storage } from '../../../../providers/projects/data/storage.ts'
 import { entriesOf } from '../../../../providers/projects/data/tar.ts'
-import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
+import type { DataPlace, Project } from '../../../../providers/projects/model/project.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import type { PathSwap } from '../../../../providers/restic/repository.ts'
 

@@ -10,7 +10,7 @@ import { localKeysOf, selectionOf } from '../../../../providers/projects/backups
 import { RESTORE_MARKS } from '../../../../providers/projects/data/marks.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { pathInPool } from '../../../../providers/projects/data/standby/layout.ts'
-import type { Move, Project } from '../../../../providers/projects/project.ts'
+import type { Move, Project } from '../../../../providers/projects/model/project.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 import { projectOf, shapeOf } from '../data/records.ts'

@@ -9,7 +9,7 @@ import {
   unmatchedIn,
   withMounts,
 } from '../../../../providers/projects/backups/selection.ts'
-import type { DatabaseDump } from '../../../../providers/projects/model/backup-policy.ts'
+import type { DatabaseDump } from '../../../../providers/projects/model/backups/policy.ts'
 import { surveyParts } from '../../../../providers/restic/helper/survey.ts'
 import { shapeOf } from '../data/records.ts'
 

@@ -8,7 +8,7 @@ import {
 import { checkTargets, checkTasksOf } from '../../../../providers/projects/backups/checks.ts'
 import { fingerprintOf } from '../../../../providers/projects/backups/fingerprint.ts'
 import { standingOf, withSettingsNoted } from '../../../../providers/projects/backups/standing.ts'
-import { tagsOf } from '../../../../providers/projects/model/backup-tags.ts'
+import { tagsOf } from '../../../../providers/projects/model/backups/tags.ts'
 import { ResticError } from '../../../../providers/restic/errors.ts'
 import {
   NEW_QUEUE,

@@ -7,8 +7,8 @@ import {
   type BackupPolicy,
   CLUSTER_POLICY,
   type DatabaseDump,
-} from '../../../../providers/projects/model/backup-policy.ts'
-import { backupsIn, tagsOf } from '../../../../providers/projects/model/backup-tags.ts'
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { backupsIn, tagsOf } from '../../../../providers/projects/model/backups/tags.ts'
 import { removed, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { NEW_QUEUE, withRequests } from '../../../../providers/schedules/queue.ts'
 import { content, Model, VOLUME } from '../schedule/model.ts'

@@ -1,8 +1,8 @@
 import t from 'tap'
 import { dataChanges } from '../../../../providers/projects/data/changes.ts'
 import { historyOf, originsOf } from '../../../../providers/projects/data/origins.ts'
-import type { DataPlace } from '../../../../providers/projects/project.ts'
-import type { ProjectShape, Version } from '../../../../providers/projects/version.ts'
+import type { DataPlace } from '../../../../providers/projects/model/project.ts'
+import type { ProjectShape, Version } from '../../../../providers/projects/model/version.ts'
 import { fc } from '../../../fast-check.ts'
 import { projectOf, versionOf } from './records.ts'
 

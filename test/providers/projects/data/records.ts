@@ -1,6 +1,6 @@
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { ProjectShape, Version } from '../../../../providers/projects/model/version.ts'
 import { analyse } from '../../../../providers/projects/spec/analyse.ts'
-import type { ProjectShape, Version } from '../../../../providers/projects/version.ts'
 import { bundleOf } from '../spec/sources.ts'
 
 /** What a service mounts, or that and its image. */

@@ -6,7 +6,7 @@ import { Incidents } from '../../../../providers/projects/figures/incidents.ts'
 import { RequestMeter } from '../../../../providers/projects/figures/requests.ts'
 import { STEP_MS } from '../../../../providers/projects/figures/series.ts'
 import type { SampledContainer } from '../../../../providers/projects/figures/usage.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 
 const NOW_MS = 1000 * STEP_MS

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { Forecaster } from '../../../../providers/projects/forecast/forecast.ts'
-import type { Placement } from '../../../../providers/projects/project.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { removed, scaled, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
 import { atOnce } from '../../../../runtime/steps.ts'

@@ -1,10 +1,10 @@
 /* Power cuts in the models of the scheduler's simulations, whose hosts take time, miss messages and run containers. */
 
-import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { presentOf } from '../../../../providers/projects/forecast/present.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
-import type { Placement } from '../../../../providers/projects/project.ts'
-import { liveVersions } from '../../../../providers/projects/record.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
+import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { seededRandom } from '../../../seeded-random.ts'
 import { NODES } from '../schedule/groups/model.ts'

@@ -6,7 +6,7 @@ import { type LocalImage, readImage } from '../../../../providers/projects/image
 import { Pinner } from '../../../../providers/projects/images/pin.ts'
 import { offerAnswers } from '../../../../providers/projects/images/questions.ts'
 import { type RegistryAnswer, readFailure } from '../../../../providers/projects/images/registry-answer.ts'
-import type { PinnedImage } from '../../../../providers/projects/version.ts'
+import type { PinnedImage } from '../../../../providers/projects/model/version.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 
 /** What a host has by name, and what the registry tells it. Null: the host has failed. */

@@ -1,7 +1,7 @@
 import t from 'tap'
+import { snapshotName } from '../../../../providers/projects/model/snapshots.ts'
 import { hasJobCompleted } from '../../../../providers/projects/runner/update/other-hosts.ts'
 import { begun } from '../../../../providers/projects/schedule/deploy.ts'
-import { snapshotName } from '../../../../providers/projects/snapshots.ts'
 
 const service = {
   name: 'migrate',

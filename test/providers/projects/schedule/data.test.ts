@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Placement, Project } from '../../../../providers/projects/project.ts'
+import type { Placement, Project } from '../../../../providers/projects/model/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { removed, scaled } from '../../../../providers/projects/schedule/commands.ts'
 import { deployed, rolledBack } from '../../../../providers/projects/schedule/deploy.ts'

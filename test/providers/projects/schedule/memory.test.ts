@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Project } from '../../../../providers/projects/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
 import { whyNotStandby } from '../../../../providers/projects/schedule/standby/choosing.ts'

@@ -1,9 +1,9 @@
 import type { RestoreCommand } from '../../../../providers/projects/backups/restore/command.ts'
 import { pathInPool } from '../../../../providers/projects/data/standby/layout.ts'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { versionOf } from '../../../../providers/projects/record.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
+import type { Version } from '../../../../providers/projects/model/version.ts'
 import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
-import type { Version } from '../../../../providers/projects/version.ts'
 
 export type ModelBackup = Omit<RestoreCommand, 'id'>
 

@@ -1,9 +1,9 @@
-import type { Assignment, Project } from '../../../../providers/projects/project.ts'
-import { versionOf } from '../../../../providers/projects/record.ts'
-import type { CopyReport } from '../../../../providers/projects/report.ts'
+import type { Assignment, Project } from '../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
+import type { CopyReport } from '../../../../providers/projects/model/report.ts'
+import { SEALED } from '../../../../providers/projects/model/store.ts'
+import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { STEADY_MS } from '../../../../providers/projects/runner/decisions.ts'
-import { SEALED } from '../../../../providers/projects/store.ts'
-import type { DataItem } from '../../../../providers/projects/version.ts'
 import { crashed, watchOver } from './model-probation.ts'
 
 /** `restarting`: only its agent is away, and has said so. `cut`: it runs on without a network. `off`: it has no power. `astray`: gossip reaches it, and the leader does not. */

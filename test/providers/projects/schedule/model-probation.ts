@@ -1,4 +1,4 @@
-import { type Assignment, LABELS, type Project } from '../../../../providers/projects/project.ts'
+import { type Assignment, LABELS, type Project } from '../../../../providers/projects/model/project.ts'
 import type { ProjectContainer } from '../../../../providers/projects/runner/containers.ts'
 import { ProbationWatch } from '../../../../providers/projects/runner/update/late-crash.ts'
 

@@ -1,19 +1,18 @@
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { restoredFromBackup } from '../../../../providers/projects/backups/restore/command.ts'
 import { reconcileGroups } from '../../../../providers/projects/groups/reconcile.ts'
-import type { Move, Project } from '../../../../providers/projects/project.ts'
-import type { CopyReport, MoveReport } from '../../../../providers/projects/report.ts'
+import type { Move, Project } from '../../../../providers/projects/model/project.ts'
+import type { CopyReport, MoveReport } from '../../../../providers/projects/model/report.ts'
+import type { SecretRecord } from '../../../../providers/projects/model/store.ts'
+import type { DataItem, ServiceShape } from '../../../../providers/projects/model/version.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../providers/projects/schedule/presence.ts'
 import { Stopwatch } from '../../../../providers/projects/schedule/stopwatch.ts'
 import { type ProjectStatus, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'
-import type { SecretRecord } from '../../../../providers/projects/store.ts'
-import type { DataItem, ServiceShape } from '../../../../providers/projects/version.ts'
 import type { ModelBackup } from './model-backup.ts'
 import { type Condition, ModelHost } from './model-host.ts'
-import { reconcile } from './reconcile.ts'
 
 const TICK_MS = 500
 /** When the others suspect a silent host, give it up, and end its lease. */

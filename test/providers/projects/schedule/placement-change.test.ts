@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Placement } from '../../../../providers/projects/project.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
 import {
   changedPlacement,
   DEFAULT_PLACEMENT,

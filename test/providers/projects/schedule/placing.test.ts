@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Placement } from '../../../../providers/projects/project.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { scaled, started, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
 import { isLeaving } from '../../../../providers/projects/schedule/placing.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Move } from '../../../../providers/projects/project.ts'
+import type { Move } from '../../../../providers/projects/model/project.ts'
 import { removed, started, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import type { Deploy } from '../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'

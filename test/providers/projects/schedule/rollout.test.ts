@@ -1,6 +1,6 @@
 import t from 'tap'
-import type { Project } from '../../../../providers/projects/project.ts'
-import { copiesOf } from '../../../../providers/projects/record.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { copiesOf } from '../../../../providers/projects/model/record.ts'
 import { eventsBetween } from '../../../../providers/projects/schedule/changes.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { promoted, started, stopped } from '../../../../providers/projects/schedule/commands.ts'

@@ -1,6 +1,7 @@
-import { ProjectError } from '../../../../providers/projects/errors.ts'
-import type { Move, Placement, Strategy } from '../../../../providers/projects/project.ts'
-import { copiesOf, copiesWanted, versionOf } from '../../../../providers/projects/record.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import type { Move, Placement, Strategy } from '../../../../providers/projects/model/project.ts'
+import { copiesOf, copiesWanted, versionOf } from '../../../../providers/projects/model/record.ts'
+import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { currentReport, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import {
   promoted,
@@ -11,7 +12,6 @@ import {
 } from '../../../../providers/projects/schedule/commands.ts'
 import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
-import type { DataItem } from '../../../../providers/projects/version.ts'
 import { content, Model, SHARED, VOLUME } from './model.ts'
 import { backupOf, type ModelBackup } from './model-backup.ts'
 

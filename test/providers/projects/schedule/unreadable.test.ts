@@ -1,7 +1,7 @@
 import t from 'tap'
+import { SEALED } from '../../../../providers/projects/model/store.ts'
 import { removed, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
-import { SEALED } from '../../../../providers/projects/store.ts'
 import { content, Model } from './model.ts'
 
 const FILES = `${SEALED.bundle}a`

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { Placement } from '../../../../providers/projects/project.ts'
+import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { scaled } from '../../../../providers/projects/schedule/commands.ts'
 import { content, Model } from './model.ts'
 import { StandbyModel } from './standby/model.ts'

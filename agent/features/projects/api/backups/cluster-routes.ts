@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { CLUSTER_POLICY } from '../../../../../providers/projects/model/backup-policy.ts'
+import { CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
 import {
   choicesOf,
   RESTORE_ACCESS,

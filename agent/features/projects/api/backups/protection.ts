@@ -1,6 +1,6 @@
-import { modeOf } from '../../../../../providers/projects/mode.ts'
 import { isSplit, labelOf, projectOf } from '../../../../../providers/projects/model/groups.ts'
-import { isRemoved } from '../../../../../providers/projects/record.ts'
+import { modeOf } from '../../../../../providers/projects/model/mode.ts'
+import { isRemoved } from '../../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectList, ProjectSummary } from '../answers.ts'
 import type { ProjectsContext } from '../context.ts'

@@ -1,9 +1,9 @@
 import { standingOf } from '../../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
-import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backup-policy.ts'
+import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
 import { groupsOf } from '../../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import { copiesOf, isRemoved } from '../../../../../providers/projects/record.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import { copiesOf, isRemoved } from '../../../../../providers/projects/model/record.ts'
 import {
   type Cluster,
   currentReport,

@@ -1,6 +1,6 @@
 import { type Static, Type } from 'typebox'
 import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
-import type { Bundle, ImageBuild } from '../../../../../providers/projects/version.ts'
+import type { Bundle, ImageBuild } from '../../../../../providers/projects/model/version.ts'
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'
 import { ProjectDetail } from '../answers.ts'

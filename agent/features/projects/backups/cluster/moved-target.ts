@@ -3,7 +3,7 @@ import type {
   BackupPolicy,
   BackupTarget,
   TargetAccess,
-} from '../../../../../providers/projects/model/backup-policy.ts'
+} from '../../../../../providers/projects/model/backups/policy.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import { messageOf } from '../../../../../runtime/errors.ts'
 import { commit, type WriteDecision } from '../../deploy/records.ts'

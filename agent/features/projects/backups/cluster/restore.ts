@@ -1,6 +1,6 @@
 import { repositoryAccessOf } from '../../../../../providers/projects/backups/access.ts'
-import { ProjectError } from '../../../../../providers/projects/errors.ts'
-import { CLUSTER_POLICY } from '../../../../../providers/projects/model/backup-policy.ts'
+import { CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
+import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import { ResticError } from '../../../../../providers/restic/errors.ts'
 import type { Restic } from '../../../../../providers/restic/repository.ts'

@@ -1,4 +1,4 @@
-import { misdatedAt, snapshotAt, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { misdatedAt, snapshotAt, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'

@@ -1,5 +1,5 @@
-import { isInFuture } from '../../../../../providers/projects/model/backup-dates.ts'
-import { withAddress } from '../../../../../providers/projects/wording.ts'
+import { isInFuture } from '../../../../../providers/projects/model/backups/dates.ts'
+import { withAddress } from '../../../../../providers/projects/model/wording.ts'
 import { abridged, sizeText } from '../../../../../runtime/text.ts'
 import { counted } from '../../../../../runtime/words.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { HEALTHY_WITHIN_MS } from '../../../../../providers/projects/health-limit.ts'
+import { HEALTHY_WITHIN_MS } from '../../../../../providers/projects/model/health-limit.ts'
 import { duration, nonEmpty, repeated } from '../../../../cli/argument-values.ts'
 import { clientCommand } from '../../../../cli/client-command.ts'
 import type { CliIo } from '../../../../cli/io.ts'

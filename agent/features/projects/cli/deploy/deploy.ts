@@ -1,5 +1,5 @@
 import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
-import type { HostSelector, Placement } from '../../../../../providers/projects/project.ts'
+import type { HostSelector, Placement } from '../../../../../providers/projects/model/project.ts'
 import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../../providers/projects/spec/collecting/collect.ts'
 import { OWN_DISK } from '../../../../../providers/projects/spec/collecting/disk.ts'

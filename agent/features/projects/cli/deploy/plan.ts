@@ -1,5 +1,5 @@
-import type { Strategy } from '../../../../../providers/projects/project.ts'
-import { dataName } from '../../../../../providers/projects/version.ts'
+import type { Strategy } from '../../../../../providers/projects/model/project.ts'
+import { dataName } from '../../../../../providers/projects/model/version.ts'
 import { formatGoDuration } from '../../../../../runtime/duration.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import { section } from '../../../../cli/table.ts'

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { type PoolSnapshot, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { type PoolSnapshot, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
 import { CliError } from '../../../../cli/errors.ts'

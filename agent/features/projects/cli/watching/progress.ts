@@ -1,4 +1,4 @@
-import { POOL_MOVES } from '../../../../../providers/projects/operation.ts'
+import { POOL_MOVES } from '../../../../../providers/projects/model/operation.ts'
 import { sized } from '../../../../../runtime/words.ts'
 import type { ProjectDetail, RecordDetail } from '../../api/answers.ts'
 import { shortDigests } from '../words.ts'

@@ -1,5 +1,4 @@
 import { withImageVolumes } from '../../../../../providers/projects/data/items.ts'
-import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import { formGroups, type GroupingFacts } from '../../../../../providers/projects/groups/forming.ts'
 import { emptyShapeOf, shapeOfGroup, splitShapeOf } from '../../../../../providers/projects/groups/shapes.ts'
 import {
@@ -9,12 +8,13 @@ import {
   originOf,
   type PlannedGroup,
 } from '../../../../../providers/projects/groups/wishes.ts'
+import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
 import { dataOfGroup, groupsOf, isSplit, splitOf } from '../../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import { isRemoved } from '../../../../../providers/projects/record.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../../providers/projects/model/record.ts'
+import type { ProjectShape } from '../../../../../providers/projects/model/version.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import type { Analysis } from '../../../../../providers/projects/spec/analyse.ts'
-import type { ProjectShape } from '../../../../../providers/projects/version.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import { refusalsOfHosts } from '../../account/refusals.ts'
 import type { ProjectsContext } from '../../api/context.ts'

@@ -1,18 +1,18 @@
 import { summaryOfGroups } from '../../../../../providers/projects/groups/summary.ts'
-import { POOL_MOVES } from '../../../../../providers/projects/operation.ts'
-import { isPooled } from '../../../../../providers/projects/pooled.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
+import { POOL_MOVES } from '../../../../../providers/projects/model/operation.ts'
+import { isPooled } from '../../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
 import {
   isCanaryStalled,
   isRemoved,
   liveVersions,
   versionOf,
-} from '../../../../../providers/projects/record.ts'
+} from '../../../../../providers/projects/model/record.ts'
+import { AUTO_UPDATE, explanationOf } from '../../../../../providers/projects/model/wording.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
-import { AUTO_UPDATE, explanationOf } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding, PROJECT_CODES } from '../codes.ts'

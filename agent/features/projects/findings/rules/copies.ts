@@ -1,7 +1,7 @@
-import { type ModeKind, modeOf } from '../../../../../providers/projects/mode.ts'
-import { isPooled } from '../../../../../providers/projects/pooled.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import { withHostReplaced } from '../../../../../providers/projects/record.ts'
+import { type ModeKind, modeOf } from '../../../../../providers/projects/model/mode.ts'
+import { isPooled } from '../../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import { withHostReplaced } from '../../../../../providers/projects/model/record.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Project } from '../../../../../providers/projects/project.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStatus } from '../../../../../providers/projects/schedule/summary.ts'
 

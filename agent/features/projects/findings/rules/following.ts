@@ -1,4 +1,4 @@
-import type { Project } from '../../../../../providers/projects/project.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { followStatusOf, revisionText } from '../../../../../providers/projects/schedule/following.ts'
 import type { Revision } from '../../../../../providers/sources/source.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'

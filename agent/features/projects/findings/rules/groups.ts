@@ -6,8 +6,8 @@ import {
   labelOf,
   projectOf,
 } from '../../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import { versionOf } from '../../../../../providers/projects/record.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../../providers/projects/model/record.ts'
 import { unmetDependencies, upstreamOf } from '../../../../../providers/projects/schedule/dependencies.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { listed } from '../../../../../runtime/words.ts'

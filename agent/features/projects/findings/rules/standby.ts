@@ -1,5 +1,6 @@
-import { dataHolderOf, isPooled } from '../../../../../providers/projects/pooled.ts'
-import { isRemoved } from '../../../../../providers/projects/record.ts'
+import { dataHolderOf, isPooled } from '../../../../../providers/projects/model/pooled.ts'
+import { isRemoved } from '../../../../../providers/projects/model/record.ts'
+import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
 import {
   type Cluster,
   isLost,
@@ -14,7 +15,6 @@ import {
   standbyCandidates,
 } from '../../../../../providers/projects/schedule/standby/choosing.ts'
 import { copyText, standbyStatusOf } from '../../../../../providers/projects/schedule/standby/status.ts'
-import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { argument } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'

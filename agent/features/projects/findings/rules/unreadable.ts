@@ -1,6 +1,6 @@
-import { isRemoved } from '../../../../../providers/projects/record.ts'
+import { isRemoved } from '../../../../../providers/projects/model/record.ts'
+import { SEALED } from '../../../../../providers/projects/model/store.ts'
 import { whyUnreadable } from '../../../../../providers/projects/schedule/unreadable.ts'
-import { SEALED } from '../../../../../providers/projects/store.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'

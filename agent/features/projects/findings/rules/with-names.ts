@@ -1,5 +1,5 @@
 import { addressOf, isSplit } from '../../../../../providers/projects/model/groups.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { argument } from '../../../../../runtime/words.ts'
 import type { Finding } from '../../../../findings/finding.ts'
 

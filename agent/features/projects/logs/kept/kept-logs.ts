@@ -1,7 +1,7 @@
 import type { Container } from '../../../../../providers/docker/engine/container.ts'
 import type { DockerEngine } from '../../../../../providers/docker/engine/docker-engine.ts'
 import { stampedLines } from '../../../../../providers/docker/engine/log-frames.ts'
-import type { ProjectStore } from '../../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
 import { Loop } from '../../../../../runtime/loop.ts'
 import { deadline, within } from '../../../../../runtime/wait.ts'

@@ -1,5 +1,5 @@
-import type { Project } from '../../../../../providers/projects/project.ts'
-import type { Version } from '../../../../../providers/projects/version.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import type { Version } from '../../../../../providers/projects/model/version.ts'
 import { compareText } from '../../../../../runtime/text.ts'
 import type { LogOrigin } from '../lines.ts'
 

@@ -1,5 +1,5 @@
-import type { Assignment, Move, Project } from '../../../project.ts'
-import { withVersionBack } from '../../../record.ts'
+import type { Assignment, Move, Project } from '../../../model/project.ts'
+import { withVersionBack } from '../../../model/record.ts'
 import { isLost } from '../../cluster.ts'
 import { endMove } from '../../way-back.ts'
 import type { Operation, Rules } from '../rules.ts'

@@ -1,9 +1,9 @@
 /* The operations on the pool of a project with a standby. */
 
 import { withSharingNoted } from '../../../data/account/sharing.ts'
-import type { PoolOperationKind } from '../../../operation.ts'
-import { isPooled, withStandby } from '../../../pooled.ts'
-import { snapshotsIn } from '../../../snapshots.ts'
+import type { PoolOperationKind } from '../../../model/operation.ts'
+import { isPooled, withStandby } from '../../../model/pooled.ts'
+import { snapshotsIn } from '../../../model/snapshots.ts'
 import { verdictOnTarget } from '../../fitness.ts'
 import { poolReportOf } from '../../standby/choosing.ts'
 import { whyUnreadable } from '../../unreadable.ts'

@@ -1,6 +1,6 @@
 /* The switch of an operation on a pool, and its abort before the switch. */
 
-import { operationOf, POOL_MOVES, type PoolMoveKind } from '../../../operation.ts'
+import { operationOf, POOL_MOVES, type PoolMoveKind } from '../../../model/operation.ts'
 import {
   epochOf,
   isPooled,
@@ -8,8 +8,8 @@ import {
   withEpoch,
   withoutStandby,
   withStandby,
-} from '../../../pooled.ts'
-import type { Move, Project, Rollout } from '../../../project.ts'
+} from '../../../model/pooled.ts'
+import type { Move, Project, Rollout } from '../../../model/project.ts'
 import {
   newAssignment,
   versionOf,
@@ -17,9 +17,9 @@ import {
   withHostReplaced,
   without,
   withVersionBack,
-} from '../../../record.ts'
-import type { MoveReport } from '../../../report.ts'
-import { snapshotsIn } from '../../../snapshots.ts'
+} from '../../../model/record.ts'
+import type { MoveReport } from '../../../model/report.ts'
+import { snapshotsIn } from '../../../model/snapshots.ts'
 import type { Cluster } from '../../cluster.ts'
 import { withCopy } from '../../placing.ts'
 import { abortRollout } from '../../rollout.ts'

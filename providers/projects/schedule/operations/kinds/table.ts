@@ -1,5 +1,5 @@
-import { type OperationKind, operationOf } from '../../../operation.ts'
-import type { Move } from '../../../project.ts'
+import { type OperationKind, operationOf } from '../../../model/operation.ts'
+import type { Move } from '../../../model/project.ts'
 import type { Rules } from '../rules.ts'
 import { BACKUP_RESTORE } from './backup-restore.ts'
 import { HOME_RESTORE } from './home-restore.ts'

@@ -6,8 +6,8 @@ import {
   DeployRefusal,
   type DeployRequest,
 } from '../../../../../agent/features/projects/api/deploy/answers.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import type { CopyReport } from '../../../../../providers/projects/report.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import type { CopyReport } from '../../../../../providers/projects/model/report.ts'
 import { assign } from '../../../../../providers/projects/schedule/assigning.ts'
 import { place } from '../../../../../providers/projects/schedule/placing.ts'
 import { FakeConsensus } from '../../../http/fake-consensus.ts'

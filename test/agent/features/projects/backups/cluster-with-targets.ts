@@ -9,7 +9,7 @@ import type { BackupHost } from '../../../../../providers/projects/backups/backu
 import { type BackupManifest, MANIFEST_PATH } from '../../../../../providers/projects/backups/manifest.ts'
 import type { BackupSpool } from '../../../../../providers/projects/backups/save/spool.ts'
 import { spoolManifest } from '../../../../../providers/projects/backups/save/version-files.ts'
-import type { Version } from '../../../../../providers/projects/version.ts'
+import type { Version } from '../../../../../providers/projects/model/version.ts'
 import { projectServer } from '../api/server.ts'
 
 /** By `ADDRESS/NAME`. The backup with the id `bN` is the manifest at the index N, and was made at the time N. */

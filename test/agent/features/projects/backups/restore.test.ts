@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { Project } from '../../../../../providers/projects/project.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { secretChanged } from '../../../../../providers/projects/schedule/versions.ts'
 import { requestOf, WEB, WITH_SECRET } from '../api/server.ts'
 import { clusterWithTargets } from './cluster-with-targets.ts'

@@ -3,8 +3,8 @@ import type {
   BackupOperations,
   ListedBackup,
 } from '../../../../../agent/features/projects/backups/operations.ts'
-import { ProjectError } from '../../../../../providers/projects/errors.ts'
-import { backupQueueOf } from '../../../../../providers/projects/model/backup-policy.ts'
+import { backupQueueOf } from '../../../../../providers/projects/model/backups/policy.ts'
+import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import {
   NEW_QUEUE,

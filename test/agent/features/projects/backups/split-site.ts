@@ -1,7 +1,7 @@
 import type { Test } from 'tap'
 import { choicesFor, presentKeysOf, savedSplitOf } from '../../../../../providers/projects/backups/groups.ts'
 import { savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
-import { versionOf } from '../../../../../providers/projects/record.ts'
+import { versionOf } from '../../../../../providers/projects/model/record.ts'
 import { splitSite } from '../groups/site.ts'
 import { clusterWithTargets } from './cluster-with-targets.ts'
 

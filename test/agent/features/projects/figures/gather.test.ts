@@ -1,6 +1,6 @@
 import t from 'tap'
 import { topLines } from '../../../../../agent/features/projects/cli/figures/top.ts'
-import type { ProjectStore } from '../../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { gathererOver } from './gatherer.ts'
 
 const records = [

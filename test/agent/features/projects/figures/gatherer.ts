@@ -1,7 +1,7 @@
 import { FigureGatherer } from '../../../../../agent/features/projects/figures/gather.ts'
 import type { Member } from '../../../../../discovery/membership/types.ts'
 import { NodeReports } from '../../../../../discovery/mesh/reports.ts'
-import type { ProjectStore } from '../../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 
 /** A gatherer whose hosts answer as these functions do. A host with null has failed. */
 export function gathererOver(

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { PlainCompose } from '../../../../../agent/features/projects/findings/plain-compose.ts'
 import { COMPOSE_LABELS } from '../../../../../providers/docker/labels/compose-labels.ts'
-import { type Assignment, LABELS } from '../../../../../providers/projects/project.ts'
+import { type Assignment, LABELS } from '../../../../../providers/projects/model/project.ts'
 
 const PLAIN = {
   [COMPOSE_LABELS.project]: 'shop',

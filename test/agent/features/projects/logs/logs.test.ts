@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { LogPace } from '../../../../../agent/features/projects/logs/pace.ts'
-import { LABELS } from '../../../../../providers/projects/project.ts'
+import { LABELS } from '../../../../../providers/projects/model/project.ts'
 import { until } from '../../../../until.ts'
 import { loggingCluster } from './hosts.ts'
 

@@ -3,8 +3,8 @@ import t from 'tap'
 import type { Host } from '../../../../../agent/contract/host.ts'
 import { CpuLoad, offerCpu } from '../../../../../agent/features/projects/wiring/cpu-load.ts'
 import { NodeReports } from '../../../../../discovery/mesh/reports.ts'
-import { LABELS } from '../../../../../providers/projects/project.ts'
-import type { ProjectStore } from '../../../../../providers/projects/store.ts'
+import { LABELS } from '../../../../../providers/projects/model/project.ts'
+import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { content, Model } from '../../../../providers/projects/schedule/model.ts'
 
 t.test('the scheduler asks the hosts of a project that scales by load, and no others', async (t) => {

@@ -8,7 +8,7 @@ import {
   usersOf,
 } from '../../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../../providers/projects/data/data-host.ts'
-import type { DataPlace, Project } from '../../../../../providers/projects/project.ts'
+import type { DataPlace, Project } from '../../../../../providers/projects/model/project.ts'
 import { projectOf, shapeOf } from '../records.ts'
 
 const NEVER = new AbortController().signal

@@ -5,7 +5,7 @@ import {
   envLines,
   filesOfCompose,
 } from '../../../../../providers/projects/data/release/compose-folder.ts'
-import type { Bundle } from '../../../../../providers/projects/version.ts'
+import type { Bundle } from '../../../../../providers/projects/model/version.ts'
 
 type Files = Readonly<Record<string, string>>
 

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ProjectPool } from '../../../../../providers/projects/data/standby/project-pool.ts'
 import { prunableIn } from '../../../../../providers/projects/data/standby/pruning.ts'
-import { snapshotName, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { snapshotName, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
 import { memoryLog } from '../../../../discovery/health/fixtures.ts'
 
 const NOW_MS = Date.parse('2026-05-01T12:30:00Z')

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { parse } from 'yaml'
+import type { Version } from '../../../../../providers/projects/model/version.ts'
 import { creationOf, inputsOf } from '../../../../../providers/projects/runner/plan/creation.ts'
 import { type Model, modelText, parseModel } from '../../../../../providers/projects/runner/plan/model.ts'
 import {
@@ -7,7 +8,6 @@ import {
   type ServicePlan,
   type VersionPlan,
 } from '../../../../../providers/projects/runner/plan/plan.ts'
-import type { Version } from '../../../../../providers/projects/version.ts'
 import { safety } from '../../../../safety.ts'
 
 const bundleOf = (files: Record<string, string>) => ({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import type { Home, Project } from '../../../../../providers/projects/project.ts'
-import { isRemoved, versionOf } from '../../../../../providers/projects/record.ts'
-import type { Version } from '../../../../../providers/projects/version.ts'
+import type { Home, Project } from '../../../../../providers/projects/model/project.ts'
+import { isRemoved, versionOf } from '../../../../../providers/projects/model/record.ts'
+import type { Version } from '../../../../../providers/projects/model/version.ts'
 import type { GroupsModel } from './model.ts'
 import type { ModelCopy } from './model-copy.ts'
 

@@ -3,11 +3,11 @@ import {
   earlyJobsOf,
   isTrackedJob,
 } from '../../../../../providers/projects/model/job-rule.ts'
-import type { Assignment, Project } from '../../../../../providers/projects/project.ts'
-import { versionOf } from '../../../../../providers/projects/record.ts'
-import type { CopyReport } from '../../../../../providers/projects/report.ts'
+import type { Assignment, Project } from '../../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../../providers/projects/model/record.ts'
+import type { CopyReport } from '../../../../../providers/projects/model/report.ts'
+import type { DataItem, ServiceShape, Version } from '../../../../../providers/projects/model/version.ts'
 import { unmetDependencies } from '../../../../../providers/projects/schedule/dependencies.ts'
-import type { DataItem, ServiceShape, Version } from '../../../../../providers/projects/version.ts'
 import { crashed, watchOver } from '../model-probation.ts'
 import type { GroupsModel } from './model.ts'
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
-import { ProjectError } from '../../../../../providers/projects/errors.ts'
 import {
   removedTogether,
   rolledBackTogether,
   startedTogether,
 } from '../../../../../providers/projects/groups/commands.ts'
-import { copiesWanted, isRemoved, versionOf } from '../../../../../providers/projects/record.ts'
+import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
+import { copiesWanted, isRemoved, versionOf } from '../../../../../providers/projects/model/record.ts'
 import { promoted, scaled, stopped } from '../../../../../providers/projects/schedule/commands.ts'
 import { rolledBack } from '../../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'

@@ -5,16 +5,16 @@ import {
   isPooled,
   type PooledProject,
   replicasOf,
-} from '../../../../../providers/projects/pooled.ts'
-import type { Move, Project } from '../../../../../providers/projects/project.ts'
-import { isRemoved } from '../../../../../providers/projects/record.ts'
-import type { MoveReport } from '../../../../../providers/projects/report.ts'
+} from '../../../../../providers/projects/model/pooled.ts'
+import type { Move, Project } from '../../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../../providers/projects/model/record.ts'
+import type { MoveReport } from '../../../../../providers/projects/model/report.ts'
 import {
   LAG_MS,
   type PoolReport,
   ROUND_MS,
   TAKEOVER_AGE_MS_MAX,
-} from '../../../../../providers/projects/standby.ts'
+} from '../../../../../providers/projects/model/standby.ts'
 import { VOLUME } from '../model.ts'
 import type { StandbyModel } from './model.ts'
 import type { StandbyHost } from './model-host.ts'

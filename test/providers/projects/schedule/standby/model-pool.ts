@@ -1,11 +1,11 @@
-import { dataHolderOf, epochOf, type PooledProject } from '../../../../../providers/projects/pooled.ts'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import { copiesOf } from '../../../../../providers/projects/record.ts'
+import { dataHolderOf, epochOf, type PooledProject } from '../../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import { copiesOf } from '../../../../../providers/projects/model/record.ts'
 import {
   type PoolSnapshot,
   type PoolSnapshotKind,
   snapshotName,
-} from '../../../../../providers/projects/snapshots.ts'
+} from '../../../../../providers/projects/model/snapshots.ts'
 
 /** Data, as a linked list of writes with the latest first. */
 export interface Writes {

@@ -1,7 +1,7 @@
 // @long: run by `npm run test:long`
 
 import t from 'tap'
-import { POOL_MOVES } from '../../../../../providers/projects/operation.ts'
+import { POOL_MOVES } from '../../../../../providers/projects/model/operation.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { safety } from '../../../../safety.ts'

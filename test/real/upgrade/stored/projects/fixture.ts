@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import type { Project } from '../../../../../providers/projects/project.ts'
-import type { CopyReport, MoveReport } from '../../../../../providers/projects/report.ts'
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import type { CopyReport, MoveReport } from '../../../../../providers/projects/model/report.ts'
+import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
-import type { PoolReport } from '../../../../../providers/projects/standby.ts'
 import { fixturePath } from '../fixture.ts'
 
 /** The release whose projects are kept as fixtures: 0.7.0. */

@@ -1,4 +1,4 @@
-import type { ProjectStore } from '../../../../../providers/projects/store.ts'
+import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { projectsOver } from '../../../../agent/features/projects/api/fixtures.ts'
 import { FakeConsensus } from '../../../../agent/http/fake-consensus.ts'
 

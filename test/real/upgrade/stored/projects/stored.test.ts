@@ -4,8 +4,8 @@ import { manifestReader } from '../../../../../providers/projects/backups/manife
 import { DataMarks, RESTORE_MARKS } from '../../../../../providers/projects/data/marks.ts'
 import { readIndex } from '../../../../../providers/projects/data/standby/layout.ts'
 import { EMPTY_TAR, tarOf } from '../../../../../providers/projects/data/tar.ts'
-import { backupsIn } from '../../../../../providers/projects/model/backup-tags.ts'
-import { snapshotName, snapshotsIn } from '../../../../../providers/projects/snapshots.ts'
+import { backupsIn } from '../../../../../providers/projects/model/backups/tags.ts'
+import { snapshotName, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
 import { PROJECTS_COMMIT, readFixture, type StoredProjects } from './fixture.ts'
 import { KEYS, storeWith } from './store.ts'
 

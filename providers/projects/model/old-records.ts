@@ -6,7 +6,7 @@
  * must not follow a change of today's wording.
  */
 
-import type { QueueState, TaskResult } from '../schedules/queue.ts'
+import type { QueueState, TaskResult } from '../../schedules/queue.ts'
 import type { CopyDiagnosis, RolloutAbort } from './diagnosis.ts'
 import type { ChangeOutcome, Project } from './project.ts'
 import type { CopyReport } from './report.ts'

@@ -1,4 +1,4 @@
-import { CodedError } from '../../runtime/errors.ts'
+import { CodedError } from '../../../runtime/errors.ts'
 
 /**
  * `PRJ_REFUSED`: the request cannot be honoured, and nothing has changed. `PRJ_NOT_FOUND`: no such project, version or secret.

@@ -1,23 +1,23 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import t from 'tap'
-import { PoolError } from '../../../providers/pools/errors.ts'
-import { Wire } from '../../../providers/projects/data/move/wire.ts'
+import { PoolError } from '../../../../providers/pools/errors.ts'
+import { Wire } from '../../../../providers/projects/data/move/wire.ts'
 import {
   upgradeBackupResults,
   upgradeOutcome,
   upgradeProject,
   upgradeReport,
-} from '../../../providers/projects/old-records.ts'
-import type { Project } from '../../../providers/projects/project.ts'
-import { without } from '../../../providers/projects/record.ts'
-import { stopped } from '../../../providers/projects/schedule/commands.ts'
-import { rolledBack } from '../../../providers/projects/schedule/deploy.ts'
-import { abortRollout, advanceRollout } from '../../../providers/projects/schedule/rollout.ts'
-import { whyUntried } from '../../../providers/projects/updates/images.ts'
-import { notAdmittedText, secretCause } from '../../../providers/projects/wording.ts'
-import { FRAMES } from '../../../runtime/framed-socket.ts'
-import { content, Model } from './schedule/model.ts'
+} from '../../../../providers/projects/model/old-records.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
+import { notAdmittedText, secretCause } from '../../../../providers/projects/model/wording.ts'
+import { stopped } from '../../../../providers/projects/schedule/commands.ts'
+import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
+import { abortRollout, advanceRollout } from '../../../../providers/projects/schedule/rollout.ts'
+import { whyUntried } from '../../../../providers/projects/updates/images.ts'
+import { FRAMES } from '../../../../runtime/framed-socket.ts'
+import { content, Model } from '../schedule/model.ts'
 
 const REFUSED = notAdmittedText('app:1', 'the admission command has ended with exit code 1: bad; very bad')
 const UNJUDGED = notAdmittedText('app:1', 'the admission command has ended with SIGKILL')

@@ -8,7 +8,7 @@ import {
   snapshotBeforeVersion,
   snapshotName,
   snapshotsIn,
-} from '../../../providers/projects/snapshots.ts'
+} from '../../../../providers/projects/model/snapshots.ts'
 
 function snapshot(seconds: number, kind: PoolSnapshotKind = 'copy', version = 1, epoch = 1): PoolSnapshot {
   const facts = { epoch, atMs: seconds * 1000, version, kind }

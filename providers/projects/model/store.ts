@@ -1,25 +1,25 @@
 import { isDeepStrictEqual } from 'node:util'
 import { brotliDecompressSync } from 'node:zlib'
 import type { Logger } from 'pino'
-import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../consensus/client.ts'
-import { parseLike } from '../../consensus/records/json.ts'
-import { RecordMap } from '../../consensus/records/record-map.ts'
-import { Listeners } from '../../runtime/listeners.ts'
-import { onFirstUse } from '../../runtime/on-first-use.ts'
-import type { QueueState } from '../schedules/queue.ts'
-import type { TagCheck } from './model/auto-update.ts'
-import { type BackupPolicy, POLICY_EXAMPLE } from './model/backup-policy.ts'
-import { dataOfGroup, isSplit } from './model/groups.ts'
-import type { JobHistory } from './model/job-history.ts'
-import type { GroupData } from './model/split.ts'
+import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../../consensus/client.ts'
+import { parseLike } from '../../../consensus/records/json.ts'
+import { RecordMap } from '../../../consensus/records/record-map.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
+import type { QueueState } from '../../schedules/queue.ts'
+import type { TagCheck } from './auto-update.ts'
+import { type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
+import { dataOfGroup, isSplit } from './groups.ts'
+import type { JobHistory } from './job-history.ts'
 import { upgradeBackupResults, upgradeProject, upgradeReport } from './old-records.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
+import type { GroupData } from './split.ts'
 import type { PoolReport } from './standby.ts'
 import type { Bundle, CallerEnvironment } from './version.ts'
 
-const packingModule = onFirstUse<typeof import('./model/packing.ts')>(import.meta, './model/packing.ts')
+const packingModule = onFirstUse<typeof import('./packing.ts')>(import.meta, './packing.ts')
 
 /** What is known about a secret of the cluster, besides its value. */
 export interface SecretRecord {

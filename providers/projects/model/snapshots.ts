@@ -1,6 +1,6 @@
 /* The pool snapshots of a project's data. The name of a snapshot says all about it, so a pool needs no index that could disagree with it. */
 
-import { isInFuture } from './model/backup-dates.ts'
+import { isInFuture } from './backups/dates.ts'
 
 /**
  * Why a snapshot was created. `copy`: for the standby and the history. `deploy`: before a version first started. `replaced`: before a

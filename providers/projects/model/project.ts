@@ -1,71 +1,11 @@
-/*
- * Projects: Compose applications that the cluster places on hosts, updates and keeps running.
- *
- * The model
- * - The record (`Project`) holds everything that was decided about a project, in one replicated key.
- * - A version (`version.ts`) is an immutable set of files, image digests and secrets. A rollout changes from one version to another.
- * - A copy is all services of a project on one host. The record has an assignment for each host, which says what to prepare and
- *   run. The host answers with a report (`report.ts`) in a replicated key of its own.
- * - The mode (`mode.ts`) says what happens to a lost copy: a floating copy is replaced, a guarded copy is replaced once the project's
- *   own lease is free, and a copy that is pinned to its host or has local data waits. A single project has at most one running copy.
- * - A project with a standby (`standby.ts`) has its local data copied to a second host, which takes over.
- * - An operation (`operation.ts`) gives a project another host or other data: a move, a conversion, a switchover, a takeover or a restore.
- * - A split project (`model/split.ts`) has a record for each group of its services. A whole project is one group.
- * - A job, such as a migration, runs to its end for each version: once in the cluster, or in every copy (`model/job-rule.ts`).
- * - A scheduled job (`model/job-history.ts`) is a service that runs at given times, on one of the copies.
- * - Backups (`model/backup-policy.ts`) keep the data and the version outside the cluster.
- * - A release (`model/release.ts`) hands a project back to plain Compose.
- * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
- *
- * Invariants
- * - A record changes only by compare-and-set.
- * - A report confirms an assignment only if both have the same generation.
- * - A single project starts on another host only after the old copy has stopped or lost its lease, or a user has written its host off.
- * - A host never starts a project without the local data that the record lists for it.
- * - A move or a restore whose start fails goes back at most once, and only after its target has stopped (`schedule/operations/returning.ts`).
- *
- * A deploy
- * 1. The command collects the files (`spec/`), and sends them to an agent twice: for the plan, and to confirm it.
- * 2. The agent pins the images (`images/`), looks for existing data (`data/`), and commits a record with the new version and a
- *    rollout (`agent/features/projects/deploy/`, `schedule/deploy.ts`).
- * 3. Step `preparing`: the scheduler chooses hosts, which fetch the files and images while the old version runs.
- * 4. Step `updating`: the scheduler assigns the new version to the hosts in turns (`schedule/parallelism.ts`), until all report `ready`.
- *    With `--canary` or `--keep-old`, the rollout then stays in the step `waiting` until a user promotes it or rolls it back.
- *    With `--step`, the figures of Traefik decide that (`canary/step.ts`).
- * 5. The version becomes `current`. If a host reports a failure instead, the step `rolling-back` assigns the old version again.
- * 6. For another minute the version is on probation: a crash still leads to the step `rolling-back` (`groups/probation.ts`).
- *
- * When a node dies during a rollout
- * - The Raft leader: nothing commits until a new leader is elected. The scheduler is a separate role; it pauses and then continues.
- * - The scheduler's node: another node takes its lease, and continues from `Project.rollout` and the reports. Only timers and load
- *   measurements are lost. `scheduler.ts` explains the takeover, and why the old scheduler cannot write.
- * - In both cases the hosts finish their assignments, keep their containers running and retry their reports, but no further host
- *   begins to update. Only a guarded copy stops, if its host cannot renew its lease for 8 s (`providers/guard/timing.ts`).
- * - A host with a copy, even the host that is updating: the rollout waits while the host is `away`, and continues without it once
- *   it is `lost` (`schedule/presence.ts`). The death alone causes no rollback. A floating copy is then replaced, and a guarded copy
- *   once its lease is free; the replacement runs the old version, if any, until its turn. A copy that is pinned or has local data catches up
- *   when its host returns. If it is the only copy, the rollout waits for it.
- *
- * Floors
- * A part imports only from lower floors, also for a type. `scripts/lint/imports.ts` enforces this order:
- * 1. `model/` has all that is stored, and the functions that read and edit it. `store.ts` keeps it in the replicated state.
- * 2. `spec/` reads and checks Compose files.
- * 3. `data/` finds, checks, copies and releases the local data on a host.
- * 4. `images/` pins and transfers images. `schedule/` decides what runs where for one record (start at `schedule/reconcile.ts`).
- * 5. `domains/` decides where each domain leads. `groups/` decides for all records of a project together.
- *    `runner/` carries the decisions out on a host (start at `runner/runner.ts`).
- * 6. `backups/` saves and restores projects. `figures/` measures them.
- * 7. `admission/`, `builds/`, `canary/`, `files/`, `forecast/`, `jobs/` and `updates/` are features that no other part needs.
- *    `scheduler.ts` is the loop that commits the decisions.
- * Above them, `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
- */
+/* The record of a project. `providers/projects/README.md` explains the model and its invariants. */
 
+import type { AutoUpdate } from './auto-update.ts'
+import type { TargetAccess } from './backups/policy.ts'
+import type { StoredBackup } from './backups/tags.ts'
 import type { RolloutAbort } from './diagnosis.ts'
-import type { AutoUpdate } from './model/auto-update.ts'
-import type { TargetAccess } from './model/backup-policy.ts'
-import type { StoredBackup } from './model/backup-tags.ts'
-import type { Release } from './model/release.ts'
 import type { PoolMoveKind } from './operation.ts'
+import type { Release } from './release.ts'
 import type { Standby } from './standby.ts'
 import type { Version } from './version.ts'
 
@@ -209,7 +149,7 @@ export interface Rollout {
   readonly placementAfter?: Placement
   /** Services change their group, so the groups concerned all stop before any starts the new version, or the old one again. */
   readonly regrouping?: 'stopping' | 'stopped'
-  /** The jobs that have completed, and the host that runs the others (`model/job-rule.ts`). */
+  /** The jobs that have completed, and the host that runs the others (`job-rule.ts`). */
   readonly jobs?: { readonly node: string | null; readonly completed: readonly string[] }
 }
 

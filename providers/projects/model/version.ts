@@ -1,6 +1,6 @@
-import type { CronTimes } from '../schedules/cron.ts'
-import type { Routing } from './model/routing.ts'
-import type { SplitShape } from './model/split.ts'
+import type { CronTimes } from '../../schedules/cron.ts'
+import type { Routing } from './routing.ts'
+import type { SplitShape } from './split.ts'
 
 /** A file of a project. */
 export interface ProjectFile {
@@ -71,7 +71,7 @@ export interface JobSchedule extends CronTimes {
   readonly timeoutMs: number
 }
 
-/** The facts that decide where and when a job runs (`model/job-rule.ts`). */
+/** The facts that decide where and when a job runs (`job-rule.ts`). */
 export interface JobRule {
   /** The services other than jobs that the job depends on or names as a host, directly or through other services. */
   readonly uses: readonly string[]

@@ -1,12 +1,12 @@
 import t from 'tap'
-import { modeOf } from '../../../providers/projects/mode.ts'
-import { type PooledProject, withStandby } from '../../../providers/projects/pooled.ts'
-import type { HostSelector, Placement, Project } from '../../../providers/projects/project.ts'
-import { DEFAULT_PLACEMENT } from '../../../providers/projects/schedule/placement-change.ts'
-import type { Standby } from '../../../providers/projects/standby.ts'
-import type { DataItem, ProjectShape } from '../../../providers/projects/version.ts'
-import { projectOf, versionOf } from './data/records.ts'
-import { StandbyModel } from './schedule/standby/model.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { type PooledProject, withStandby } from '../../../../providers/projects/model/pooled.ts'
+import type { HostSelector, Placement, Project } from '../../../../providers/projects/model/project.ts'
+import type { Standby } from '../../../../providers/projects/model/standby.ts'
+import type { DataItem, ProjectShape } from '../../../../providers/projects/model/version.ts'
+import { DEFAULT_PLACEMENT } from '../../../../providers/projects/schedule/placement-change.ts'
+import { projectOf, versionOf } from '../data/records.ts'
+import { StandbyModel } from '../schedule/standby/model.ts'
 
 const NODE_LISTS = [[], ['n1'], ['n2', 'n1']]
 const HOSTS: readonly HostSelector[] = [

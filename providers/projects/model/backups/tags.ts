@@ -1,6 +1,6 @@
 /* The tags of a restic snapshot say all that a list of backups shows, so that a list takes one call for each target. */
-import type { ResticSnapshot } from '../../restic/snapshot.ts'
-import type { BackupMethod } from './backup-policy.ts'
+import type { ResticSnapshot } from '../../../restic/snapshot.ts'
+import type { BackupMethod } from './policy.ts'
 
 export interface BackupFacts {
   /** Eight hexadecimal digits, the same on all targets of one run. */

@@ -6,7 +6,7 @@
  * - Each target has one plain restic repository for each project (`providers/restic`). Only the repositories know which backups exist.
  * - A backup is a restic snapshot with the tag `complete`. `backups/manifest.ts` describes its files.
  * - Backups and verifications are the tasks of one queue (`backups/tasks.ts`, `providers/schedules`).
- * - A restore is a move with a `backup` (`operation.ts`). The host writes the backup to new volumes and folders while the
+ * - A restore is a move with a `backup` (`model/operation.ts`). The host writes the backup to new volumes and folders while the
  *   project runs. Then the project stops, and one compare-and-set switches it to those data and to their version.
  * - A split project has one policy and one repository too. Each group with data gets backups of its own, which also hold the version
  *   of all other groups. `groups/restoring.ts` restores the groups together.
@@ -21,7 +21,7 @@
  * Files: `backups/save/` creates backups on a host, `backups/restore/` brings them back, and `runner/dumps/` runs the commands of databases.
  */
 
-import type { Retention } from '../../restic/snapshot.ts'
+import type { Retention } from '../../../restic/snapshot.ts'
 
 /** How a target is reached. It holds no secret. */
 export interface TargetAccess {

@@ -1,4 +1,4 @@
-import { backoffMs } from '../../runtime/backoff.ts'
+import { backoffMs } from '../../../runtime/backoff.ts'
 import type { Project } from './project.ts'
 import { without } from './record.ts'
 import type { DataEpoch, Standby } from './standby.ts'

@@ -1,8 +1,8 @@
 /* The time of a backup comes from the clock of one host, which may have been wrong. */
 
-import type { Retention } from '../../restic/snapshot.ts'
-import type { BackupTarget } from './backup-policy.ts'
-import type { StoredBackup } from './backup-tags.ts'
+import type { Retention } from '../../../restic/snapshot.ts'
+import type { BackupTarget } from './policy.ts'
+import type { StoredBackup } from './tags.ts'
 
 type Dated = Pick<StoredBackup, 'atMs' | 'copy' | 'group' | 'afterMs'> & { readonly address?: string }
 

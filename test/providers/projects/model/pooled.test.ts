@@ -1,5 +1,5 @@
 import t from 'tap'
-import { recoveryLimitMs } from '../../../providers/projects/pooled.ts'
+import { recoveryLimitMs } from '../../../../providers/projects/model/pooled.ts'
 
 t.test('only a retried start on a pool gets more time', async (t) => {
   const project = {
