@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { rolledBackWithAllData } from '../../../../../providers/projects/groups/data-rollback.ts'
+import { advanceRestoreOfGroups } from '../../../../../providers/projects/groups/restoring.ts'
 import { isPooled } from '../../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
@@ -85,6 +86,35 @@ t.test('all groups go back or none does, whenever a host dies', async (t) => {
     }
   t.same([...endings].sort(), [NOTHING, ALL])
 })
+
+t.test(
+  'no group switches to a snapshot or a backup if a holder was lost after its last report',
+  async (t) => {
+    const model = await updated()
+    await begin(model)
+    await model.until(() => model.record(QUEUE).move?.step === 'copying')
+    const { cluster, groups } = model
+    const ofBackup = groups.map((record) => {
+      const { together, forVersion: version, snapshot: _, ...move } = record.move ?? {}
+      return {
+        ...record,
+        rollout: null,
+        move: record.move && { ...move, backup: { together, version, hasData: true } },
+      }
+    })
+    const stepsWith = (records, status: string) => {
+      const nodes = cluster.nodes.map((node) => (node.name === 'n2' ? { ...node, status } : node))
+      const view = { ...cluster, nodes, lasted: () => 0, cpu: new Map() }
+      return advanceRestoreOfGroups(records, () => view)
+        .filter(isPooled)
+        .map(({ move }) => move?.step ?? 'ended')
+    }
+    for (const records of [groups, ofBackup]) {
+      t.same(stepsWith(records, 'up'), ['starting', 'starting'])
+      t.same(stepsWith(records, 'lost'), ['ended', 'ended'])
+    }
+  },
+)
 
 t.test('a rollback that is given up at any moment changes nothing, and can be repeated', async (t) => {
   for (let seconds = 0; seconds < 7; seconds++) {
