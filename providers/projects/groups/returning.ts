@@ -13,7 +13,7 @@ import { isReturning, mayStillReturn } from '../schedule/operations/together.ts'
 import { endMove, restoreCommand } from '../schedule/way-back.ts'
 import type { ViewOfGroup } from './rollout.ts'
 
-/** Takes the step that `isMovedTogether` is about. Returns `groups` itself if there is nothing to do. */
+/** Judges the start of groups that were restored together, or advances their joint return. Returns `groups` itself if there is nothing to do. */
 export function advanceReturnOfGroups(groups: readonly Project[], viewOf: ViewOfGroup): readonly Project[] {
   const [starting, returning] = [groups.filter(mayStillReturn), groups.filter(isReturning)]
   const changed = starting.length > 0 ? judged(starting, viewOf) : advanced(returning, groups, viewOf)
@@ -49,7 +49,7 @@ function judged(groups: readonly Project[], viewOf: ViewOfGroup): ReadonlyMap<Pr
   const isDecided =
     results.every(({ move }) => move === null) ||
     results.some(({ move, outcomes }) => move === null && outcomes.at(-1)?.result !== 'done')
-  // Without a way back each group ends its move by itself.
+  // All have started, or one has failed and no return is possible. Dropping `before` lets each group end its operation alone.
   return isDecided ? inAll((each) => ({ ...each, move: without(moveOf(each), 'before') })) : new Map()
 }
 

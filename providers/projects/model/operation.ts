@@ -11,13 +11,15 @@
  * When a host dies
  * - Before the switch, the operation fails: after a minute, or as soon as the host is `lost` if the data are in a pool. No takeover
  *   begins during an operation, so an armed standby takes over only then, with the data from before.
+ * - Once the target has reported `equal`, the operation switches even if a host has died. Groups that wait for each other still fail if
+ *   one of them has lost the holder of its pool (`groups/restoring.ts`).
  * - After the switch, the death of the target fails the operation without a return. A standby takes over by itself only if it has
- *   already copied the new epoch (`data/standby/switch-target.ts`).
+ *   already copied the new epoch (`data/standby/sync-state.ts`).
  *
  * `schedule/operations/advance.ts` takes the steps, by the rules in `schedule/operations/kinds/`. On the target, `data/move/mover.ts`
  * does the work of the steps 1 and 3.
  *
- * A new kind of operation on a pool needs three entries, and the compiler asks for each: its names in `POOL_MOVES`, its rules in
+ * A new kind of operation on a pool needs three entries, and the compiler asks for each: its row in `POOL_MOVES`, its rules in
  * `schedule/operations/kinds/in-pool.ts`, and the target's work in `data/standby/switch-target.ts`. A command or a decision then begins
  * it with `withPoolMove`, once the cluster has a level that knows the kind (`agent/cluster/levels/table.ts`).
  */
@@ -44,15 +46,18 @@ interface PoolMove {
   readonly name: string
   /** Returns what the command line prints during the step `copying`. */
   readonly copyingText: (hosts: { readonly from: string; readonly to: string }) => string
-  /** The operation may go back to an earlier snapshot, so the hosts prune none while it prepares. */
-  readonly needsHistory: boolean
+  /**
+   * What the project continues with: all its `present` data, the standby's `lagging` copy of them, or `other` data. Jobs may run again
+   * on the last two. While an operation prepares `other` data, the hosts prune no snapshot.
+   */
+  readonly data: 'present' | 'lagging' | 'other'
 }
 
 const TAKEOVER = {
   operation: 'takeover',
   name: 'the takeover',
   copyingText: ({ to }) => `Taking over with the copy on ${to}`,
-  needsHistory: false,
+  data: 'lagging',
 } as const satisfies PoolMove
 
 /** The operations on a pool, by the value of `Move.kind`. Those values are stored, and must not change. */
@@ -61,19 +66,19 @@ export const POOL_MOVES = {
     operation: 'conversion',
     name: 'the conversion to --standby',
     copyingText: ({ to }) => `Copying the data into the pool on ${to}`,
-    needsHistory: false,
+    data: 'present',
   },
   release: {
     operation: 'conversion',
     name: 'the conversion to --no-standby',
     copyingText: ({ to }) => `Copying the data out of the pool on ${to}`,
-    needsHistory: false,
+    data: 'present',
   },
   switchover: {
     operation: 'switchover',
     name: 'the switchover',
     copyingText: ({ from, to }) => `Sending the last writes from ${from} to ${to}`,
-    needsHistory: false,
+    data: 'present',
   },
   takeover: TAKEOVER,
   // A user has asked for this takeover, so the standby's copy may have any age.
@@ -82,7 +87,7 @@ export const POOL_MOVES = {
     operation: 'snapshot-restore',
     name: 'the restore',
     copyingText: ({ to }) => `Restoring the snapshot on ${to}`,
-    needsHistory: true,
+    data: 'other',
   },
 } as const satisfies Record<string, PoolMove>
 
@@ -105,4 +110,10 @@ export function operationOf({ kind, backup, undoes }: KindFields): OperationKind
 /** Returns the `kind` that outcomes and messages show for an operation. It is `restore` for every backup, also outside a pool. */
 export function kindOfMove({ kind, backup }: KindFields): PoolMoveKind | undefined {
   return backup === undefined ? kind : 'restore'
+}
+
+/** Tells whether an operation puts other data in the place of the present ones, as a restore does. */
+export function replacesData(move: KindFields): boolean {
+  const kind = kindOfMove(move)
+  return kind !== undefined && POOL_MOVES[kind].data === 'other'
 }

@@ -7,7 +7,7 @@
  *   a host reports only when its copy becomes current or begins to lag (`PoolReport`).
  * - An epoch is the life of one writable subvolume on one host. It begins as a clone of a snapshot.
  * - Each change of the epoch is a move with a `kind`: the target prepares, the holder stops, the target names a snapshot, and one
- *   compare-and-set records the new epoch and holder. A takeover skips the first two steps.
+ *   compare-and-set records the new epoch and holder. A takeover from a lost holder skips the first two steps.
  * - The standby tries regularly whether it could start the project (`runner/fitness/`). An obstacle disarms the project.
  * - While the project is armed, it runs under its lease and the guard (`providers/guard`), and the end of the lease starts a takeover.
  *
@@ -58,7 +58,7 @@ export interface Standby {
   readonly node: string | null
   /** A user has chosen the host, so no other host is filled in its place. */
   readonly isChosen: boolean
-  /** `declined`: as `armed`, but the standby's copy was too old for a takeover, so the project waits for its holder or for a user. */
+  /** `declined`: as `armed`, but a takeover has failed, for example because the copy was too old. The project waits for its holder or for a user. */
   readonly state: 'unarmed' | 'armed' | 'declined'
   /** The latest epochs, oldest first; empty while the data are not in the pool yet. */
   readonly epochs: readonly DataEpoch[]

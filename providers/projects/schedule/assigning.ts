@@ -32,7 +32,7 @@ export function assign(project: Project, cluster: Cluster): Project {
 
 /** Gives an assignment a new generation, so that its host carries it out and reports again. */
 export function reissued(project: Project, assignment: Assignment, cluster: Cluster): Project {
-  // A restore does not reset the reports, so their generations may be higher than the record's.
+  // The restore of a cluster snapshot does not reset the reports, so their generations may be higher than the record's.
   const reported = [...cluster.reportsOf(project.name).values()]
   const used = [...project.assignments, ...reported].map(({ generation }) => generation)
   const generation = Math.max(project.generation ?? 0, ...used) + 1
@@ -77,7 +77,7 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
     assignment.role === 'spare' ||
     project.wanted === 'stopped' ||
     isStoppingToRegroup(project) ||
-    // A holder that returns before an automatic takeover is recorded goes on.
+    // The source stops for these steps, except in an automatic takeover, which yields if the holder regains its lease.
     (move?.from === assignment.node &&
       move.kind !== 'takeover' &&
       move.backup === undefined &&

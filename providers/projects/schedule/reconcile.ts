@@ -21,7 +21,7 @@ export type Decision = (project: Project, cluster: SchedulerView) => Project
 
 /** Chooses the hosts of a record and advances its operation. The rollout then works with those hosts. */
 export function decideBeforeRollout(project: Project, cluster: SchedulerView): Project {
-  // The rollout of `rollback --with-data` must learn at once if its restore ends with the switch, so `judgeStart` comes before it.
+  // The start is judged right after the switch, so that the rollout of `rollback --with-data` sees an ended restore in the same pass.
   const decisions: readonly Decision[] =
     project.standby === undefined
       ? [place, advanceOperation]

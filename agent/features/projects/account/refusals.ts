@@ -5,7 +5,7 @@ import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
 import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
-import { operationOf } from '../../../../providers/projects/model/operation.ts'
+import { operationOf, replacesData } from '../../../../providers/projects/model/operation.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { DataPlace, Project, RestoredBackup } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, liveVersions, versionOf } from '../../../../providers/projects/model/record.ts'
@@ -34,8 +34,8 @@ export async function requireUnusedFor(
   if (move === null || operationOf(move) === 'takeover') return
   // `--existing` and `--empty` begin with the start, and take no data away.
   if (move.step === 'starting') return
-  const { from, to, kind, backup } = move
-  const isInPlace = from === to && (backup !== undefined || kind === 'restore')
+  const { from, to, backup } = move
+  const isInPlace = from === to && replacesData(move)
   const own = placesOn(next, from, isInPlace && !isPooled(next) ? keys : undefined)
   const isIsolated = versionOf(next, backup?.version ?? null)?.shape.isolation !== undefined
   const written = [...(isIsolated ? [] : pathsOf(keys ?? [])), ...others]

@@ -12,7 +12,7 @@ import { backoffMs } from '../../../../runtime/backoff.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
-import { POOL_MOVES } from '../../model/operation.ts'
+import { replacesData } from '../../model/operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { isRemoved, versionOf } from '../../model/record.ts'
@@ -181,10 +181,7 @@ export class PoolKeeper {
     // A move may have named any snapshot as the base of the next epoch.
     const { move } = this.#project
     const isPrunable =
-      move === null ||
-      (move.step === 'preparing' &&
-        !(move.kind && POOL_MOVES[move.kind].needsHistory) &&
-        pool.space?.pressure !== 'full')
+      move === null || (move.step === 'preparing' && !replacesData(move) && pool.space?.pressure !== 'full')
     signal.throwIfAborted()
     if (isPrunable) await pool.deleteSnapshots(prunableIn(pool, project), signal)
     if (this.#isHolder) return this.#hold(project, signal)

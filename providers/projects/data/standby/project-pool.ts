@@ -3,6 +3,7 @@ import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import type { Pool, PoolSpace, Pools } from '../../../pools/pool.ts'
 import { ProjectError } from '../../model/errors.ts'
+import { replacesData } from '../../model/operation.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
 import { LABELS, type Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
@@ -112,7 +113,7 @@ export class ProjectPool {
   /** Deletes the subvolumes of epochs that have ended on this host. Writes that no other host has are kept as a snapshot. */
   async retire(project: PooledProject, signal: AbortSignal): Promise<void> {
     const { node, log } = this.host
-    const isStaging = project.move?.backup !== undefined && project.move.step !== 'starting'
+    const isStaging = project.move !== null && replacesData(project.move) && project.move.step !== 'starting'
     const lastEnded = epochOf(project) - Number(dataHolderOf(project) === node)
     for (const epoch of this.live.filter((each) => each <= lastEnded && !(each === 0 && isStaging))) {
       if (epoch > 0) await this.requireNoWriter(signal).then(() => this.hideNames(signal))

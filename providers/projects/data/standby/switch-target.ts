@@ -71,7 +71,7 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
     const [age, certainMs] = [lasting(keeper.status?.ageMs ?? 0), keeper.certainAgeMs]
     if (move.kind === 'takeover' && certainMs === null)
       throw refusal(
-        `${node} cannot tell how much its copy lacks, as after a power cut of both hosts; the copy is ${age} old`,
+        `${node} cannot tell how much its copy lacks, as after a power cut of both hosts or just after a restore; the copy is ${age} old`,
       )
     if (move.kind === 'takeover' && (certainMs ?? 0) > TAKEOVER_AGE_MS_MAX)
       throw refusal(`the copy on ${node} is ${age} old`)
@@ -93,7 +93,7 @@ export function restore(attempt: PoolMoveAttempt): MoveSteps {
     const base = wanted()
     await pool.requireNoWriter(signal)
     if (!pool.live.includes(epochOf(project))) return offering(attempt, `it has the data of ${base}`, base)
-    // A rollback is a new version, and the present is what a later `rollback --with-data` would go back to.
+    // A rollback labels the present data `deploy`, so that a later `rollback --with-data` finds them.
     const last = await (move.forVersion === undefined
       ? pool.preserve(project, 'replaced', project.current ?? 0, signal)
       : pool.preserve(project, 'deploy', move.forVersion, signal))

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { awaitedEarlyJob, isTrackedJob, whyInEveryCopy } from '../../model/job-rule.ts'
 import { modeOf } from '../../model/mode.ts'
+import { POOL_MOVES } from '../../model/operation.ts'
 import { snapshotsIn } from '../../model/snapshots.ts'
 import type { DataItem, Version } from '../../model/version.ts'
 import { waitingText } from '../../schedule/dependencies.ts'
@@ -96,7 +97,5 @@ function startsOnOlderData({ project, assignment }: CopyContext, { number, at, s
   // The record keeps only its latest outcomes.
   const endMs =
     rollout?.to === number ? Infinity : (outcomes.findLast(({ of }) => of === number)?.atMs ?? Date.parse(at))
-  // A switchover, which may happen while a rollout waits, brings all that the jobs have written.
-  const isLossless = move.kind === 'release' || move.kind === 'switchover'
-  return !isLossless && base !== undefined && base.atMs < endMs
+  return POOL_MOVES[move.kind].data !== 'present' && (base === undefined || base.atMs < endMs)
 }

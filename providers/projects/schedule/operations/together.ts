@@ -2,7 +2,7 @@ import { restoredGroupsOf } from '../../model/groups.ts'
 import type { Project } from '../../model/project.ts'
 import { awaitsReturn } from '../way-back.ts'
 
-/** Tells whether the groups of a project take the present step of this record's move together. */
+/** Tells whether `groups/returning.ts` advances the operation of this record, together with those of other groups. */
 export function isMovedTogether(record: Project): boolean {
   return mayStillReturn(record) || isReturning(record)
 }

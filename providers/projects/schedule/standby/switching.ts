@@ -74,7 +74,7 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   )
 }
 
-/** Records that the holder has created the subvolume of the epoch, or that it has a later one than a restored record knows. */
+/** Records that the holder has created the subvolume of the epoch, or that it has a later one than a record from a cluster snapshot knows. */
 export function recordEpoch(project: Project, cluster: Cluster): Project {
   const { standby } = project
   if (standby === undefined) return project

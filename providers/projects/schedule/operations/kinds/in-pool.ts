@@ -14,7 +14,7 @@ import { switched, withPoolMoveAborted } from './pool-switch.ts'
 
 const IN_POOL: Rules = {
   hosts: bothHosts,
-  // A takeover waits for the end of the operation, and the project may be stopped until then.
+  // The operation fails as soon as a host is lost, because no takeover can begin during an operation.
   isPatient: () => false,
   awaited({ project, move: { step, from, to } }) {
     if (step === 'stopping') return [from]
@@ -88,7 +88,11 @@ export const BACK_TO_SNAPSHOT: Required<Undo> = {
       ? `${failed.move.from} has no snapshot of the replaced data`
       : null,
   begin: (ended, back, failed) =>
-    withTarget(ended, { ...back, snapshot: replacedSnapshotOf(failed) as string }, failed.cluster.nowMs),
+    withTarget(
+      ended,
+      { ...back, kind: 'restore', snapshot: replacedSnapshotOf(failed) as string },
+      failed.cluster.nowMs,
+    ),
 }
 
 /** The restore of a snapshot. For `rollback --with-data`, it fails if the rollout that waits for it is aborted. */
