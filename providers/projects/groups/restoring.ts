@@ -5,7 +5,6 @@
  */
 
 import { isRestoredTogether, restoredGroupsOf } from '../model/groups.ts'
-import { isPooled } from '../model/pooled.ts'
 import type { ChangeOutcome, Move, Project } from '../model/project.ts'
 import { isRemoved, versionOf } from '../model/record.ts'
 import { assign } from '../schedule/assigning.ts'
@@ -64,9 +63,6 @@ function failedTogether(
 
 /** As `advanceOperation`, but waits until all copies have stopped. */
 function advanceGroup(record: Project, cluster: SchedulerView): Project {
-  // A holder may die after its last report, while it waits for another group. Its standby can take over by itself only before the switch.
-  if (record.move && isPooled(record) && isLost(cluster, record.move.to))
-    return abortOperation(record, { result: 'failed', reason: `${record.move.to} is away` }, cluster)
   const next = advanceOperation(record, cluster)
   if (record.move?.step !== 'stopping' || next.move === null) return next
   const busy = record.assignments.filter(

@@ -11,17 +11,17 @@
  * When a host dies
  * - Before the switch, the operation fails: after a minute, or as soon as the host is `lost` if the data are in a pool. No takeover
  *   begins during an operation, so an armed standby takes over only then, with the data from before.
- * - Once the target has reported `equal`, the operation switches even if a host has died. Groups that wait for each other still fail if
- *   one of them has lost the holder of its pool (`groups/restoring.ts`).
+ * - Once the target has reported `equal`, the operation switches even if a host has died, unless a pool's next holder is already `lost`.
  * - After the switch, the death of the target fails the operation without a return. A standby takes over by itself only if it has
  *   already copied the new epoch (`data/standby/sync-state.ts`).
  *
  * `schedule/operations/advance.ts` takes the steps, by the rules in `schedule/operations/kinds/`. On the target, `data/move/mover.ts`
  * does the work of the steps 1 and 3.
  *
- * A new kind of operation on a pool needs three entries, and the compiler asks for each: its row in `POOL_MOVES`, its rules in
- * `schedule/operations/kinds/in-pool.ts`, and the target's work in `data/standby/switch-target.ts`. A command or a decision then begins
- * it with `withPoolMove`, once the cluster has a level that knows the kind (`agent/cluster/levels/table.ts`).
+ * A new kind of operation on a pool needs three entries: its row in `POOL_MOVES`, its rules in `schedule/operations/kinds/in-pool.ts`,
+ * and the target's work in `data/standby/switch-target.ts`. Once the row names a new `operation`, the compiler asks for the other two.
+ * A command begins it with `withPoolMove`, adds `wayBackOf` if it can be undone, and requires a level (`agent/cluster/levels/table.ts`).
+ * Only a switchover fills a target that is neither the holder nor the standby (`replicasOf`).
  */
 
 /**

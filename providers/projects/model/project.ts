@@ -228,7 +228,7 @@ export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snap
 export interface ChangeOutcome extends Partial<RolloutAbort> {
   /** The number of the version, or the id of the move. */
   readonly of: number | string
-  /** Of the move of a pool. */
+  /** The result of `kindOfMove` for an operation. */
   readonly kind?: PoolMoveKind
   readonly result: 'done' | 'failed' | 'given-up'
   /** One line for people. */

@@ -68,7 +68,7 @@ export interface Fitness {
 export interface MoveReport {
   /** Of the move. */
   readonly id: string
-  /** `checked`: it could take the data. `equal`: it has them on its disk, and has compared them with those of the source. */
+  /** `checked`: it could take the data. `equal`: the data for the switch are complete on its disk. */
   readonly state: 'checked' | 'copying' | 'comparing' | 'equal' | 'failed'
   readonly text: string
   readonly bytes: number

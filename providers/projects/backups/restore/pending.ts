@@ -12,7 +12,7 @@ const RETRY_MS = 5_000
 
 /**
  * The restores that have written something on this host, and are neither completed nor discarded. No project has started on their
- * data, so discarding one loses nothing. Its methods throw ResticError, ProjectError or DockerError.
+ * data, so one may be discarded unless the record names it or its swap has begun. Its methods throw ResticError, ProjectError or DockerError.
  */
 export class PendingRestores {
   readonly #host: BackupHost

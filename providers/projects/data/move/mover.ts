@@ -181,7 +181,7 @@ export class Mover {
   ): Promise<MoveProgress> {
     const patience = new Patience(this.#times.patienceMs[step])
     const onProgress = (progress: MoveProgress): void => {
-      // In the other step the project is stopped, and must not wait longer.
+      // Progress extends the retries only in the step `preparing`, because the project is down in the step `copying`.
       if (step === 'preparing' && progress.bytes > 0) patience.renew()
       tell(progress)
     }

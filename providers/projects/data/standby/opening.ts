@@ -31,7 +31,7 @@ const CONFIRM_MS = 3_000
 
 /**
  * Checks that this host is still the holder. The lease does not show that, because a successor gives it back when it is disarmed.
- * Without the lease a project must start even if nobody answers, so the check is only a second line behind the user's word.
+ * Without the lease a project must start even if nobody answers, so whoever forces a takeover must still ensure that the old holder is off.
  * @throws NotYet
  */
 export async function requireStillHolder(

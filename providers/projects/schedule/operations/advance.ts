@@ -1,5 +1,6 @@
 /* Takes the steps of every kind of operation. `model/operation.ts` describes them, and `rules.ts` what a kind decides. */
 
+import { isPooled } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import type { MoveReport } from '../../model/report.ts'
 import { type Cluster, hasDone, isLost, type SchedulerView, troubleOf } from '../cluster.ts'
@@ -20,8 +21,10 @@ export function advanceOperation(project: Project, cluster: SchedulerView): Proj
   const report = reportOn(operation)
   const obsolete = rules.whyObsolete?.(operation)
   if (obsolete) return abortOperation(project, obsolete, cluster)
-  // The target has all data on its disk, so the switch needs no answer from any host. The step `starting` notices a dead target.
-  if (move.step === 'copying' && report?.state === 'equal' && rules.switch.after === 'copying')
+  // After a switch to a lost holder, the standby would lack the new epoch, and could not take over by itself.
+  const isFutile = isPooled(project) && isLost(cluster, move.to)
+  // The target has all data on its disk, so the switch needs no answer from any host.
+  if (move.step === 'copying' && report?.state === 'equal' && !isFutile && rules.switch.after === 'copying')
     return rules.switch.apply(operation, report)
   const reason = whyFails(operation, rules, report)
   if (reason !== null) return abortOperation(project, { result: 'failed', reason }, cluster)

@@ -130,7 +130,7 @@ function failedAfter(project: PooledProject, version: number): readonly number[]
   return (project.failed ?? []).filter((number) => number > version && hasTouchedData(project, number))
 }
 
-/** Tells whether a failed version may have changed the present data. That of an undone restore or rollback has only run on others. */
+/** Tells whether a failed version may have changed the present data. The version of an undone restore or rollback ran only on data that were since set aside. */
 function hasTouchedData({ outcomes, standby }: PooledProject, version: number): boolean {
   const isOfBackup = standby.epochs.some(({ versions }) => versions?.restored === version)
   return !isOfBackup && !outcomes.some(({ of, isUndone }) => of === version && isUndone)

@@ -16,7 +16,7 @@ export const HOME_RESTORE: Rules = {
   awaited: (operation) => stoppingCopies(operation).map(({ node }) => node),
   obstacle: (operation) => whoDoesNotStop(operation.project, stoppingCopies(operation), operation.cluster),
   switch: { after: 'stopping', apply: withFormerHome },
-  // A user gives a return up with `projects move`, and gets that command's answer.
+  // A user gives a return up with `projects move`, so the outcome is worded as that of a move.
   aborted: (project, move, abort, nowMs) =>
     abort.result === 'failed'
       ? endMove(project, move, 'failed', abort.reason, nowMs)
