@@ -1,6 +1,7 @@
 import { isSplit, isStoppingToRegroup } from '../model/groups.ts'
 import { earlyJobsOf, isTrackedJob, pendingEarlyJobsOf } from '../model/job-rule.ts'
 import { modeOf } from '../model/mode.ts'
+import { isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { copiesOf, versionOf } from '../model/record.ts'
 import { type Cluster, currentReport, isLost, type SchedulerView } from '../schedule/cluster.ts'
@@ -32,8 +33,12 @@ export function advanceTogether(groups: readonly Project[], viewOf: ViewOfGroup)
     )
   if (groups.every(isDone)) return groups.map(nextOf)
   // The canaries of all groups wait for the early jobs, so a group with such a job must not wait for those groups in turn.
+  // Neither must a group with a pool, for whose snapshot the jobs wait.
+  const hasEarlyJob = (record: Project): boolean => pendingEarlyJobsOf(record).length > 0
   const hasTurn = (record: Project): boolean =>
-    upstreamOf(record, groups).every(isDone) || pendingEarlyJobsOf(record).length > 0
+    upstreamOf(record, groups).every(isDone) ||
+    hasEarlyJob(record) ||
+    (isPooled(record) && groups.some(hasEarlyJob))
   return groups.map((each) =>
     isDone(each) || !hasTurn(each) ? each : withAllStarting(nextOf(each), viewOf(each)),
   )

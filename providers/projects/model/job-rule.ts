@@ -10,8 +10,10 @@
 
 import { areOverlapping } from './data-keys.ts'
 import { groupsOf, projectOf } from './groups.ts'
+import { isPooled } from './pooled.ts'
 import type { Project } from './project.ts'
-import { versionOf, without } from './record.ts'
+import { copiesOf, versionOf, without } from './record.ts'
+import type { CopyReport } from './report.ts'
 import type { DataItem, ProjectShape, ServiceShape } from './version.ts'
 
 /** What decides whether the copies of a group share the work of a job. */
@@ -90,6 +92,39 @@ export function awaitedEarlyJob(
     .filter(({ name }) => name !== record.name)
     .flatMap(pendingEarlyJobsOf)
     .find((job) => !isJob || dependencies.some((each) => each.service === service && each.on === job))
+}
+
+/**
+ * Returns the holder of another group's pool that has yet to create its snapshot from before the deploy. The early jobs of a group wait
+ * for it, since `rollback --with-data` would otherwise restore migrated data.
+ */
+export function awaitedSnapshot(
+  record: Project,
+  records: readonly Project[],
+  reportsOf: (name: string) => ReadonlyMap<string, CopyReport>,
+): string | undefined {
+  if (pendingEarlyJobsOf(record).length === 0) return undefined
+  for (const group of groupsOf(projectOf(record), records)) {
+    if (group.name === record.name || group.rollout === null || !isPooled(group)) continue
+    for (const { node, beside, generation } of copiesOf(group)) {
+      const report = reportsOf(group.name).get(node)
+      const hasOpened =
+        report?.generation === generation && (report.state === 'ready' || report.hasOpenedData)
+      if (beside === null || !hasOpened) return node
+    }
+  }
+  return undefined
+}
+
+/**
+ * Returns a service of a version. A job without a rule takes that of the early job which replaces it, so that a copy which starts during
+ * a canary does not run the old migration after the new one.
+ */
+export function jobWithRule(record: Project, shape: ProjectShape, name: string): ServiceShape | undefined {
+  const [own, next] = [shape, versionOf(record, record.rollout?.to ?? null)?.shape].map((each) =>
+    each?.services.find((service) => service.name === name),
+  )
+  return own && next?.jobRule && earlyJobsOf(record).includes(name) ? { jobRule: next.jobRule, ...own } : own
 }
 
 function areSame(a: DataItem, b: DataItem): boolean {

@@ -1,6 +1,6 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import type { Project } from './project.ts'
-import { without } from './record.ts'
+import { copiesOf, without } from './record.ts'
 import type { DataEpoch, Standby } from './standby.ts'
 
 const EPOCHS_KEPT = 10
@@ -73,4 +73,13 @@ export function withoutStandby(project: Project): Project {
 /** Returns the epoch that `rollback --with-data` has begun for a version. Its field `last` names the snapshot of the replaced data. */
 export function rollbackEpochOf({ standby }: Project, version: number | string): DataEpoch | undefined {
   return standby?.epochs.findLast(({ rollback }) => rollback?.to === version)
+}
+
+/** Returns the newest version that may be writing the data. A canary counts, because its jobs may have migrated them. */
+export function writingVersionOf(project: Project): number {
+  const [copy] = copiesOf(project)
+  const { current, rollout } = project
+  // During a switchover the holder runs nothing.
+  const beside = rollout?.step === 'waiting' ? rollout.to : copy?.beside?.version
+  return Math.max(copy?.version ?? current ?? 0, beside ?? 0)
 }

@@ -33,6 +33,8 @@ export interface CopyReport {
   readonly isStartedBeside?: true
   /** With `isStartedBeside`: those containers have all become healthy. */
   readonly isProven?: true
+  /** The copy has opened its data for a new version that starts beside the old one, so a pool has its snapshot from before the deploy. */
+  readonly hasOpenedData?: true
   /**
    * While a version is on probation: how its first container has crashed, or null. The field is absent if the host cannot tell whether
    * the version is to blame, as after a reboot.

@@ -14,7 +14,7 @@ export interface PoolSnapshot {
   readonly epoch: number
   /** Milliseconds since 1970, by the holder's clock. It increases within an epoch, even if that clock is set back. */
   readonly atMs: number
-  /** The version that ran, or for `deploy` the version that was about to start. */
+  /** The newest version that ran, or for `deploy` the version that was about to start. */
   readonly version: number
   readonly kind: PoolSnapshotKind
 }

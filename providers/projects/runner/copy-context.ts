@@ -47,7 +47,7 @@ export class CopyContext {
   /** As `CopyReport.progress`, in this task. */
   readonly progress = new Map<string, 'started' | 'ready'>()
   /** What the hosts that follow in a rollout may rely on, in this task. */
-  headway: Pick<CopyReport, 'isStartedBeside' | 'isProven'> = {}
+  headway: Pick<CopyReport, 'isStartedBeside' | 'isProven' | 'hasOpenedData'> = {}
   /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
   extendedLimitMs: number | null = null
   readonly #node: string

@@ -2,7 +2,7 @@ import { abortable } from '../../../runtime/wait.ts'
 import type { WriterReplacement } from '../data/runner-data.ts'
 import { NotYet } from '../model/errors.ts'
 import { isPooled } from '../model/pooled.ts'
-import type { Assignment } from '../model/project.ts'
+import type { Assignment, Project } from '../model/project.ts'
 import { mountedBy } from '../model/record.ts'
 import type { DataItem, Version } from '../model/version.ts'
 import type { CopyContext } from './copy-context.ts'
@@ -68,7 +68,7 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
   await saved.change({ prepared: stillPrepared.map(({ number }) => number) })
   const runs = [assignment?.version, assignment?.beside?.version]
   const newest = Math.max(...numbers)
-  const needed = numbers.filter((number) => number === newest || runs.includes(number))
+  const needed = assignment === undefined ? [] : numbersToPrepare(project, assignment)
   // A version that is broken, or slow to pull, must not hold up another.
   const givenUp = new AbortController()
   const preparing = { ...attempt, signal: AbortSignal.any([attempt.signal, givenUp.signal]) }
@@ -109,6 +109,15 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
 /** Returns the versions that a host is to run or to prepare. */
 export function numbersIn({ version, beside, prepare }: Assignment): number[] {
   return [...new Set([version ?? [], beside?.version ?? [], prepare].flat())]
+}
+
+/** Returns the versions whose files and images a host needs. Those of a version that is being replaced may be gone. */
+export function numbersToPrepare({ rollout }: Project, assignment: Assignment): number[] {
+  const { version, beside } = assignment
+  const numbers = numbersIn(assignment)
+  // Until the promotion, a standby or the target of a move would have to start both versions.
+  const runsBoth = rollout !== null && rollout.strategy.kind !== 'rolling' && rollout.phase !== 'promoted'
+  return numbers.filter((each) => runsBoth || [version, beside?.version, Math.max(...numbers)].includes(each))
 }
 
 async function prepare(context: CopyContext, number: number, attempt: Attempt): Promise<Prepared> {

@@ -4,9 +4,8 @@ import { PoolError } from '../../../pools/errors.ts'
 import type { Pool, PoolSpace, Pools } from '../../../pools/pool.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { replacesData } from '../../model/operation.ts'
-import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
+import { dataHolderOf, epochOf, type PooledProject, writingVersionOf } from '../../model/pooled.ts'
 import { LABELS, type Project } from '../../model/project.ts'
-import { copiesOf } from '../../model/record.ts'
 import { type PoolSnapshot, type PoolSnapshotKind, snapshotName, snapshotsIn } from '../../model/snapshots.ts'
 import { requireUnused } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
@@ -213,12 +212,7 @@ export class ProjectPool {
     },
     signal: AbortSignal,
   ): Promise<string | null> {
-    const {
-      epoch,
-      kind,
-      unlessSameAs,
-      version = copiesOf(project)[0]?.version ?? project.current ?? 0,
-    } = order
+    const { epoch, kind, unlessSameAs, version = writingVersionOf(project) } = order
     const atMs = Math.max(
       Math.floor(this.host.now().wallMs),
       (this.snapshots.findLast((each) => each.epoch === epoch)?.atMs ?? 0) + 1,

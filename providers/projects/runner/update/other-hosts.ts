@@ -1,5 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { awaitedEarlyJob, isTrackedJob, whyInEveryCopy } from '../../model/job-rule.ts'
+import {
+  awaitedEarlyJob,
+  awaitedSnapshot,
+  isTrackedJob,
+  jobWithRule,
+  whyInEveryCopy,
+} from '../../model/job-rule.ts'
 import { modeOf } from '../../model/mode.ts'
 import { POOL_MOVES } from '../../model/operation.ts'
 import { snapshotsIn } from '../../model/snapshots.ts'
@@ -36,7 +42,7 @@ export async function awaitOtherGroups(
   }
 }
 
-/** Waits for the jobs of other groups that must complete before a service of the new version starts beside the old version. */
+/** Waits for the jobs and snapshots of other groups that must complete before a service of the new version starts beside the old version. */
 export async function awaitEarlyJobs(
   context: CopyContext,
   service: string,
@@ -44,9 +50,15 @@ export async function awaitEarlyJobs(
   signal: AbortSignal,
 ): Promise<void> {
   for (; ; await sleep(LOOK_MS, null, { signal })) {
-    const job = awaitedEarlyJob(context.project, service, context.with.dependencyFacts().projects)
-    if (job === undefined) return
-    tell(`waiting for the job "${job}"`)
+    const facts = context.with.dependencyFacts()
+    const job = awaitedEarlyJob(context.project, service, facts.projects)
+    const holder = awaitedSnapshot(context.project, facts.projects, facts.reportsOf)
+    if (job === undefined && holder === undefined) return
+    tell(
+      job === undefined
+        ? `waiting for the snapshot of the data on ${holder}`
+        : `waiting for the job "${job}"`,
+    )
   }
 }
 
@@ -62,7 +74,7 @@ export async function hasJobCompleted(
   signal: AbortSignal,
 ): Promise<boolean> {
   const [{ project }, { shape }] = [context, plan.version]
-  const job = shape.services.find(({ name }) => name === service.name)
+  const job = jobWithRule(project, shape, service.name)
   if (job === undefined || !isTrackedJob(shape, job)) return false
   if (
     sharesNamespace(plan, service) ||

@@ -89,6 +89,10 @@ export class CopyUpdate {
     const context = this.#context
     const { main, beside, isRepair, tell } = this.#target
     context.isDrained = false
+    if (this.#incoming !== null && isPooled(context.project) && !signal.aborted) {
+      context.headway = { hasOpenedData: true }
+      this.#target.onChange()
+    }
     await this.#takeStock(signal)
     // `docker compose up` mounts the live data, and may be about to start its containers beside the new ones.
     if (context.project.current !== null && main.data.some(({ scope }) => scope === 'local'))

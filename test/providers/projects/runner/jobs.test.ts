@@ -55,3 +55,20 @@ t.test('a job runs again only on data that may lack its work', async (t) => {
   t.notOk(await isSkipped({ backup: { hasExclusions: true } }), 'a backup without some files')
   t.notOk(await isSkipped({}, { homes: [{ node: 'n2', places: {} }] }), 'move --empty')
 })
+
+t.test('the migration of a version without rules does not follow that of its canary', async (t) => {
+  const { jobRule, ...job } = service
+  const version = { ...plan.version, number: 1, shape: { services: [job], data: [] } }
+  const isSkippedBeside = (kind: string, rule = jobRule): Promise<boolean> => {
+    const project = {
+      ...begun('shop', null),
+      versions: [version, { number: 2, shape: { services: [{ ...job, jobRule: rule }], data: [] } }],
+      rollout: { from: 1, to: 2, strategy: { kind }, jobs: { node: 'n1', completed: ['migrate'] } },
+    }
+    const goal = { plan: { services: [job], version }, service: job, data: [] }
+    return hasJobCompleted({ project, assignment: { node: 'n2' } }, goal, () => {}, AbortSignal.timeout(5000))
+  }
+  t.ok(await isSkippedBeside('canary'))
+  t.notOk(await isSkippedBeside('canary', { ...jobRule, preparesHost: true }), 'each copy needs its work')
+  t.notOk(await isSkippedBeside('rolling'))
+})

@@ -109,3 +109,21 @@ t.test('a version from a cluster with an older member keeps its rule, also after
   await model.settle()
   t.same(migrated(model), [1, 1, 2, 2, 3, 4, 4])
 })
+
+t.test('a migration waits until the group with the database has its snapshot', async (t) => {
+  const files = (tag: number) => site(tag, { db: { image: 'db', volumes: ['/data'] } })
+  // In the second layout, the group of the database waits for the migration in turn.
+  for (const services of [{ web: on('n3'), migrate: on('n4') }, { migrate: on('n4') }]) {
+    const model = await deployed(files(1), { standby: { isWanted: true }, services })
+    await model.pass(20)
+    await model.deploy(files(2), CANARY)
+    await model.until(() => model.record().rollout.step === 'updating')
+    const holder = model.copies.find(({ running }) => running.has('db'))
+    holder.work = () => {}
+    await model.pass(20)
+    t.same(migrated(model), [1])
+    delete holder.work
+    await model.settle()
+    t.same([model.record().rollout.step, migrated(model)], ['waiting', [1, 2]])
+  }
+})

@@ -1,5 +1,6 @@
 import {
   awaitedEarlyJob,
+  awaitedSnapshot,
   earlyJobsOf,
   isTrackedJob,
 } from '../../../../../providers/projects/model/job-rule.ts'
@@ -33,6 +34,7 @@ export class ModelCopy {
   #prepared: readonly number[] = []
   #places: CopyReport['places'] = {}
   #sinceMs = 0
+  #hasOpenedData = false
 
   constructor(record: Project, node: string, model: GroupsModel) {
     this.record = record
@@ -57,6 +59,7 @@ export class ModelCopy {
       prepared: this.#prepared,
       data: itemsOf(versionOf(record, this.#prepared.at(-1) ?? null)),
       places: this.#places,
+      ...(this.#hasOpenedData && { hasOpenedData: true }),
       probation: this.watch.report,
       ...(state === 'working' && { progress: this.#reported }),
     }
@@ -89,6 +92,7 @@ export class ModelCopy {
     const version = versionOf(record, assignment?.version ?? null)
     this.#prepared = prepare.filter((number) => !has(number, 'unpullable'))
     if (this.claims && this.#model.leases.get(record.name) !== this) return
+    this.#hasOpenedData = Boolean(beside)
     const services = version?.shape.services ?? []
     const pending = services.filter(({ name }) => !(name in this.#progress))
     if (version !== undefined && pending.length > 0) {
@@ -116,6 +120,7 @@ export class ModelCopy {
     this.state = 'working'
     this.#progress = {}
     this.#reported = {}
+    this.#hasOpenedData = false
     this.#sinceMs = this.#model.nowMs
   }
 
@@ -143,6 +148,7 @@ export class ModelCopy {
     const next = job ?? services.find(({ isRouted }) => isRouted)
     if (next === undefined) return true
     if (awaitedEarlyJob(this.record, next.name, this.#model.groups) !== undefined) return false
+    if (awaitedSnapshot(this.record, this.#model.groups, this.#model.cluster.reportsOf)) return false
     if (job === undefined) this.#model.invariants.servesRequests(version)
     else if (this.#completes(job, version)) this.#reported = { ...this.#reported, [job.name]: 'ready' }
     return job === undefined

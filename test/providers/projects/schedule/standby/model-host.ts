@@ -3,6 +3,7 @@ import { epochOf, isPooled } from '../../../../../providers/projects/model/poole
 import type { Assignment, Project } from '../../../../../providers/projects/model/project.ts'
 import { versionOf } from '../../../../../providers/projects/model/record.ts'
 import type { CopyReport, Fitness } from '../../../../../providers/projects/model/report.ts'
+import { numbersToPrepare } from '../../../../../providers/projects/runner/task.ts'
 import { isCheckedFirst } from '../../../../../providers/projects/schedule/fitness.ts'
 import { VOLUME } from '../model.ts'
 import type { Condition } from '../model-host.ts'
@@ -180,10 +181,10 @@ export class StandbyHost {
   }
 
   #perform(project: Project): CopyReport['state'] {
-    const { version = null, prepare = [] } = this.#assignment ?? {}
+    const { version = null, beside } = this.#assignment ?? {}
     const is = (number: number, word: string): boolean =>
       versionOf(project, number)?.bundle.includes(word) === true
-    const needed = prepare.filter((number) => number === version || number === prepare.at(-1))
+    const needed = this.#assignment ? numbersToPrepare(project, this.#assignment) : []
     const fetched = needed.filter(
       (number) => this.#prepared.includes(number) || !(is(number, 'unpullable') || this.fault === 'offline'),
     )
@@ -195,6 +196,7 @@ export class StandbyHost {
     } else {
       if (!fetched.includes(version)) return 'failed'
       if (this.isGuarded && !this.isLeaseWaived && !this.mayRun) return 'working'
+      if (beside && this.running === version) this.keeper.open(project, beside.version)
       if (this.running !== version) {
         if (this.fault === 'blocked') return 'failed'
         this.#start(project, version)

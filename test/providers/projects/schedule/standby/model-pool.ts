@@ -1,6 +1,10 @@
-import { dataHolderOf, epochOf, type PooledProject } from '../../../../../providers/projects/model/pooled.ts'
+import {
+  dataHolderOf,
+  epochOf,
+  type PooledProject,
+  writingVersionOf,
+} from '../../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
-import { copiesOf } from '../../../../../providers/projects/model/record.ts'
 import {
   type PoolSnapshot,
   type PoolSnapshotKind,
@@ -102,7 +106,7 @@ export class ModelPool {
   present(project: Project): ModelSnapshot {
     const [epoch, last] = [epochOf(project), this.snapshots.at(-1)]
     if (last?.epoch === epoch && last.data === this.live.get(epoch)?.data) return last
-    return this.snapshot(epoch, 'copy', copiesOf(project)[0]?.version ?? project.current ?? 0)
+    return this.snapshot(epoch, 'copy', writingVersionOf(project))
   }
 
   snapshot(epoch: number, kind: PoolSnapshotKind, version: number): ModelSnapshot {
