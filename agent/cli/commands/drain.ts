@@ -58,7 +58,11 @@ async function drain(
       return
     }
     if (performance.now() >= deadline) {
-      const why = kept ?? 'is there another node that can take over?'
+      const why =
+        kept ??
+        (typeof row.leavingProjects === 'number'
+          ? 'the drain goes on, and `constellation projects` shows how far it is'
+          : 'is there another node that can take over?')
       throw new CliError('CLI_FAILED', `${who} still ${held} after ${options.timeout} s: ${why}`)
     }
     if (held !== told && options.json !== true) io.print(`waiting: ${who} ${held}`)

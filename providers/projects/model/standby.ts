@@ -65,7 +65,13 @@ export interface Standby {
   /** Snapshots up to this time name the versions of a removed project whose pool this project continues. Milliseconds since 1970. */
   readonly inheritedUntilMs: number
   /** A switchover to this host has failed at the start of this version, so the host does not count as able to take over. */
-  readonly failedStart?: { readonly node: string; readonly version: number; readonly text: string }
+  readonly failedStart?: {
+    readonly node: string
+    readonly version: number
+    /** The new version of a rollout that was waiting. The host was to start both, and either may have failed. */
+    readonly incoming?: number
+    readonly text: string
+  }
   /** The former standbys that could not start the project. They are not filled again while the search for a fit host lasts. */
   readonly passedOver?: readonly string[]
 }

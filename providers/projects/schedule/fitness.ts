@@ -15,7 +15,9 @@ export function whyUnfitStandby(project: Project, node: string | null, cluster: 
   const obstacle = reportedObstacleOn(project, node, cluster)
   if (obstacle !== null) return `${node} could not start it: ${obstacle}`
   const failed = project.standby?.failedStart
-  return project.wanted === 'running' && failed?.node === node && failed.version === project.current
+  return project.wanted === 'running' &&
+    failed?.node === node &&
+    (failed.version === project.current || failed.incoming === project.current)
     ? `the last switchover has failed, because ${failed.text}`
     : null
 }

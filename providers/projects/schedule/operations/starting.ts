@@ -20,7 +20,8 @@ export function endOnceDecided(operation: Operation): Project {
   const shouldRun = project.wanted === 'running' && project.current !== null
   const report = reportOn(operation)
   const missed = operationOf(move) === 'takeover' ? missedRollbackText(project, cluster) : ''
-  const kept = report && !move.undoes ? `; ${report.text}${missed}` : ''
+  const groups = move.together ? '; the data of the other groups have gone back too' : ''
+  const kept = report && !move.undoes ? `; ${report.text}${missed}${groups}` : ''
   const others = move.backup?.together && copiesOf(project).length > 1 ? ', and its other copies follow' : ''
   if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
     return endMove(

@@ -40,8 +40,12 @@ export function failedVersion({ project, cluster }: ProjectFacts): readonly Find
     current === null
       ? 'nothing runs'
       : `it is back at version ${current}${outdated ? ', with the old value of a secret' : ''}`
+  // A second restore would drop all that was written since the first.
+  const isRestored = outcomes
+    .slice(outcomes.indexOf(outcome))
+    .some(({ kind, result }) => kind === 'restore' && result === 'done')
   const withData =
-    isPooled(project) && !outcome.isUndone
+    isPooled(project) && !outcome.isUndone && !isRestored
       ? ' If that version has changed the data, `sudo constellation projects rollback NAME --with-data` restores them.'
       : ''
   const { remedy } = PROJECT_CODES['project-version-failed']

@@ -59,7 +59,12 @@ const SWITCHOVER: Rules = {
     restoresData: false,
     begin(ended, back, { move: { before }, cluster }) {
       const failedStart = before &&
-        back.undoes && { node: back.from, version: before.version, text: back.undoes.text }
+        back.undoes && {
+          node: back.from,
+          version: before.version,
+          ...(ended.rollout && { incoming: ended.rollout.to }),
+          text: back.undoes.text,
+        }
       return withTarget(
         failedStart && isPooled(ended) ? withStandby(ended, { failedStart }) : ended,
         back,

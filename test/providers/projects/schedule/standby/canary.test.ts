@@ -1,7 +1,11 @@
 import t from 'tap'
+import { promoted } from '../../../../../providers/projects/schedule/commands.ts'
 import { deployed } from '../../../../../providers/projects/schedule/deploy.ts'
+import { whyUnfitStandby } from '../../../../../providers/projects/schedule/fitness.ts'
+import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { content, VOLUME } from '../model.ts'
 import { StandbyModel } from './model.ts'
+import { failNextStart } from './trials.ts'
 
 function waiting(): StandbyModel {
   const strategy = { kind: 'canary', percent: 10 } as const
@@ -25,3 +29,15 @@ t.test('a new holder does not take the data of a canary for those from before it
   pool.snapshots.splice(pool.snapshots.indexOf(beforeDeploy()[0]), 1)
   t.same([model.pass(60).running, beforeDeploy()], ['n2:1', []])
 })
+
+t.test(
+  'a standby that has failed to start a canary is not trusted with it after the promotion',
+  async (t) => {
+    const model = failNextStart(waiting()).command((old, cluster) =>
+      moved(old, { id: 'm', to: 'n2' }, cluster),
+    )
+    model.pass(60).command(promoted).pass(60)
+    t.equal(model.running, 'n1:2')
+    t.match(whyUnfitStandby(model.record, 'n2', model.cluster), /the last switchover has failed/)
+  },
+)

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { failedVersion } from '../../../../../agent/features/projects/findings/rules/changes.ts'
 import { stopped } from '../../../../../providers/projects/schedule/commands.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import {
@@ -139,4 +140,12 @@ t.test('`rollback --with-data` can be repeated after it has failed before its re
   model.holder.fault = 'full'
   rollBack(model).pass(20).holder.fault = null
   t.equal(rollBack(model, 'again').pass(30).running, 'n1:4')
+})
+
+t.test('the advice to restore the data of a failed deploy ends once it was followed', async (t) => {
+  const model = first().deploy('unhealthy').pass(60)
+  const remedy = () => failedVersion({ project: model.record, cluster: model.cluster })[0].remedy
+  t.match(remedy(), /--with-data/)
+  rollBack(model).pass(40)
+  t.notMatch(remedy(), /--with-data/)
 })
