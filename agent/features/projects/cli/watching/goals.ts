@@ -24,7 +24,13 @@ const REMOVED: ChangeVerdict = { result: 'failed', text: 'somebody has removed t
 export function goalAfter(project: ProjectDetail): WatchGoal {
   const { rollout, move, summary } = project
   if (summary.wanted.startsWith('removed')) return removal(summary.name)
-  if (rollout?.step === 'rolling-back') return versionGoal(rollout.to, 'given-up')
+  if (rollout?.step === 'rolling-back') {
+    const cancelled = versionGoal(rollout.to, 'given-up')
+    // An operation may have stopped the project, and the old version then runs only after its end.
+    return (now) => (move !== null && now?.move?.id === move.id ? null : cancelled(now))
+  }
+  // The rollout was waiting before the command, so the command has begun the operation.
+  if (rollout?.step === 'waiting' && move !== null) return moveGoal(move.id)
   if (rollout !== null) return thenPlaced(versionGoal(rollout.to, 'done'))
   return move !== null ? moveGoal(move.id) : settled(project)
 }

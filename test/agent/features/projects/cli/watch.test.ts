@@ -212,6 +212,18 @@ t.test('only the change that was asked for is done', async (t) => {
   for (const [what, asked, now, result] of cases) t.equal(goalAfter(asked)(now)?.result, result, what)
 })
 
+t.test('a move or a rollback during a waiting canary ends only with the operation', async (t) => {
+  const [waiting, back] = [rolling('waiting'), rolling('rolling-back')]
+  const move = { id: 'm', from: 'n1', to: 'n2', step: 'stopping' }
+  const ofMove = goalAfter({ ...waiting, move })
+  t.equal(ofMove({ ...waiting, move }), null)
+  for (const result of ['done', 'failed'])
+    t.equal(ofMove({ ...waiting, outcomes: [{ of: 'm', result, text: '' }] })?.result, result)
+  const cancelled = shop({ outcomes: [{ of: back.rollout.to, result: 'given-up', text: '' }] })
+  t.equal(goalAfter({ ...back, move })({ ...cancelled, move }), null)
+  t.equal(goalAfter({ ...back, move })(cancelled)?.result, 'done')
+})
+
 t.test('a secret is done with the version that it has caused', async (t) => {
   const history = [version(1), version(2), version(3, 'the secret pw changed')]
   const before = ended('done', 'the deploy before')
