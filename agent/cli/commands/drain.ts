@@ -61,7 +61,7 @@ async function drain(
       const why =
         kept ??
         (typeof row.leavingProjects === 'number'
-          ? 'the drain goes on, and `constellation projects` shows how far it is'
+          ? 'is there another node that can take over? `constellation projects` shows whether one is still starting it'
           : 'is there another node that can take over?')
       throw new CliError('CLI_FAILED', `${who} still ${held} after ${options.timeout} s: ${why}`)
     }
