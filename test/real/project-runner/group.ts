@@ -49,7 +49,9 @@ export async function group(t: Test, bench: Bench, engine: RealEngine): Promise<
     nodes: [{ name: 'n2', isAlive: true }],
   }
   const rollOut = (to: number, node: string, completed: string[] = []) =>
-    bench.change({ rollout: { to, step: 'updating', jobs: { node, completed } } as Rollout })
+    bench.change({
+      rollout: { to, strategy: { kind: 'rolling' }, step: 'updating', jobs: { node, completed } } as Rollout,
+    })
   const starts = () => bench.steps.filter((step) => step.startsWith('start'))
   await bench.change({ versions: versionsOf('group'), partOf: 'whole', copyNumbers: { n1: 2 } })
 
