@@ -1,8 +1,7 @@
 import type { Command } from 'commander'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { about, YES_OPTION } from '../cli/about.ts'
-import { JSON_OPTION } from '../cli/deploy/deploy-command.ts'
+import { about, JSON_OPTION, YES_OPTION } from '../cli/about.ts'
 import type { DataOptions } from './run.ts'
 
 export function dataCommand(io: CliIo): Command {

@@ -1,8 +1,10 @@
 import type { Command } from 'commander'
 import { clientCommand } from '../../../cli/client-command.ts'
-import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy/deploy-command.ts'
 import { groupAddress, projectName } from './values.ts'
 
+export const JSON_OPTION = ['--json', 'print the result as JSON'] as const
+export const DETACH_OPTION = ['-d, --detach', 'only ask for it, and do not watch'] as const
+export const EXIT_CODES = 'Exit code 0 when it is done, 1 if it failed, 75 if it is not done yet.'
 export const YES_OPTION = ['-y, --yes', 'do not ask first'] as const
 
 /** A command about one project. Each example is what follows the verb. */

@@ -1,8 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { about } from '../cli/about.ts'
-import { JSON_OPTION } from '../cli/deploy/deploy-command.ts'
+import { about, JSON_OPTION } from '../cli/about.ts'
 import { pastMoment } from '../cli/moment.ts'
 import type { CopyEnd, FilesOptions } from './options.ts'
 

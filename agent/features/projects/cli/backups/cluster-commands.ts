@@ -3,7 +3,7 @@ import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { clientCommand } from '../../../../cli/client-command.ts'
 import { childOf } from '../../../../cli/command-tree.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { DETACH_OPTION, JSON_OPTION } from '../deploy/deploy-command.ts'
+import { DETACH_OPTION, JSON_OPTION } from '../about.ts'
 import type { ClusterRestoreOptions } from './cluster-restore.ts'
 import {
   type BackupPolicyOptions,

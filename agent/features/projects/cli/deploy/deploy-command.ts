@@ -4,17 +4,15 @@ import { duration, nonEmpty, repeated } from '../../../../cli/argument-values.ts
 import { clientCommand } from '../../../../cli/client-command.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { canaryShares } from '../../canary/options.ts'
+import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../about.ts'
 import { absolutePaths, byService, copies, hosts, percent, projectName } from '../values.ts'
 import type { DeployOptions } from './deploy.ts'
 
-export const JSON_OPTION = ['--json', 'print the result as JSON'] as const
-export const DETACH_OPTION = ['-d, --detach', 'only ask for it, and do not watch'] as const
 export const CPU_OPTION = [
   '--cpu <percent>',
   'with a range of copies: the load of each to scale towards, in percent of one core',
   percent(100_000),
 ] as const
-export const EXIT_CODES = 'Exit code 0 when it is done, 1 if it failed, 75 if it is not done yet.'
 
 /** `constellation deploy`. */
 export function deployCommand(io: CliIo): Command {

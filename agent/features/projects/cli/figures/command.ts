@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { type ClientOptions, clientCommand } from '../../../../cli/client-command.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { JSON_OPTION } from '../deploy/deploy-command.ts'
+import { JSON_OPTION } from '../about.ts'
 import { projectName } from '../values.ts'
 
 /** `constellation projects top`. */

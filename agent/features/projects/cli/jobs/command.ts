@@ -1,8 +1,7 @@
 import { type Command, Option } from 'commander'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { about } from '../about.ts'
-import { DETACH_OPTION, JSON_OPTION } from '../deploy/deploy-command.ts'
+import { about, DETACH_OPTION, JSON_OPTION } from '../about.ts'
 import type { JobsOptions } from './jobs.ts'
 
 /** `constellation projects jobs`. */

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../../cli/client-command.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../deploy/deploy-command.ts'
+import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../about.ts'
 import type { SetOptions } from './secrets.ts'
 
 const secrets = () => import('./secrets.ts')

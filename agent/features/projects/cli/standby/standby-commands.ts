@@ -1,9 +1,8 @@
 import type { Command } from 'commander'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import type { CliIo } from '../../../../cli/io.ts'
-import { about, changing, forGroup, YES_OPTION } from '../about.ts'
+import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from '../about.ts'
 import type { AskingOptions } from '../changes.ts'
-import { JSON_OPTION } from '../deploy/deploy-command.ts'
 import type { PoolSnapshotsOptions } from './snapshots.ts'
 
 export function takeoverCommand(io: CliIo): Command {
