@@ -142,6 +142,9 @@ const DEPLOY_OPTIONS = {
     }),
   ),
   healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
+  acceptLosses: Type.Optional(
+    flag('Carry out a plan that has `losses`. It counts only together with the confirmation of that plan'),
+  ),
   dryRun: Type.Optional(flag('Only answer the plan')),
   confirmation: Type.Optional(Confirmation),
 }
@@ -202,11 +205,33 @@ export const ProjectFollowRequest = Type.Object(
 )
 export type ProjectFollowRequest = Static<typeof ProjectFollowRequest>
 
+const SettingChange = Type.Object({
+  key: text('As under x-constellation.deploy, such as copies or backup.at'),
+  service: Type.Optional(text('In a split project, the service after which the group is called')),
+  from: nullable(text('As the file would say it; null for the default')),
+  to: nullable(text('As the file would say it; null for the default')),
+})
+export type SettingChange = Static<typeof SettingChange>
+
+const DeployLoss = Type.Object({
+  key: text('The setting that causes it'),
+  where: text('Its line, or that of x-constellation.deploy if the line was deleted'),
+  message: text('Which data or snapshots are deleted or left behind'),
+})
+export type DeployLoss = Static<typeof DeployLoss>
+
 export const DeployPlan = Type.Object({
   project: Type.String(),
   from: nullable(Type.Integer({ description: 'The version that runs' })),
   version: Type.Integer({ description: 'The version that will run. The same as `from` if its content is' }),
   changesNothing: Type.Boolean(),
+  settingsAt: Type.Optional(text('Where the files have x-constellation.deploy, such as compose.yaml:12')),
+  settings: Type.Optional(
+    Type.Array(SettingChange, { description: 'The settings that change, by the file or by the request' }),
+  ),
+  losses: Type.Optional(
+    Type.Array(DeployLoss, { description: 'With any, the deploy needs `acceptLosses` and `confirmation`' }),
+  ),
   placement: PlacementSchema,
   strategy: StrategySchema,
   healthyWithinMs: Type.Optional(
