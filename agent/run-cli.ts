@@ -1,4 +1,5 @@
 import { type Command, CommanderError } from 'commander'
+import { CodedError } from '../runtime/errors.ts'
 import { onFirstUse } from '../runtime/on-first-use.ts'
 import { stackLines } from '../runtime/visible-text.ts'
 import { AGENT_COMMAND } from './agent-command.ts'
@@ -145,6 +146,10 @@ function report(error: unknown, io: CliIo): number {
   // A configuration error has several lines, each of which begins with the place to change.
   if ('problems' in error && Array.isArray(error.problems)) {
     io.note(error.problems.map(String))
+    return exitCodeOf(error)
+  }
+  if (error instanceof CodedError && error.advice !== undefined) {
+    io.note([`constellation: ${error.advice.remedy}`, `  ${error.advice.problem}`])
     return exitCodeOf(error)
   }
   // Errors with a code are expected, and their message is enough. Any other error is a defect, so its stack is printed.

@@ -1,13 +1,28 @@
+/** What an error may have beside its code and its problem. */
+export interface CodedErrorOptions extends ErrorOptions {
+  /** What to do, as an order without a full stop: "run this with sudo". The command line prints it before the problem. */
+  readonly remedy?: string | undefined
+}
+
+/** The two parts of the message of an error that says what to do. */
+export interface ErrorAdvice {
+  readonly problem: string
+  readonly remedy: string
+}
+
 /**
  * An error with a stable code, out of those that `Code` lists. A subclass spells out its `name`, because the bundler renames classes
  * whose names collide.
  */
 export class CodedError<Code extends string> extends Error {
   readonly code: Code
+  /** Present if the error has a remedy. The message has both parts too, so that a log or another error that quotes it loses nothing. */
+  declare readonly advice?: ErrorAdvice
 
-  constructor(code: Code, message: string, { cause }: ErrorOptions = {}) {
-    super(message, cause === undefined ? undefined : { cause })
+  constructor(code: Code, problem: string, { cause, remedy }: CodedErrorOptions = {}) {
+    super(remedy ? `${problem}; ${remedy}` : problem, cause === undefined ? undefined : { cause })
     this.code = code
+    if (remedy) this.advice = { problem, remedy }
   }
 }
 

@@ -1,4 +1,4 @@
-import { CodedError } from '../../runtime/errors.ts'
+import { CodedError, type CodedErrorOptions } from '../../runtime/errors.ts'
 
 /** Stable codes of the errors of the command line. */
 export type CliErrorCode =
@@ -31,7 +31,7 @@ export class CliError extends CodedError<CliErrorCode> {
   override name = 'CliError'
   readonly exitCode: number
 
-  constructor(code: CliErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: CliErrorCode, message: string, options?: CodedErrorOptions) {
     super(code, message, options)
     this.exitCode = EXIT_CODES[code]
   }

@@ -1,4 +1,4 @@
-import { CodedError } from '../../../runtime/errors.ts'
+import { CodedError, type CodedErrorOptions } from '../../../runtime/errors.ts'
 
 const EXIT_CODES = {
   JON_REFUSED: 1,
@@ -13,13 +13,13 @@ export class JoinError extends CodedError<keyof typeof EXIT_CODES> {
   override name = 'JoinError'
   readonly exitCode: number
 
-  constructor(code: keyof typeof EXIT_CODES, message: string) {
-    super(code, message)
+  constructor(code: keyof typeof EXIT_CODES, message: string, options?: CodedErrorOptions) {
+    super(code, message, options)
     this.exitCode = EXIT_CODES[code]
   }
 }
 
 /** The error for something that repeating does not mend. */
-export function refusal(message: string): JoinError {
-  return new JoinError('JON_REFUSED', message)
+export function refusal(message: string, remedy?: string): JoinError {
+  return new JoinError('JON_REFUSED', message, { remedy })
 }
