@@ -14,10 +14,12 @@ import { withMetrics } from './reference/metrics.ts'
 import { withRoutes } from './reference/routes.ts'
 import { sampleAgent } from './reference/sample-agent.ts'
 import { withSettings } from './reference/settings.ts'
+import { withLogFormats, withVersions } from './reference/versions.ts'
 
 const FOLDER = join(import.meta.dirname, '../docs/reference')
+const CHANGELOG = join(import.meta.dirname, '../CHANGELOG.md')
 
-/** The pages of docs/reference that have generated parts, by file name, with those parts up to date. */
+/** The pages that have generated parts, by their path from docs/reference, with those parts up to date. */
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const { openApi, metrics } = await sampleAgent()
   const isConsul = (path: string): boolean => path.startsWith('/v1/')
@@ -25,6 +27,8 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const settings = [...schemaOf(tables).settings]
   const defaults = loadConfig({ file: null, flags: {}, tables, env: {}, hostname: 'n1' })
   const writers: Readonly<Record<string, (text: string) => string>> = {
+    '../operations/old-releases.md': withLogFormats,
+    '../operations/upgrades.md': (text) => withVersions(text, readFileSync(CHANGELOG, 'utf8')),
     'api.md': (text) => withRoutes(text, openApi, (path) => !isConsul(path)),
     'command-line.md': (text) => withCommands(text, buildProgram(FEATURES, new CliIo(process, tables))),
     'configuration.md': (text) => withSettings(text, settings),

@@ -11,13 +11,14 @@ import { checksum, json, KEY, logKey, snapshotKey, text } from './level-keys.ts'
 import { encodeRecords, entriesOfRecord } from './log-records.ts'
 import type { LogStore, LogWrite, Pledge, StoredState, StoreIdentity } from './log-store.ts'
 
-const FORMAT = '3'
+/** The format of a log whose entries are all JSON. */
+export const FORMAT = '3'
 /** The log has it from its first binary record until it is closed. An older release refuses it. */
-const BINARY_FORMAT = '4'
+export const BINARY_FORMAT = '4'
 /** A longer log keeps its binary records when it is closed, because one batch must replace them all. */
 const REWRITE_MAX = { entries: 65_536, bytes: 64 << 20 }
 /** It had no runs of entries, and is otherwise the same. */
-const EARLIER_FORMAT = '2'
+export const EARLIER_FORMAT = '2'
 /** Approximate size of a batch of snapshot records, so that appends do not wait for one large write. */
 const SNAPSHOT_BATCH_BYTES = 1 << 20
 /** The most records that one change writes for a snapshot or removes after it, for the same reason. */

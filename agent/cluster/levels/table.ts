@@ -49,7 +49,7 @@ export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 export const OWN_LEVEL: Level = LEVEL.dataNames
 
 /** The first release of each level. */
-const RELEASES: Readonly<Record<Level, string>> = {
+export const RELEASES: Readonly<Record<Level, string>> = {
   1: '0.1.0',
   2: '0.2.0',
   3: '0.3.0',
