@@ -7,7 +7,7 @@ import { STANDARD } from './standard.ts'
 /** For the command line, where it stands among the rows. */
 export const CERTIFICATES = {
   name: 'certificates',
-  what: 'docs/guides/certificates.md with pebble and BIND, then two renewals for each round while holders die',
+  what: 'docs/reference/certificates.md with pebble and BIND, then two renewals for each round while holders die',
 }
 
 interface Plan extends SiteOptions {

@@ -12,9 +12,9 @@ export const CONFIGURATION = '/etc/constellation/constellation.yaml'
 export const DIRECTORY_ROOT = '/etc/constellation/directory.pem'
 const LIFETIME_SECONDS = 90 * 86_400
 
-/** The steps of a section of docs/guides/certificates.md. */
+/** The steps of a section of docs/reference/certificates.md. */
 export function guideSteps(section: string): Step[] {
-  return stepsOf({ ...QUICK_START, page: 'guides/certificates.md', section })
+  return stepsOf({ ...QUICK_START, page: 'reference/certificates.md', section })
 }
 
 /** How much to play, and where the progress goes. */

@@ -1,4 +1,4 @@
-/* What docs/guides/certificates.md promises, with certificates that outlast the run. */
+/* What docs/reference/certificates.md promises, with certificates that outlast the run. */
 import { until } from '../../until.ts'
 import { FLOATING_ADDRESS, SITE } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'

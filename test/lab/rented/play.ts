@@ -8,7 +8,7 @@ import { STANDARD } from './standard.ts'
 /** For the command line, where it stands among the rows. */
 export const RENTED = {
   name: 'rented',
-  what: 'docs/guides/tunnels.md on hosts of its own: a rented server, hosts behind NAT, bridge networks',
+  what: 'docs/reference/tunnels.md on hosts of its own: a rented server, hosts behind NAT, bridge networks',
 }
 
 interface Plan {

@@ -7,7 +7,7 @@ import { eventually } from '../scenes.ts'
 
 const HOMES = ['home1', 'home2']
 export const TUNNELS_GUIDE: Guide = {
-  page: 'guides/tunnels.md',
+  page: 'reference/tunnels.md',
   section: 'A rented server and hosts at home',
   places: [
     [/on each\s+host/i, ['server', ...HOMES]],
