@@ -3,7 +3,7 @@ const HEAD = `# Benchmarks
 Constellation beside etcd, serf, ssh and HAProxy on one machine. \`npm run bench\` writes this page, and \`npm run bench -- PART\` writes one
 section of it; \`--help\` lists the options. It needs Linux and Debian's \`etcd-server\`, \`serf\`, \`wrk\`, \`nghttp2-client\`,
 \`openssh-server\` and \`haproxy\`.
-[Measurements](measurements.md) says what these costs consist of, and has all other figures.
+[Measurements](measurements.md) has all other figures, and [Where time and memory go](performance.md) explains the costs.
 
 A section is written only on a quiet machine: other processes and the hypervisor may take at most a tenth of one core, before and during it.
 
@@ -11,7 +11,7 @@ A section is written only on a quiet machine: other processes and the hypervisor
 the cores, so a rate says what these cores pay for, and CPU time per request is the steadier figure. The sides take turns, each
 round begins with another side, and the cluster that waits is idle. A figure is the median of the rounds. A ratio is our figure
 divided by the peer's. Values have 100 random bytes unless a table says otherwise. Requests for one key take our
-[fast path](measurements.md#the-fast-path) unless a row says "general path".
+[fast path](performance.md#the-fast-path) unless a row says "general path".
 
 | | constellation | etcd, gateway | etcd, gRPC |
 |---|---|---|---|
