@@ -21,6 +21,8 @@ const NAMED = new Set([
  */
 export function mergeTrees(base: Tree, over: Tree, key = ''): Tree {
   if (over.tag === '!override') return over
+  // A `deploy:` whose lines are all commented out must not take back what an earlier file says.
+  if (key === 'deploy' && base.kind === 'map' && plain(over) === null) return base
   if (NAMED.has(key)) return mergeEntries(named(base), named(over))
   if (base.kind === 'map' && over.kind === 'map') return mergeEntries(base, over)
   if (REPLACED.has(key)) return over

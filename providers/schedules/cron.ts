@@ -24,17 +24,6 @@ export function cronProblem(cron: string): string | null {
   }
 }
 
-/** Returns the usual spelling of a time zone; null if there is no such zone. */
-export function timeZoneNamed(name: string): string | null {
-  try {
-    const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions()
-    // Intl replaces some current names with old ones, such as Asia/Kolkata with Asia/Calcutta.
-    return timeZone.toLowerCase() === name.toLowerCase() ? timeZone : name
-  } catch {
-    return null
-  }
-}
-
 /** Returns the first time after a moment, or Infinity. Both are milliseconds since 1970. */
 export function timeAfter(times: CronTimes, ms: number): number {
   return parsed(times).nextRun(new Date(ms))?.getTime() ?? Infinity

@@ -11,8 +11,8 @@ import {
   routesHost,
 } from '../spec/routes/own-labels.ts'
 import { webPorts } from '../spec/routes/web-ports.ts'
+import type { DomainWish } from '../spec/settings/domain.ts'
 import { networkOwnerOf } from './publishing.ts'
-import type { DomainWish } from './wish.ts'
 
 const LISTED_MAX = 12
 

@@ -2,7 +2,7 @@ import type { HostSelector, Placement } from './project.ts'
 
 /* Reads hosts and copies as users write them in flags and under `x-constellation`. A text in place of a result says what is wrong. */
 
-const COPIES_MAX = 100
+export const COPIES_MAX = 100
 
 /** `any`, `n1,n2` or `meta.zone=attic,meta.disk=ssd`. */
 export function parseHosts(value: string): HostSelector | string {

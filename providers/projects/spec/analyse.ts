@@ -18,6 +18,7 @@ import { relationsOf, type ServiceRelations } from './relations.ts'
 import { byPlace, type Remark, Remarks } from './remark.ts'
 import { routedFiles } from './routes/routed-files.ts'
 import { secretsOf } from './secrets.ts'
+import { type DeclaredDeploy, declaredDeploy } from './settings/declared.ts'
 import { shapesOf } from './shape.ts'
 import { checkShipped, creatablePaths, Shipped } from './shipped.ts'
 import { mountedSources, type SourceVolume } from './sources.ts'
@@ -39,12 +40,11 @@ export interface Analysis {
   readonly buildable: BuildableImages
   readonly relations: ServiceRelations
   readonly networks: ProjectNetworks
+  /** What `x-constellation.deploy` says; absent if the files do not have that key. */
+  readonly declared?: DeclaredDeploy
 }
 
-type Meaning = Pick<
-  Analysis,
-  'shape' | 'mounted' | 'creatable' | 'checks' | 'buildable' | 'relations' | 'networks'
->
+type Meaning = Omit<Analysis, 'refusals' | 'notes'>
 
 const NOTHING: Meaning = {
   shape: { services: [], data: [], secrets: [] },
@@ -122,7 +122,9 @@ async function meaningOf(
     ...(mounted.length > 0 && { sources }),
     ...(routing && { routing }),
   }
+  const declared = declaredDeploy(loaded, remarks)
   return {
+    ...(declared && { declared }),
     shape,
     mounted,
     creatable: creatablePaths(volumes),

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander'
 import type { Placement } from '../../../../providers/projects/model/project.ts'
+import { DEPLOY_SETTINGS } from '../../../../providers/projects/spec/settings/table.ts'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
 import { withNameFirst } from '../../../cli/command-tree.ts'
@@ -10,14 +11,14 @@ import { releaseCommand } from '../release/command.ts'
 import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from './about.ts'
 import { backupCommand, backupsCommand, restoreCommand } from './backups/commands.ts'
 import type { AskingOptions, MoveOptions, ProjectRemoveOptions, ScaleOptions } from './changes.ts'
-import { CPU_OPTION } from './deploy/deploy-command.ts'
 import { execCommand, restartCommand, runCommand } from './exec/exec-commands.ts'
 import { topCommand } from './figures/command.ts'
 import { forwardCommand } from './forward/command.ts'
 import { jobsCommand } from './jobs/command.ts'
 import type { LogsOptions } from './logs.ts'
+import { optionOf, parserOf } from './setting-options.ts'
 import { snapshotsCommand, takeoverCommand } from './standby/standby-commands.ts'
-import { copies, projectName, whole } from './values.ts'
+import { projectName, whole } from './values.ts'
 import type { ProjectWatchOptions } from './watching/watch.ts'
 
 /** The verbs of 0.7.0. Never add one: a project that is called like a later verb must keep working as `projects NAME`. */
@@ -138,8 +139,8 @@ function scaleCommand(io: CliIo): Command {
   return forGroup(
     changing('scale', 'Change the number of copies.', 'shop 3', 'shop/web 3', 'shop 2..5 --cpu 70'),
   )
-    .argument('<copies>', 'a number, or a range such as 2..5', copies)
-    .option(...CPU_OPTION)
+    .argument('<copies>', 'a number, or a range such as 2..5', parserOf(DEPLOY_SETTINGS.copies))
+    .addOption(optionOf(DEPLOY_SETTINGS.cpu))
     .action(async (name: string, count: Placement['copies'], options: ScaleOptions) =>
       (await changes()).runScale(io, name, count, options),
     )

@@ -1,22 +1,9 @@
-import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
-import { parseCopies, parseHosts } from '../../../../providers/projects/model/placement-text.ts'
-import type { HostSelector, Placement } from '../../../../providers/projects/model/project.ts'
-
-/** As `parseHosts`. @throws InvalidArgumentError, like all functions here */
-export function hosts(value: string): HostSelector {
-  return valid(parseHosts(value))
-}
-
-/** As `parseCopies`. */
-export function copies(value: string): Placement['copies'] {
-  return valid(parseCopies(value))
-}
 
 /** The values of a repeated option by service. The value that names no service has the key ''. */
 export type ByService<Value> = ReadonlyMap<string, Value>
 
-/** Reads `VALUE` and `SERVICE=VALUE`. `meta.zone=attic` names no service. */
+/** Reads `VALUE` and `SERVICE=VALUE`. `meta.zone=attic` names no service. @throws InvalidArgumentError, like all functions here */
 export function byService<Value>(
   parse: (value: string) => Value,
 ): (text: string, earlier?: ByService<Value>) => ByService<Value> {
@@ -57,17 +44,4 @@ export function projectName(value: string): string {
 export function groupAddress(value: string): string {
   projectName(value.replace(/\/[\w.-]+$/, ''))
   return value
-}
-
-/** Collects the absolute paths of a repeated option, without trailing slashes. */
-export function absolutePaths(value: string, earlier: readonly string[] = []): string[] {
-  if (value.startsWith('/')) return [...earlier, posix.resolve(value)]
-  throw new InvalidArgumentError(
-    'It must be an absolute path. Volumes and relative folders are always copied.',
-  )
-}
-
-function valid<T extends object>(parsed: T | string): T {
-  if (typeof parsed === 'string') throw new InvalidArgumentError(parsed)
-  return parsed
 }

@@ -20,7 +20,7 @@ const SERVICE = words(`
 const DEPLOY = words(
   'mode endpoint_mode replicas labels rollback_config update_config resources restart_policy placement',
 )
-const OURS = words('shared disposable jobs files services')
+const OURS = words('shared disposable jobs files services deploy')
 
 /** Refuses keys that are misspelt, unknown, or in the wrong place. */
 export function checkKeys({ project, services }: LoadedProject, remarks: Remarks): void {

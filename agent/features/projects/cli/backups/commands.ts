@@ -1,13 +1,15 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { nonEmpty, repeated } from '../../../../cli/argument-values.ts'
+import { type Command, Option } from 'commander'
+import { BACKUP_SETTINGS as SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
+import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from '../about.ts'
 import { pastMoment } from '../moment.ts'
+import { negationOf, optionOf } from '../setting-options.ts'
 import { projectName } from '../values.ts'
 import type { ProjectRestoreOptions } from './choice.ts'
-import { type BackupSourceOptions, interval, withPolicyOptions, withSourceOptions } from './options.ts'
-import type { ProjectBackupOptions, ServicePairs } from './project-backup.ts'
+import { type BackupSourceOptions, withPolicyOptions, withSourceOptions } from './options.ts'
+import type { ProjectBackupOptions } from './project-backup.ts'
 
 export function backupCommand(io: CliIo): Command {
   const command = changing(
@@ -23,29 +25,17 @@ export function backupCommand(io: CliIo): Command {
       '--verify',
       'restore the newest backup as an isolated project, wait until it is healthy, and remove it; --every then schedules that',
     )
-    .option(
-      '--verify-every <interval>',
-      'verify after changes and on this schedule, such as 7d, or never (default for a new target: 30d)',
-      interval,
-    )
+    .addOption(optionOf(SETTINGS.verifyEvery))
     .addOption(
       new Option(
         '--stop',
         'stop the project for a last short pass (the default without a standby)',
       ).conflicts('dump'),
     )
-    .option(
-      '--dump <service=how>',
-      'instead, dump this database: postgres, mariadb, sqlite:/PATH, or a command; repeatable',
-      servicePairs,
-    )
-    .option('--load <service=command>', 'the command that reads such a dump back; repeatable', servicePairs)
-    .option(
-      '--exclude <pattern>',
-      'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log, or keep !PATTERN; repeatable, and replaces the earlier list',
-      (value, earlier?: readonly string[] | false) => repeated(value, earlier || []),
-    )
-    .option('--no-exclude', 'remove all exclusions')
+    .addOption(optionOf(SETTINGS.dump))
+    .addOption(optionOf(SETTINGS.load))
+    .addOption(optionOf(SETTINGS.exclude))
+    .addOption(negationOf(SETTINGS.exclude))
     .action(async (name: string, options: ProjectBackupOptions) =>
       (await import('./project-backup.ts')).runProjectBackup(io, name, options),
     )
@@ -111,10 +101,4 @@ export function restoreCommand(io: CliIo): Command {
       if (name === undefined) await (await import('./restore-all.ts')).runRestoreAll(io, options)
       else await (await import('./restore.ts')).runRestore(io, name, options)
     })
-}
-
-function servicePairs(value: string, earlier: ServicePairs = []): ServicePairs {
-  const [, service, rest] = /^([\w.-]+)=(.+)$/s.exec(value) ?? []
-  if (service !== undefined && rest !== undefined) return [...earlier, [service, rest]]
-  throw new InvalidArgumentError('It must begin with a service of the Compose file and =, as in db=postgres.')
 }

@@ -32,7 +32,8 @@ export async function runBackup(
   const [api, to] = await connectWithTarget(io, options, 'to')
   if (options.remove !== undefined) return removeTarget(io, api, subject, options)
   const [everyMs, verifyEveryMs] = [options.every, verifyEvery].map((ms) => (ms === 'never' ? null : ms))
-  const settings = { everyMs, verifyEveryMs, keep: options.keep, anchorMs: options.at, dumps, excludes }
+  const anchorMs = options.at && new Date().setHours(options.at.hour, options.at.minute, 0, 0)
+  const settings = { everyMs, verifyEveryMs, keep: options.keep, anchorMs, dumps, excludes }
   // With --verify, a bare --to only chooses among the targets.
   const naming = verifies ? (to?.secret ?? to?.hostKey ?? to?.password) : to
   const isPlanned = [...Object.values(settings), naming, options.dryRun].some((value) => value !== undefined)

@@ -1,10 +1,9 @@
+import { pairedDumps, type ServicePairs } from '../../../../../providers/projects/spec/settings/dumps.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import type { BackupPolicyOptions } from './options.ts'
 import { type ProjectBackupWishes, runBackup } from './policy.ts'
 import { projectSubject } from './subject.ts'
-
-export type ServicePairs = readonly (readonly [service: string, value: string])[]
 
 export interface ProjectBackupOptions extends BackupPolicyOptions {
   readonly verify?: boolean
@@ -29,12 +28,7 @@ export function runProjectBackup(io: CliIo, name: string, options: ProjectBackup
 }
 
 function dumpsOf({ stop, dump, load = [] }: ProjectBackupOptions): ProjectBackupWishes['dumps'] {
-  const unused = [...load]
-  const dumps = dump?.map(([service, spec]) => {
-    const index = unused.findIndex(([each]) => each === service)
-    const [, command] = index < 0 ? [] : unused.splice(index, 1).flat()
-    return { service, spec, ...(command && { load: command }) }
-  })
-  if (unused.length > 0) throw new CliError('CLI_USAGE', 'each --load needs a --dump for the same service')
-  return stop === true ? [] : dumps
+  const dumps = pairedDumps(dump ?? [], load)
+  if (dumps === null) throw new CliError('CLI_USAGE', 'each --load needs a --dump for the same service')
+  return stop === true ? [] : dump && dumps
 }

@@ -1,18 +1,13 @@
 import { type Command, Option } from 'commander'
-import { HEALTHY_WITHIN_MS } from '../../../../../providers/projects/model/health-limit.ts'
+import { DEPLOY_SETTINGS as SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
 import { duration, nonEmpty, repeated } from '../../../../cli/argument-values.ts'
 import { clientCommand } from '../../../../cli/client-command.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { canaryShares } from '../../canary/options.ts'
 import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../about.ts'
-import { absolutePaths, byService, copies, hosts, percent, projectName } from '../values.ts'
+import { negationOf, optionOf, parserOf } from '../setting-options.ts'
+import { byService, projectName } from '../values.ts'
 import type { DeployOptions } from './deploy.ts'
-
-export const CPU_OPTION = [
-  '--cpu <percent>',
-  'with a range of copies: the load of each to scale towards, in percent of one core',
-  percent(100_000),
-] as const
 
 /** `constellation deploy`. */
 export function deployCommand(io: CliIo): Command {
@@ -61,51 +56,27 @@ export function deployCommand(io: CliIo): Command {
       ).implies({ build: true }),
     )
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
-    .option(
-      '--domain <domain>',
-      'route this host name to the web port, with HTTPS where certificates are set up; NAME=SERVICE:PORT chooses the port; repeatable',
-      repeated,
-    )
+    .addOption(optionOf(SETTINGS.domains, repeated))
     .option('--remove-domain <domain>', 'stop routing this host name, or all; repeatable', repeated)
-    .option(
-      '--unpublish',
-      'do not publish the ports of the domains on the hosts, so that updates can run side by side',
-    )
-    .option('--no-unpublish', 'publish them as the files say')
-    .option(
-      '--on <hosts>',
-      'any (at first), n1,n2 for a copy on each, or meta.zone=attic; db=n1 places one service; repeatable',
-      byService(hosts),
-    )
-    .option(
-      '--copies <n>',
-      'number of copies (at first 1), each on another host; or a range such as 2..5; web=3 for one service; repeatable',
-      byService(copies),
-    )
+    .addOption(optionOf(SETTINGS.unpublish))
+    .addOption(negationOf(SETTINGS.unpublish))
+    .addOption(optionOf(SETTINGS.on, byService(parserOf(SETTINGS.on))))
+    .addOption(optionOf(SETTINGS.copies, byService(parserOf(SETTINGS.copies))))
     .option('--ungroup', 'forget which services earlier deploys have placed')
-    .option(...CPU_OPTION)
-    .option('--once', 'never run two copies at the same time, even if that means none for a while')
-    .option('--no-once', 'take that back')
-    .option('--standby', 'keep a copy of the local data on a second host, which takes over if the first dies')
-    .option('--no-standby', 'go back to ordinary volumes, and delete the copy and all snapshots')
+    .addOption(optionOf(SETTINGS.cpu))
+    .addOption(optionOf(SETTINGS.once))
+    .addOption(negationOf(SETTINGS.once))
+    .addOption(optionOf(SETTINGS.standby))
+    .addOption(negationOf(SETTINGS.standby))
     .option(
       '--standby-on <node>',
       'as --standby, on this host; any lets the cluster choose again; db=n2 for one service; repeatable',
       byService(nonEmpty),
     )
-    .option(
-      '--standby-include <path>',
-      'also keep this absolute bind mount in the pool; repeatable',
-      absolutePaths,
-    )
-    .addOption(
-      new Option(
-        '--takeover <mode>',
-        'with a standby: auto (at first) stops the project without a quorum, manual waits for `projects takeover`',
-      ).choices(['auto', 'manual']),
-    )
-    .option('--failback', 'bring a copy back to a preferred host when that returns')
-    .option('--no-failback', 'take that back')
+    .addOption(optionOf(SETTINGS.standbyInclude))
+    .addOption(optionOf(SETTINGS.takeover))
+    .addOption(optionOf(SETTINGS.failback))
+    .addOption(negationOf(SETTINGS.failback))
     .addOption(
       new Option(
         '--canary <percent>',
@@ -123,17 +94,9 @@ export function deployCommand(io: CliIo): Command {
       '--keep-old',
       'switch all requests at once, and keep the old version running until `projects promote`',
     )
-    .option(
-      '--healthy-within <duration>',
-      `roll back if a new container is not healthy by then (at first ${HEALTHY_WITHIN_MS / 60_000}m)`,
-      duration('1s', '24h'),
-    )
-    .option(
-      '--auto-update <window>',
-      'from now on roll out newer images at these times, after a snapshot or backup: 03:00-05:00 (UTC), or "sun 03:00-05:00 Europe/Berlin"',
-      nonEmpty,
-    )
-    .option('--no-auto-update', 'take that back')
+    .addOption(optionOf(SETTINGS.healthyWithin))
+    .addOption(optionOf(SETTINGS.autoUpdate, nonEmpty))
+    .addOption(negationOf(SETTINGS.autoUpdate))
     .option('--dry-run', 'show the plan, and change nothing')
     .option(...DETACH_OPTION)
     .option(...JSON_OPTION)

@@ -1,4 +1,4 @@
-import { parseDomain } from '../../../../../providers/projects/domains/wish.ts'
+import { parseDomain } from '../../../../../providers/projects/spec/settings/domain.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { Dialogue } from '../../../../cli/setup/dialogue.ts'

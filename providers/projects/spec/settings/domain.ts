@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
-import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../runtime/host-name.ts'
+import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../../runtime/host-name.ts'
 
 /** A domain as a user asks for it. What is left out is found in the files. */
 export interface DomainWish {

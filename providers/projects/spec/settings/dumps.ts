@@ -1,0 +1,21 @@
+/** The values of `dump` or `load`. A service may have several. */
+export type ServicePairs = readonly (readonly [service: string, value: string])[]
+
+/** A dump as a user asks for it. */
+export interface DumpWish {
+  readonly service: string
+  /** The name of a recipe, or a command. */
+  readonly spec: string
+  readonly load?: string
+}
+
+/** Gives each dump the next load command of its service. Returns null if a load command is left over. */
+export function pairedDumps(dumps: ServicePairs, loads: ServicePairs): DumpWish[] | null {
+  const unused = [...loads]
+  const paired = dumps.map(([service, spec]) => {
+    const index = unused.findIndex(([each]) => each === service)
+    const [, load] = index < 0 ? [] : unused.splice(index, 1).flat()
+    return { service, spec, ...(load && { load }) }
+  })
+  return unused.length > 0 ? null : paired
+}

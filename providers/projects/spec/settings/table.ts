@@ -1,0 +1,233 @@
+/*
+ * The settings of a project that stay in force. The flags, the keys below `x-constellation`, `projects export`, the reference and the
+ * JSON Schema all come from this table. Every command loads it, so it must not import a library.
+ */
+
+import { HEALTHY_WITHIN_MS } from '../../model/health-limit.ts'
+import * as kinds from './kinds.ts'
+
+/** One setting, as a key of a file and as a flag. */
+export interface Setting<Value = unknown> {
+  readonly key: string
+  /** With the placeholder of its value, if it takes one. Absent if only a file can say this. */
+  readonly flag?: string
+  /** True of the key and of the flag. */
+  readonly description: string
+  /** What the help adds for the flag. */
+  readonly ofFlag?: string
+  /** What the reference adds for the key. */
+  readonly ofKey?: string
+  /** The description of the flag that begins with `--no-`, if there is one. */
+  readonly negation?: string
+  /** What applies without the line, as a user would write it. */
+  readonly byDefault?: string
+  readonly kind: kinds.Kind<Value>
+  /** The key has a list of values, or a mapping from services to values. The flag is then repeatable. */
+  readonly many?: 'list' | 'by-service'
+}
+
+/** Settings by the names of their fields. */
+export type Settings = Readonly<Record<string, Setting>>
+
+/** The keys that a whole project can have, and also one service below `x-constellation.services`. */
+export const SERVICE_SETTINGS = {
+  on: {
+    key: 'on',
+    flag: '--on <hosts>',
+    description: 'the hosts: any, n1,n2 for a copy on each, or meta.zone=attic',
+    ofFlag: 'db=n1 places one service; repeatable',
+    byDefault: 'any',
+    kind: kinds.HOSTS,
+  },
+  copies: {
+    key: 'copies',
+    flag: '--copies <n>',
+    description: 'number of copies, each on another host, or a range such as 2..5',
+    ofFlag: 'web=3 for one service; repeatable',
+    byDefault: '1',
+    kind: kinds.COPIES,
+  },
+  cpu: {
+    key: 'cpu',
+    flag: '--cpu <percent>',
+    description: 'with a range of copies: the load of each to scale towards, in percent of one core',
+    kind: kinds.CPU,
+  },
+  once: {
+    key: 'once',
+    flag: '--once',
+    description: 'never run two copies at the same time, even if that means none for a while',
+    negation: 'take that back',
+    byDefault: 'false',
+    kind: kinds.SWITCH,
+  },
+  failback: {
+    key: 'failback',
+    flag: '--failback',
+    description: 'bring a copy back to a preferred host when that returns',
+    negation: 'take that back',
+    byDefault: 'false',
+    kind: kinds.SWITCH,
+  },
+  standby: {
+    key: 'standby',
+    flag: '--standby',
+    description: 'keep a copy of the local data on a second host, which takes over if the first dies',
+    ofKey: 'true, or the name of that host',
+    negation: 'go back to ordinary volumes, and delete the copy and all snapshots',
+    byDefault: 'false',
+    kind: kinds.STANDBY,
+  },
+} as const satisfies Settings
+
+/** The keys below `x-constellation.deploy`, except `backup`. */
+export const DEPLOY_SETTINGS = {
+  domains: {
+    key: 'domains',
+    flag: '--domain <domain>',
+    description:
+      'route this host name to the web port, with HTTPS where certificates are set up; NAME=SERVICE:PORT chooses the port',
+    kind: kinds.DOMAIN,
+    many: 'list',
+  },
+  unpublish: {
+    key: 'unpublish',
+    flag: '--unpublish',
+    description: 'do not publish the ports of the domains on the hosts, so that updates can run side by side',
+    negation: 'publish them as the files say',
+    byDefault: 'false',
+    kind: kinds.SWITCH,
+  },
+  ...SERVICE_SETTINGS,
+  standbyInclude: {
+    key: 'standby_include',
+    flag: '--standby-include <path>',
+    description: 'also keep this absolute bind mount in the pool',
+    kind: kinds.ABSOLUTE_PATH,
+    many: 'list',
+  },
+  takeover: {
+    key: 'takeover',
+    flag: '--takeover <mode>',
+    description:
+      'with a standby: auto stops the project without a quorum, manual waits for `projects takeover`',
+    byDefault: 'auto',
+    kind: kinds.TAKEOVER,
+  },
+  healthyWithin: {
+    key: 'healthy_within',
+    flag: '--healthy-within <duration>',
+    description: 'roll back if a new container is not healthy by then',
+    byDefault: `${HEALTHY_WITHIN_MS / 60_000}m`,
+    kind: kinds.TIME_LIMIT,
+  },
+  autoUpdate: {
+    key: 'auto_update',
+    flag: '--auto-update <window>',
+    description:
+      'roll out newer images at these times, after a snapshot or backup: 03:00-05:00, or "sun 03:00-05:00 Europe/Berlin"',
+    ofFlag: 'UTC without a zone',
+    negation: 'take that back',
+    kind: kinds.WINDOW,
+  },
+  timezone: {
+    key: 'timezone',
+    description: 'the zone of `auto_update` and `backup.at`, unless they end with their own',
+    byDefault: 'UTC',
+    kind: kinds.TIME_ZONE,
+  },
+} as const satisfies Settings
+
+/** The keys of an entry of `backup` that are about its target. */
+export const TARGET_SETTINGS = {
+  to: {
+    key: 'to',
+    flag: '--to <target>',
+    description: 'the target: NODE, NODE:/PATH, /PATH, s3:https://HOST/BUCKET/PREFIX or sftp:USER@HOST:/PATH',
+    ofFlag: 'adds or changes it',
+    kind: kinds.TARGET,
+  },
+  every: {
+    key: 'every',
+    flag: '--every <interval>',
+    description: 'the time between backups, such as 6h, 1d, 1w or never',
+    byDefault: '1d',
+    kind: kinds.INTERVAL,
+  },
+  keep: {
+    key: 'keep',
+    flag: '--keep <periods>',
+    description: 'keep the last backup of so many hours, days, weeks, months and years',
+    byDefault: '7d,4w,6m',
+    kind: kinds.RETENTION,
+  },
+  verifyEvery: {
+    key: 'verify_every',
+    flag: '--verify-every <interval>',
+    description: 'verify after changes and on this schedule, such as 7d, or never',
+    byDefault: '30d',
+    kind: kinds.INTERVAL,
+  },
+  secret: {
+    key: 'secret',
+    flag: '--secret <secret>',
+    description: 'the secret with the keys for S3, or the private key for SFTP',
+    kind: kinds.SECRET_NAME,
+  },
+  hostKey: {
+    key: 'host_key',
+    flag: '--host-key <public-key>',
+    description: 'the key that the SFTP server must have; otherwise the key that it shows first',
+    kind: kinds.TEXT,
+  },
+  passwordSecret: {
+    key: 'password_secret',
+    description: 'the secret with the password of the repository',
+    kind: kinds.SECRET_NAME,
+  },
+} as const satisfies Settings
+
+/** The keys of an entry of `backup` that apply to all targets. */
+export const POLICY_SETTINGS = {
+  at: {
+    key: 'at',
+    flag: '--at <time>',
+    description: 'the time of day of the schedule, such as 03:00 or "03:00 Europe/Berlin"',
+    ofFlag: 'local time without a zone',
+    kind: kinds.TIME_OF_DAY,
+  },
+  exclude: {
+    key: 'exclude',
+    flag: '--exclude <pattern>',
+    description: 'leave out ./FOLDER, /PATH, VOLUME/PATH or a name such as *.log, or keep !PATTERN',
+    ofFlag: 'replaces the earlier list',
+    negation: 'remove all exclusions',
+    kind: kinds.TEXT,
+    many: 'list',
+  },
+  dump: {
+    key: 'dump',
+    flag: '--dump <service=how>',
+    description: 'dump this database while it runs: postgres, mariadb, sqlite:/PATH, or a command',
+    kind: kinds.TEXT,
+    many: 'by-service',
+  },
+  load: {
+    key: 'load',
+    flag: '--load <service=command>',
+    description: 'the command that reads the output of your own dump command back',
+    kind: kinds.TEXT,
+    many: 'by-service',
+  },
+} as const satisfies Settings
+
+/** The keys of an entry of `x-constellation.deploy.backup`. */
+export const BACKUP_SETTINGS = { ...TARGET_SETTINGS, ...POLICY_SETTINGS } as const
+
+/** Returns the value that applies to a setting without its line. */
+export function defaultOf<Value>({
+  kind,
+  byDefault,
+}: Setting<Value> & { readonly byDefault: string }): Value {
+  return kind.parse(byDefault)
+}

@@ -1,0 +1,12 @@
+/** Returns the usual spelling of a time zone; null if there is no such zone. */
+export function timeZoneNamed(name: string): string | null {
+  // Time zones load several megabytes of ICU's data, which UTC does not need.
+  if (name === 'UTC') return name
+  try {
+    const { timeZone } = new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions()
+    // Intl replaces some current names with old ones, such as Asia/Kolkata with Asia/Calcutta.
+    return timeZone.toLowerCase() === name.toLowerCase() ? timeZone : name
+  } catch {
+    return null
+  }
+}
