@@ -72,7 +72,7 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
       [
         `cluster   ${cell(cluster)}, seen from ${node}`,
         `hosts     ${present.filter(isAlive).length} of ${present.length} alive`,
-        `leader    ${cell(leader ?? 'none')}`,
+        `leader    ${isLed ? cell(leader) : 'none'}`,
         `services  ${services === null ? 'not known' : servicesLine(services)}`,
         ...(drill === undefined ? [] : [drillLine(record(drill))]),
       ],

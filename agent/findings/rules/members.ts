@@ -21,7 +21,7 @@ export function memberFindings(
     return found
   const hosts = present.map(({ name }) => name)
   const texts = explained(
-    `${listed(hosts)} are the only hosts, so neither may die`,
+    `${listed(hosts)} are the only hosts, so nothing takes over if the leader fails`,
     'one of two is no majority and cannot take over writes and leases',
   )
   return [...found, finding('two-hosts', { node: null, ...texts })]

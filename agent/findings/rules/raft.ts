@@ -3,6 +3,9 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import { argument, listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
 
+const ONE_OF_TWO =
+  'Check the network of this host, and start the other one, which loses nothing. If it is lost for good, see `constellation raft recover --help`; for a project with a standby, `sudo constellation projects takeover NAME` prints all steps.'
+
 /** Tells whether this node can reach a Raft peer. */
 export function answering(
   status: ConsensusStatus,
@@ -27,8 +30,10 @@ export function raftFindings(
   const lacking = lackingMajorities(status, nameOf, answers)
   // A leader notices only after a while that it is alone. Another one that answers may reach voters that this node does not.
   const isLed = leader !== null && leader !== id && (role === 'client' || answers(leader))
-  if (lacking !== '' && !isLed)
-    return [finding('no-quorum', { node: null, affects: [nameOf(id), ...silent], seen: lacking })]
+  if (lacking !== '' && !isLed) {
+    const lost = { node: null, affects: [nameOf(id), ...silent], seen: lacking }
+    return [finding('no-quorum', status.peers.length === 2 ? { ...lost, remedy: ONE_OF_TWO } : lost)]
+  }
   if (role === 'none' && leader !== null)
     return [finding('not-in-raft', { node: nameOf(id), seen: 'this node is no member of the Raft group' })]
   const voters = status.peers.filter(({ voter }) => voter).map((peer) => nameOf(peer.id))
@@ -151,6 +156,7 @@ function lackingMajorities(
     const needed = majorityOf(voters.length)
     if (voters.length === 0 || count >= needed) return []
     const silent = namesOf(voters, (id) => !answers(id), nameOf)
+    if (voters.length === 1) return [`the only voter, ${silent}, does not answer`]
     return [`${count} of ${voters.length} voters answer, ${needed} are needed; silent: ${silent}`]
   })
   return sentences.join('; and ')

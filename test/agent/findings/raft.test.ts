@@ -59,6 +59,18 @@ t.test('three hosts are not well while only one votes, unless an operator wants 
   t.same(codes('c'), [])
 })
 
+t.test('one host is well, and the second of two is told how to go on without the first', async (t) => {
+  const found = (ids: string, id: string) => {
+    const peers = [...ids].map((each) => ({ id: each, voter: each === 'a' }) as RaftPeer)
+    const status = { ...new FakeConsensus().status(), id, leader: 'a', peers }
+    return raftFindings(status, String, (each) => each === id)
+  }
+  t.same(found('a', 'a'), [])
+  t.match(found('ab', 'b'), [
+    { code: 'no-quorum', seen: 'the only voter, a, does not answer', remedy: /raft recover.*takeover NAME/ },
+  ])
+})
+
 t.test('a zone that holds the quorum is reported only if the hosts allow better', async (t) => {
   const found = (voters: string, others = '') => zoneFindings([...voters], [...voters, ...others])
   t.match(found('aab', 'c'), [{ seen: /"a" has 2 of the 3 voters/, remedy: /raft add/ }])

@@ -18,8 +18,8 @@ import { type Setup, startAdvice } from './setup.ts'
 
 const CLOCK_DIFFERENCE_MS_MAX = 60_000
 const TWO_HOSTS =
-  'warning: two hosts are no safer than one. Neither can take over from the other, so neither may die. ' +
-  'A third agent anywhere mends that, and it needs no Docker.'
+  'warning: with two hosts, nothing takes over if the leader fails, until you recover the cluster by hand. ' +
+  'A third host makes failover automatic, and needs no Docker.'
 
 /** The flags of `join`. */
 export interface JoinOptions {

@@ -64,7 +64,8 @@ export function planOfRecord(
   const refusals = [
     ...refusalsOf(context, inquiry),
     ...('next' in made ? [] : made.refusals),
-    ...unshippedFolders(inquiry, change?.next ?? old),
+    // Only a host that runs projects can say that it has a folder.
+    ...(hasHosts(context) ? unshippedFolders(inquiry, change?.next ?? old) : []),
     ...(remarks?.refusals ?? []),
     ...(inquiry.hostRefusals ?? []).flatMap(({ node, message }) =>
       change?.hosts.includes(node) ? { where: null, message, remedy: '' } : [],

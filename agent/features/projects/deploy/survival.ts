@@ -84,6 +84,10 @@ function withStandby(
 ): SurvivalVerdict {
   const isAuto = isAutomatic({ standby }, cluster)
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
+  // The loss of the only voter takes the quorum, without which `projects takeover` is refused.
+  const byHand = cluster.survivesVoterLoss
+    ? `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
+    : `${standby.node ?? 'the standby'} keeps a copy, but with two hosts a takeover can need \`raft recover\` first`
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
   const included = standby.includes.filter((path) => !old?.standby?.includes.includes(path))
   const down = standby.node && whyDown(cluster, standby.node)
@@ -92,7 +96,7 @@ function withStandby(
       ? `not now, since ${down}; when the standby has caught up, it takes over ${isAuto ? 'by itself' : 'on request'}`
       : isAuto
         ? `yes; ${takes} by itself`
-        : `by hand; ${takes} when you run \`constellation projects takeover ${addressOf(next)}\``,
+        : `by hand; ${byHand}`,
     !isAuto &&
       standby.takeover === 'auto' &&
       'a third agent, even without Docker, makes the takeover automatic',

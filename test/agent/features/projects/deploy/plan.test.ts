@@ -293,6 +293,13 @@ t.test('a writable folder with files is refused unless the host has it', async (
   t.same(refused(await plan(compose, { filledFolders })), ['compose.yaml:5: it has files; copy them'])
   world.survey = { homes: [{ node: 'n2', places: { 'folder:data': { path: '/home/a/shop/data' } } }] }
   t.match(await plan(compose, { filledFolders }), { refusals: [], hosts: ['n2'] })
+  world.survey = { homes: [] }
+  world.nodes = [host('n1', { status: 'lost', platform: null })]
+  t.same(
+    (await plan(compose, { filledFolders })).refusals.map(({ message }) => message),
+    ['no host runs projects'],
+    'the folder is not blamed while no host could look for it',
+  )
 })
 
 t.test('a confirmed deploy is the plan that was shown, or nothing', async (t) => {
