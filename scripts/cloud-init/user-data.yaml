@@ -1,6 +1,6 @@
 #cloud-config
 # Installs Constellation at the first boot of a Debian host, and founds or joins a cluster. Fill in the first two files.
-# Whoever can read this text can join the cluster while the invitation is open: see docs/start/fleets.md.
+# Whoever can read this text can join the cluster while the invitation is open: see docs/reference/fleets.md.
 
 write_files:
   - path: /run/constellation-first-boot/options

@@ -21,12 +21,6 @@ const QUOTED_MESSAGES: readonly QuotedMessages[] = [
       ].flat(),
     atLeast: 51,
   },
-  {
-    page: 'docs/start/guide.md',
-    find: (text) =>
-      ['Wrote a new cluster key to', 'has joined. The cluster has'].filter((line) => text.includes(line)),
-    atLeast: 2,
-  },
 ]
 /** The `+` between two string literals, where a long message continues on the next line. */
 const CONCATENATION = /[`'] \+\n\s*[`']/g

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import t from 'tap'
 import { inProcess } from '../agent/cli/run.ts'
 import { codeBlocks, PAGES, page, ROOT } from './pages.ts'
@@ -39,10 +39,14 @@ t.test('links lead somewhere', (t) => {
   t.end()
 })
 
-t.test('the index names every page', (t) => {
-  const index = page('docs/README.md')
-  for (const file of readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })) {
-    if (file.endsWith('.md') && file !== 'README.md') t.ok(index.includes(`](${file})`), file)
+t.test('every page is named by an index in its folder or above it', (t) => {
+  const indexes = PAGES.filter((path) => /^docs\/(.*\/)?README\.md$/.test(path))
+  for (const path of PAGES.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md')) {
+    const above = indexes.filter((index) => path.startsWith(`${dirname(index)}/`))
+    t.ok(
+      above.some((index) => page(index).includes(`](${relative(dirname(index), path)})`)),
+      path,
+    )
   }
   t.end()
 })
@@ -105,7 +109,8 @@ t.test('commands and their flags exist', async (t) => {
   for (const line of new Set(lines)) {
     const words = line.split(' ').slice(1)
     const [command = '', next = ''] = words
-    const isVerb = /^[a-z]/.test(next) && !(command === 'projects' && ['shop', 'miniflux'].includes(next))
+    const isVerb =
+      /^[a-z]/.test(next) && !(command === 'projects' && ['shop', 'gitea', 'miniflux'].includes(next))
     const optional = ['services', 'maint', 'projects', 'secrets', 'files'].includes(command) && isVerb
     const path =
       optional || ['kv', 'raft', 'snapshot', 'access', 'engine', 'certificates'].includes(command)

@@ -7,7 +7,7 @@ import { AddressWatch } from './machines/address-watch.ts'
 import { mixedHosts } from './machines/docker-hosts.ts'
 import { Visitor } from './machines/visitor.ts'
 
-/** These three are those of the quick start in docs/start/guide.md. */
+/** These three are those of the quick start in docs/guides/website.md. */
 export const FLOATING_ADDRESS = '10.0.0.50'
 export const SITE = 'www.example.com'
 export const COMPOSE_FILE = '/home/admin/compose.yaml'

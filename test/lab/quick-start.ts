@@ -14,7 +14,7 @@ export interface Guide {
 }
 
 export const QUICK_START: Guide = {
-  page: 'start/guide.md',
+  page: 'guides/website.md',
   section: 'Quick start',
   places: [
     [/on each\s+host/i, ['n1', 'n2', 'n3']],

@@ -25,7 +25,7 @@ interface Status {
 export function constellation(access: 'off' | 'on', edit = (step: Step) => step): Contender {
   return {
     name: access === 'on' ? 'access' : 'constellation',
-    summary: `the quick start of docs/start/guide.md, with access control ${access}`,
+    summary: `the quick start of docs/guides/website.md, with access control ${access}`,
     access,
     unit: 'constellation',
     install: (lab) => install(lab, access, stepsOf(QUICK_START).map(edit)),

@@ -1,12 +1,10 @@
-/* docs/guides/projects.md as a reader types it, and the commands under faults. */
+/* The deploys of docs/guides/website.md as a reader types them, and the commands under faults. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { asAdmin } from '../lab.ts'
 import { QUICK_START, stepsOf, typeSteps } from '../quick-start.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
-
-const PAGE = 'guides/projects.md'
 
 /** Each container counts, so that a line that is lost or comes twice shows. */
 function ticker(release: number, first = ':'): Record<string, string> {
@@ -19,21 +17,19 @@ export const COMMANDS: readonly Scene<ProjectSite>[] = [
   {
     what: 'the guide works, and its commands print what it shows',
     async play(site) {
-      const page = readFileSync(join(import.meta.dirname, '../../../docs', PAGE), 'utf8')
-      for (const section of ['Deploy a site', 'Update', 'Secrets and data']) {
-        for (const step of stepsOf({ ...QUICK_START, page: PAGE, section }, page)) {
-          const shown = 'command' in step ? outputIn(page, step.command) : []
-          const host = site.lab.hosts.find(({ name }) => 'hosts' in step && step.hosts.includes(name))
-          if ('file' in step || host === undefined || shown.length === 0) {
-            await typeSteps(site.lab.hosts, [step])
-            continue
-          }
-          const out = await asAdmin(host, step.command)
-          site.options.tell(`$ ${step.command}\n${out}`)
-          const printed = out.split('\n').map(form)
-          const lacking = shown.find((line) => !printed.includes(form(line)))
-          if (lacking !== undefined) throw new Error(`the guide shows "${lacking}", but got:\n${out}`)
+      const page = readFileSync(join(import.meta.dirname, '../../../docs', QUICK_START.page), 'utf8')
+      for (const step of stepsOf({ ...QUICK_START, section: 'Deploy the site' }, page)) {
+        const shown = 'command' in step ? outputIn(page, step.command) : []
+        const host = site.lab.hosts.find(({ name }) => 'hosts' in step && step.hosts.includes(name))
+        if ('file' in step || host === undefined || shown.length === 0) {
+          await typeSteps(site.lab.hosts, [step])
+          continue
         }
+        const out = await asAdmin(host, step.command)
+        site.options.tell(`$ ${step.command}\n${out}`)
+        const printed = out.split('\n').map(form)
+        const lacking = shown.find((line) => !printed.includes(form(line)))
+        if (lacking !== undefined) throw new Error(`the guide shows "${lacking}", but got:\n${out}`)
       }
       await site.command('projects remove shop')
     },

@@ -71,7 +71,7 @@ export const GROUPS: readonly Group[] = [
   },
   {
     name: 'projects-commands',
-    what: 'docs/guides/projects.md, logs, and watching under faults',
+    what: 'docs/guides/website.md, logs, and watching under faults',
     scenes: COMMANDS,
   },
   { name: 'projects-access', what: 'who may deploy, with access control and without', scenes: ACCESS },

@@ -8,7 +8,7 @@
       {%- if inventory_hostname not in groups[constellation_group] | default([]) -%}
       {{ inventory_hostname }} is not in the group "{{ constellation_group }}". Set constellation_group to the group of its cluster.
       {%- elif _constellation_host.obstacle -%}
-      The role cannot serve {{ inventory_hostname }}: {{ _constellation_host.obstacle }}. See docs/start/packages.md.
+      The role cannot serve {{ inventory_hostname }}: {{ _constellation_host.obstacle }}. See docs/reference/packages.md.
       {%- elif given not in [['file'], ['checksum', 'url']] or not _constellation_package.values() | list is all -%}
       constellation_packages.{{ _constellation_host.architecture }} needs either "file", or "url" and "checksum".
       There are packages for amd64 and arm64.
