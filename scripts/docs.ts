@@ -6,7 +6,9 @@ import { schemaOf } from '../agent/config/schema.ts'
 import { FEATURES } from '../agent/features/all.ts'
 import { buildProgram, commandTablesOf } from '../agent/run-cli.ts'
 import { withCommands } from './reference/commands.ts'
+import { composeSchema } from './reference/compose-schema.ts'
 import { withConflicts } from './reference/conflicts.ts'
+import { withDeployKeys } from './reference/deploy-key.ts'
 import { withCodes } from './reference/findings.ts'
 import { limitValues } from './reference/limit-values.ts'
 import { withLimits } from './reference/limits.ts'
@@ -36,6 +38,8 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     'findings.md': (text) => withCodes(text, tables.codes),
     'limits.md': (text) => withLimits(text, limitValues(defaults)),
     'metrics.md': (text) => withMetrics(text, metrics),
+    'projects/compose.schema.json': () => `${JSON.stringify(composeSchema(), null, 2)}\n`,
+    'projects/deploy-key.md': withDeployKeys,
     'projects/placement.md': withConflicts,
   }
   return new Map(

@@ -94,6 +94,7 @@ function systemdFiles(): Files {
     'usr/lib/systemd/system/constellation.service.d/key.conf': debian('key.conf'),
     'usr/lib/sysusers.d/constellation.conf': source('systemd/constellation.sysusers'),
     'usr/lib/tmpfiles.d/constellation.conf': source('systemd/constellation.tmpfiles'),
+    'usr/share/constellation/compose.schema.json': source('docs/reference/projects/compose.schema.json'),
     'usr/share/constellation/floating-address.conf': source('systemd/floating-address.conf'),
   }
   for (const unit of readdirSync(join(ROOT, 'systemd')).filter((name) => /\.(service|timer)$/.test(name))) {

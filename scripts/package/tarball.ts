@@ -74,6 +74,7 @@ function pack(
     'package.json': `${JSON.stringify(published, null, 2)}\n`,
     'README.md': source('README.md'),
     LICENSE: source('LICENSE'),
+    'dist/compose.schema.json': source('docs/reference/projects/compose.schema.json'),
     'dist/NOTICES': notices,
     [`dist/${launcher}`]: source(`scripts/package/npm/${launcher}`).replaceAll('@NODE_MAJOR@', major),
   })

@@ -8,7 +8,7 @@ import type { LoadedProject, LoadedService } from './load.ts'
 import { quoted, type Remarks } from './remark.ts'
 
 /** The options of a service under `x-constellation` that make it a scheduled job. */
-export const SCHEDULE_KEYS: readonly string[] = ['schedule', 'timezone', 'timeout']
+export const SCHEDULE_KEYS = ['schedule', 'timezone', 'timeout'] as const
 
 const TIMEOUT_MS = { min: 1_000, usual: 3_600_000, max: 168 * 3_600_000 }
 

@@ -20,14 +20,16 @@ const SERVICE = words(`
 const DEPLOY = words(
   'mode endpoint_mode replicas labels rollback_config update_config resources restart_policy placement',
 )
-const OURS = words('shared disposable jobs files services deploy')
+
+/** The keys below `x-constellation`. */
+export const OWN_KEYS = ['shared', 'disposable', 'jobs', 'files', 'services', 'deploy'] as const
 
 /** Refuses keys that are misspelt, unknown, or in the wrong place. */
 export function checkKeys({ project, services }: LoadedProject, remarks: Remarks): void {
   const check = (tree: Tree | null | undefined, known: readonly string[]) => {
     for (const [key, { where }] of tree?.kind === 'map' ? tree.entries : []) {
       if (known.includes(key) || (known === TOP && key === 'x-constellation')) continue
-      if (key.startsWith('x-') && known !== OURS) {
+      if (key.startsWith('x-') && known !== OWN_KEYS) {
         if (key === 'x-constellation' || suggest(key, ['x-constellation']) !== null)
           remarks.refuse(
             where,
@@ -37,7 +39,8 @@ export function checkKeys({ project, services }: LoadedProject, remarks: Remarks
         continue
       }
       const better = suggest(key, known)
-      const other = known === OURS ? `there are ${OURS.join(', ')}` : 'check its indentation, or remove it'
+      const other =
+        known === OWN_KEYS ? `there are ${OWN_KEYS.join(', ')}` : 'check its indentation, or remove it'
       remarks.refuse(
         where,
         `the key "${key}" is unknown here`,
@@ -47,9 +50,9 @@ export function checkKeys({ project, services }: LoadedProject, remarks: Remarks
   }
   check(project.root, TOP)
   const ours = fieldOf(project.root, 'x-constellation')
-  check(ours, OURS)
+  check(ours, OWN_KEYS)
   if (ours !== undefined && ours.kind !== 'map' && (ours.kind === 'list' || ours.value !== null))
-    remarks.refuse(ours.where, 'x-constellation is no mapping', `write below it ${OURS.join(', ')}`)
+    remarks.refuse(ours.where, 'x-constellation is no mapping', `write below it ${OWN_KEYS.join(', ')}`)
   for (const { tree } of services.values()) {
     check(tree, SERVICE)
     check(fieldOf(tree, 'deploy'), DEPLOY)
