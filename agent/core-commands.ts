@@ -48,16 +48,46 @@ import type { CommandEntry } from './cli/overview.ts'
 
 /** The commands of the core, in the order of the help. Those of features follow in each group. */
 export const CORE_COMMANDS: readonly CommandEntry[] = [
-  { group: 'Get started', summary: 'Create a cluster on this host and start its agent', build: initCommand },
-  { group: 'Get started', summary: 'Make this host a member of a cluster', build: joinCommand },
-  { group: 'Get started', summary: 'Show hosts, leader, services and what is wrong', build: statusCommand },
-  { group: 'Get started', summary: 'Print the line with which another host joins', build: inviteCommand },
-  { group: 'Get started', summary: 'Arrange a host of a cluster for serving a site', build: setupCommand },
+  {
+    group: 'Get started',
+    summary: 'Create a cluster on this host and start its agent',
+    isDaily: true,
+    build: initCommand,
+  },
+  {
+    group: 'Get started',
+    summary: 'Make this host a member of a cluster',
+    isDaily: true,
+    build: joinCommand,
+  },
+  {
+    group: 'Get started',
+    summary: 'Show hosts, leader, services and what is wrong',
+    isDaily: true,
+    build: statusCommand,
+  },
+  {
+    group: 'Get started',
+    summary: 'Print the line with which another host joins',
+    isDaily: true,
+    build: inviteCommand,
+  },
+  {
+    group: 'Get started',
+    summary: 'Arrange a host of a cluster for serving a site',
+    isDaily: true,
+    build: setupCommand,
+  },
   { group: 'Get started', summary: 'Try a cluster of three on this machine', build: devCommand },
   { group: 'Get started', summary: 'Manage a cluster from this machine, through ssh', build: contextCommand },
   AGENT_COMMAND,
-  { group: 'Inspect', summary: 'Say what is wrong and what to do about it', build: doctorCommand },
-  { group: 'Inspect', summary: 'Open the web UI in your browser', build: uiCommand },
+  {
+    group: 'Inspect',
+    summary: 'Say what is wrong and what to do about it',
+    isDaily: true,
+    build: doctorCommand,
+  },
+  { group: 'Inspect', summary: 'Open the web UI in your browser', isDaily: true, build: uiCommand },
   { group: 'Inspect', summary: 'List the nodes of the cluster', build: membersCommand },
   { group: 'Inspect', summary: 'Follow the events of nodes, services and leases', build: eventsCommand },
   { group: 'Inspect', summary: 'Show the latest log lines of an agent', build: logsCommand },

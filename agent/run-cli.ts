@@ -7,6 +7,7 @@ import { ACCESS_SETUP } from './cli/access/setup.ts'
 import { newCommand } from './cli/client-command.ts'
 import { childOf, didYouMean, withVerbFirst } from './cli/command-tree.ts'
 import { completeCommand } from './cli/commands/completion.ts'
+import { shortHelp } from './cli/help/layout.ts'
 import { CliIo, type CliProcess } from './cli/io.ts'
 import { addCommands, type CommandEntry } from './cli/overview.ts'
 import { FIREWALL_SETUP } from './cli/setup/firewall/flag.ts'
@@ -40,7 +41,9 @@ export async function runCli(
   const program = isAgent ? programOf([AGENT_COMMAND], io) : buildProgram(features, io)
   try {
     const words = isAgent ? args : dispatchModule().routeCommands(program, args, io)
-    await program.parseAsync(withVerbFirst(program, withoutHelpCommand(program, words)), { from: 'user' })
+    if (words[0] === 'help' || words.join(' ') === '--help --all')
+      (await import('./cli/help/help-command.ts')).showHelp(program, words.slice(1))
+    else await program.parseAsync(withVerbFirst(program, words), { from: 'user' })
     return io.exitCode
   } catch (error) {
     return report(error, io)
@@ -68,12 +71,11 @@ export function buildProgram(features: readonly Feature[], io: CliIo): Command {
 function programOf(commands: readonly CommandEntry[], io: CliIo, features: readonly Feature[] = []): Command {
   const program = newCommand(
     'constellation',
-    'A cluster agent: membership, key-value store, locks, service discovery and leases.',
+    'Run Compose projects on one server or on a cluster, with backups and failover.',
     [
-      'constellation dev                      # a cluster of three on this machine',
-      'sudo constellation init                # the first host of a real one',
-      'constellation kv put greeting hello',
-      'constellation help kv put              # more about a command',
+      'sudo constellation init',
+      'sudo constellation deploy ./app --domain app.example.com',
+      'sudo constellation status',
     ],
   ).version(VERSION, '--version', 'print the version')
   addCommands(program, commands, io)
@@ -81,20 +83,6 @@ function programOf(commands: readonly CommandEntry[], io: CliIo, features: reado
   program.addCommand(completeCommand(io, program), { hidden: true })
   configure(program, io, [])
   return program
-}
-
-/** Turns `help kv put` into `kv put --help`. @throws CommanderError if there is no such command */
-function withoutHelpCommand(program: Command, args: readonly string[]): readonly string[] {
-  const [first, ...path] = args
-  if (first !== 'help') return args
-  let command = program
-  for (const name of path) {
-    if (name.startsWith('-')) continue
-    const child = childOf(command, name)
-    if (child === undefined) command.error(unknownCommand(command, name))
-    else command = child
-  }
-  return [...path, '--help']
 }
 
 function unknownCommand(group: Command, name: string): string {
@@ -116,6 +104,7 @@ function configure(command: Command, io: CliIo, parents: readonly string[]): voi
   command
     .exitOverride()
     .helpCommand(false)
+    .configureHelp({ formatHelp: shortHelp })
     .helpOption('-h, --help', 'show this help')
     .configureOutput({
       writeOut: (text) => io.write(text),

@@ -1,9 +1,10 @@
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { fieldsOf } from '../../runtime/json.ts'
 import { canOpenServiceSocket, SERVICE_SOCKET } from '../process/service-socket.ts'
 import { findSecret } from './access/secret.ts'
 import type { ApiClient, ApiRequest } from './api-client.ts'
 import type { TlsFlags } from './client-tls.ts'
+import { CONNECTION_GROUP, withExamples } from './help/marks.ts'
 import type { CliIo } from './io.ts'
 
 export const DEFAULT_ADDRESS = '127.0.0.1:8500'
@@ -21,35 +22,38 @@ export interface ClientOptions extends TlsFlags {
 
 /** A command, or a group of commands, with examples in its help. */
 export function newCommand(name: string, description: string, examples: readonly string[]): Command {
-  return new Command(name).description(description).addHelpText('after', examplesText(examples))
+  return withExamples(new Command(name).description(description), examples)
 }
 
 /** A `newCommand` that talks to a running agent: it has the options of {@link ClientOptions}, except `--json`. */
 export function clientCommand(name: string, description: string, examples: readonly string[]): Command {
   return withRemoteOptions(newCommand(name, description, examples))
-    .option(
-      '--http-addr <address>',
-      `agent to ask, HOST:PORT or URL (env ${ADDRESS_VARIABLES.join(' or ')}, default ${DEFAULT_ADDRESS})`,
+    .addOption(
+      connectionOption(
+        '--http-addr <address>',
+        `agent to ask, HOST:PORT or URL (env ${ADDRESS_VARIABLES.join(' or ')}, default ${DEFAULT_ADDRESS})`,
+      ),
     )
-    .option('--ca-file <file>', 'speak HTTPS and trust this root certificate')
-    .option('--client-cert <file>', 'certificate to show to the agent')
-    .option('--client-key <file>', 'key of that certificate')
-    .option(
-      '--token-file <file>',
-      'file with the secret of a token (or env CONSTELLATION_HTTP_TOKEN, CONSUL_HTTP_TOKEN)',
+    .addOption(connectionOption('--ca-file <file>', 'speak HTTPS and trust this root certificate'))
+    .addOption(connectionOption('--client-cert <file>', 'certificate to show to the agent'))
+    .addOption(connectionOption('--client-key <file>', 'key of that certificate'))
+    .addOption(
+      connectionOption(
+        '--token-file <file>',
+        'file with the secret of a token (or env CONSTELLATION_HTTP_TOKEN, CONSUL_HTTP_TOKEN)',
+      ),
     )
 }
 
 /** Adds `--ssh` and `--context` to the help and the completion of a command. `remote/dispatch.ts` reads their values. */
 export function withRemoteOptions(command: Command): Command {
   return command
-    .option('--ssh <hosts>', 'go through ssh, as in admin@n1 (env CONSTELLATION_SSH)')
-    .option('--context <context>', 'use this context (env CONSTELLATION_CONTEXT)')
+    .addOption(connectionOption('--ssh <hosts>', 'go through ssh, as in admin@n1 (env CONSTELLATION_SSH)'))
+    .addOption(connectionOption('--context <context>', 'use this context (env CONSTELLATION_CONTEXT)'))
 }
 
-/** The section of examples at the end of a command's help. */
-export function examplesText(examples: readonly string[]): string {
-  return `\nExamples:\n${examples.map((example) => `  $ ${example}`).join('\n')}`
+function connectionOption(flags: string, description: string): Option {
+  return new Option(flags, description).helpGroup(CONNECTION_GROUP)
 }
 
 /** The client for the agent that the operator named, or else that of this host. @throws CliError `CLI_USAGE` for an invalid address */

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { VERSION } from '../version.ts'
 import { childrenOf, summaryOf } from './command-tree.ts'
+import { examplesOf } from './help/marks.ts'
 
 type Item = readonly [term: string, description: string]
 
@@ -52,7 +53,6 @@ export function manPages(program: Command): ReadonlyMap<string, string> {
 }
 
 function page(name: string, command: Command, rest: readonly string[]): readonly [string, string] {
-  const { examples, notes } = closingText(command)
   const lines = [
     `.TH ${roff(name.toUpperCase())} 1 "" "constellation ${VERSION}" "Constellation Manual"`,
     // Flags and paths must not be hyphenated.
@@ -62,23 +62,22 @@ function page(name: string, command: Command, rest: readonly string[]): readonly
     '.ad l',
     ...section('NAME', [roff(`${name} - ${summaryOf(command)}`)]),
     ...section('SYNOPSIS', [`.B ${roff(command.createHelp().commandUsage(command))}`]),
-    ...section('DESCRIPTION', [roff(command.description()), ...notes]),
+    ...section('DESCRIPTION', [roff(command.description()), ...notes(command)]),
     ...section('OPTIONS', parameters(command)),
-    ...section('EXAMPLES', examples),
+    ...section('EXAMPLES', examples(command)),
     ...rest,
   ]
   return [`${name}.1`, `${lines.join('\n')}\n`]
 }
 
 function subcommand(command: Command): readonly string[] {
-  const { examples, notes } = closingText(command)
   return [
     `.SS ${roff(command.createHelp().commandUsage(command))}`,
     roff(command.description()),
-    ...notes,
+    ...notes(command),
     ...parameters(command),
     '.PP',
-    ...examples,
+    ...examples(command),
     ...childrenOf(command).flatMap(subcommand),
   ]
 }
@@ -92,21 +91,17 @@ function parameters(command: Command): readonly string[] {
 }
 
 /** What the help says behind the options. Commander tells that only by printing it. */
-function closingText(command: Command): Record<'examples' | 'notes', readonly string[]> {
+function notes(command: Command): readonly string[] {
   const output = { ...command.configureOutput() }
   const written: string[] = []
   command.configureOutput({ writeOut: (text) => written.push(text) }).outputHelp()
   command.configureOutput(output)
   const paragraphs = written.slice(1).flatMap((text) => text.trim().split('\n\n'))
-  const isExamples = (text: string): boolean => text.startsWith('Examples:\n')
-  return {
-    examples: paragraphs
-      .filter(isExamples)
-      .flatMap((text) => verbatim(text.split('\n  ').slice(1).join('\n'))),
-    notes: paragraphs
-      .filter((text) => !isExamples(text))
-      .flatMap((text) => ['.PP', ...(/^ /m.test(text) ? verbatim(text) : [roff(text)])]),
-  }
+  return paragraphs.flatMap((text) => ['.PP', ...(/^ /m.test(text) ? verbatim(text) : [roff(text)])])
+}
+
+function examples(command: Command): readonly string[] {
+  return verbatim(examplesOf(command).join('\n'))
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {

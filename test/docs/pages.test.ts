@@ -117,7 +117,7 @@ t.test('commands and their flags exist', async (t) => {
         ? [command, next]
         : [command]
     if (command === 'access' && ['token', 'policy', 'role'].includes(next)) path.push(words[2] ?? '')
-    const { code, out } = await inProcess(...path, '--help')
+    const { code, out } = await inProcess('help', ...path, '--all')
     t.equal(code, 0, line)
     t.match(out, `Usage: constellation ${path.join(' ')}`, line)
     for (const flag of words.filter((word) => word.startsWith('--'))) t.match(out, flag, line)

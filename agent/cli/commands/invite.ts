@@ -1,7 +1,7 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import { nonEmpty } from '../argument-values.ts'
-import { examplesText, newCommand } from '../client-command.ts'
+import { newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { order, printInvitation, timeText } from '../joining/invitation.ts'
@@ -15,13 +15,10 @@ export function inviteCommand(io: CliIo): Command {
   const command = agentCommand(
     'invite',
     'Print a line with which another host joins. Run it on a member, as root.',
+    ['constellation invite --name n4', 'constellation invite --uses 5 --ttl 24h'],
   )
   return addTermOptions(command, 1)
     .option('--name <name>', 'the name that the new host gets', nonEmpty)
-    .addHelpText(
-      'after',
-      examplesText(['constellation invite --name n4', 'constellation invite --uses 5 --ttl 24h']),
-    )
     .addCommand(prepareCommand(io))
     .addCommand(listCommand(io))
     .addCommand(revokeCommand(io))
@@ -56,26 +53,27 @@ function prepareCommand(io: CliIo): Command {
 }
 
 function listCommand(io: CliIo): Command {
-  return agentCommand('list', 'List the invitations that have not expired, and who used them.')
-    .addHelpText('after', examplesText(['constellation invite list']))
-    .action(async (_options: unknown, command: Command) => {
-      const options = command.optsWithGlobals<InviteOptions>()
-      const invitations = await order({ order: 'list' }, options, io)
-      if (options.json === true) return io.writeJson(invitations, 2)
-      const rows = invitations.map(({ id, state, uses, usedBy, expires, name, by }) => {
-        const users = usedBy.map((use) => use.name).join(', ')
-        return [id, state, `${usedBy.length}/${uses}`, timeText(expires), name, by, users].map(cell)
-      })
-      io.print(
-        renderTable(['ID', 'STATE', 'USES', 'EXPIRES', 'FOR', 'MADE ON', 'USED BY'], rows, 'no invitations'),
-      )
+  return agentCommand('list', 'List the invitations that have not expired, and who used them.', [
+    'constellation invite list',
+  ]).action(async (_options: unknown, command: Command) => {
+    const options = command.optsWithGlobals<InviteOptions>()
+    const invitations = await order({ order: 'list' }, options, io)
+    if (options.json === true) return io.writeJson(invitations, 2)
+    const rows = invitations.map(({ id, state, uses, usedBy, expires, name, by }) => {
+      const users = usedBy.map((use) => use.name).join(', ')
+      return [id, state, `${usedBy.length}/${uses}`, timeText(expires), name, by, users].map(cell)
     })
+    io.print(
+      renderTable(['ID', 'STATE', 'USES', 'EXPIRES', 'FOR', 'MADE ON', 'USED BY'], rows, 'no invitations'),
+    )
+  })
 }
 
 function revokeCommand(io: CliIo): Command {
-  return agentCommand('revoke', 'Revoke an invitation. Hosts that have joined with it stay.')
+  return agentCommand('revoke', 'Revoke an invitation. Hosts that have joined with it stay.', [
+    'constellation invite revoke 3f9c01d27ab4',
+  ])
     .argument('<id>', 'its id, or its token')
-    .addHelpText('after', examplesText(['constellation invite revoke 3f9c01d27ab4']))
     .action(async (text: string, _options: unknown, command: Command) => {
       const options = command.optsWithGlobals<InviteOptions>()
       const { looksLikeToken, parseToken } = await import('../../cluster/joining/token.ts')
@@ -90,8 +88,8 @@ function revokeCommand(io: CliIo): Command {
 }
 
 /** A command that finds the agent of this host and its key by the flags of that agent. */
-function agentCommand(name: string, description: string): Command {
-  return addPlaceOptions(new Command(name).description(description))
+function agentCommand(name: string, description: string, examples: readonly string[]): Command {
+  return addPlaceOptions(newCommand(name, description, examples))
     .option('--mesh <host:port>', 'mesh address of the agent (default: as configured)')
     .option('--cluster-key-file <file>', 'file with the cluster key (default: as configured)')
     .option('--json', 'print JSON')

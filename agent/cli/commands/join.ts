@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { JoinError } from '../../cluster/joining/errors.ts'
 import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
 import type { JoinOptions } from '../../cluster/joining/host/join.ts'
 import { duration } from '../argument-values.ts'
-import { examplesText } from '../client-command.ts'
+import { newCommand } from '../client-command.ts'
+import { helpNotes } from '../help/notes.ts'
 import type { CliIo } from '../io.ts'
 import { addHostOptions, findSetup } from '../joining/options.ts'
 import { addSetupFlags, choicesIn, hostFlags } from '../setup/flags.ts'
@@ -13,9 +14,15 @@ const PAUSE_MS = 2_000
 
 /** `constellation join`: every host but the first. */
 export function joinCommand(io: CliIo): Command {
-  const command = new Command('join')
-    .description('Make this host a member of the cluster that invited it, and start its agent.')
-    .argument('<token>', 'what init or invite printed; a file with it; or - for standard input')
+  const command = newCommand(
+    'join',
+    'Make this host a member of the cluster that invited it, and start its agent.',
+    [
+      'constellation join invitation.txt',
+      'constellation join invitation.txt --docker --traefik',
+      'constellation join - --advertise 10.0.0.2 --node n2',
+    ],
+  ).argument('<token>', 'what init or invite printed; a file with it; or - for standard input')
   return addSetupFlags(addHostOptions(command), hostFlags(io))
     .option('--replace', "take the place of a dead node with the same name, or of this host's former node")
     .option('--discard-own', 'join although this host has keys or services of its own; they are moved aside')
@@ -26,15 +33,9 @@ export function joinCommand(io: CliIo): Command {
     )
     .addHelpText(
       'after',
-      '\nExit codes: 0 joined or already a member, 1 refused, 64 malformed token, 75 worth repeating.',
-    )
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation join invitation.txt',
-        'constellation join invitation.txt --docker --traefik',
-        'constellation join - --advertise 10.0.0.2 --node n2',
-      ]),
+      helpNotes(
+        '\nExit codes: 0 joined or already a member, 1 refused, 64 malformed token, 75 worth repeating.',
+      ),
     )
     .action(async (source: string, options: InstallationPaths & JoinOptions & { readonly wait?: number }) => {
       const { readToken } = await import('../joining/read-token.ts')

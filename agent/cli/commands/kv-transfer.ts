@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
+import { helpNotes } from '../help/notes.ts'
 import { inputName, inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
 
@@ -22,8 +23,10 @@ export function exportCommand(io: CliIo): Command {
     .argument('[prefix]', 'key prefix', '')
     .addHelpText(
       'after',
-      '\nKeys with a TTL are left out, and so is what the agents keep about the cluster. Keys that are not UTF-8 cannot be\n' +
-        'written as JSON: they are named and left out, and the exit code is 1 (`snapshot save` keeps them).',
+      helpNotes(
+        '\nKeys with a TTL are left out, and so is what the agents keep about the cluster. Keys that are not UTF-8 cannot be\n' +
+          'written as JSON: they are named and left out, and the exit code is 1 (`snapshot save` keeps them).',
+      ),
     )
     .action(async (prefix: string, options: ClientOptions) => {
       const { exportEntries } = await import('../transfer/export.ts')
@@ -63,8 +66,10 @@ export function importCommand(io: CliIo): Command {
     .option('--json', 'print how many keys were written as JSON')
     .addHelpText(
       'after',
-      '\nEach key is one write; others see them one after the other. An import that stopped half way says how many keys are\n' +
-        'written; run it again. `constellation txn` writes several keys at once.',
+      helpNotes(
+        '\nEach key is one write; others see them one after the other. An import that stopped half way says how many keys are\n' +
+          'written; run it again. `constellation txn` writes several keys at once.',
+      ),
     )
     .action(async (file: string, options: ClientOptions & { prefix: string }) => {
       const { CATALOG_PREFIX, clusterKeyOf, textToKey } = await import('../../../consensus/client.ts')

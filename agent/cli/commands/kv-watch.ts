@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { nonEmpty } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
+import { helpNotes } from '../help/notes.ts'
 import type { CliIo } from '../io.ts'
 
 /** `constellation kv watch`: prints changes of keys as they happen, or runs a command for them. */
@@ -22,9 +23,11 @@ export function watchCommand(io: CliIo): Command {
     .option('--json', 'print each change as one line of JSON: Event, and the entry as in the API')
     .addHelpText(
       'after',
-      '\nA connection that breaks is made again to the same agent, and goes on where it ended. The command is run at the\n' +
-        'start if there are keys, then when a value, its flags or its lock changed; changes within 0.1 s, or while it\n' +
-        'runs, are one batch. It never runs twice at a time. Ctrl-C and SIGTERM end the watch with 0.',
+      helpNotes(
+        '\nA connection that breaks is made again to the same agent, and goes on where it ended. The command is run at the\n' +
+          'start if there are keys, then when a value, its flags or its lock changed; changes within 0.1 s, or while it\n' +
+          'runs, are one batch. It never runs twice at a time. Ctrl-C and SIGTERM end the watch with 0.',
+      ),
     )
     .action(
       async (

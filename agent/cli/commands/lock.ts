@@ -3,6 +3,7 @@ import { systemClock } from '../../../runtime/clock.ts'
 import { duration } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
+import { helpNotes } from '../help/notes.ts'
 import type { CliIo } from '../io.ts'
 
 interface LockFlags extends ClientOptions {
@@ -50,7 +51,7 @@ export function lockCommand(io: CliIo): Command {
     )
     .option('--shell', 'run the command with sh -c')
     .option('--verbose', 'report on standard error who holds the lock, and when it is acquired and released')
-    .addHelpText('after', HELP)
+    .addHelpText('after', helpNotes(HELP))
     .action(async (name: string, command: readonly string[], options: LockFlags) => {
       if (options.try === true && options.timeout !== undefined) {
         throw new CliError('CLI_USAGE', '--try and --timeout exclude each other')
@@ -74,8 +75,8 @@ export function lockCommand(io: CliIo): Command {
 
 const HELP = `
 The command finds in its environment:
-  CONSTELLATION_FENCING_TOKEN   a number, larger for each later holder of this lock
-  CONSTELLATION_LOCK_KEY        key of the lock, NAME/.lock, which \`consul lock NAME\` takes as well
+  CONSTELLATION_FENCING_TOKEN   a number, larger for each later holder
+  CONSTELLATION_LOCK_KEY        NAME/.lock, as with \`consul lock NAME\`
   CONSTELLATION_LOCK_SESSION    session that holds it
   CONSTELLATION_LOCK_INDEX      LockIndex of the key
 

@@ -23,8 +23,7 @@ interface ResolveOptions extends ClientOptions {
 export function resolveCommand(io: CliIo): Command {
   return clientCommand(
     'resolve',
-    `Ask the DNS interface of an agent. A NAME without a dot is a service, an IP address is looked up in reverse. If nothing is found,
-one line says why, and the exit code is 1.`,
+    `Ask the DNS interface of an agent. A NAME without a dot is a service, an IP address is looked up in reverse. If nothing is found, one line says why, and the exit code is 1.`,
     [
       'constellation resolve web',
       'constellation resolve web.service.constellation SRV',

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander'
 import type { RestoreReport } from '../../cluster/snapshot/plan.ts'
 import { type ClientOptions, clientCommand, connect, newCommand } from '../client-command.ts'
+import { helpNotes } from '../help/notes.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
 import type { CheckedFile, RestoreFlags } from '../transfer/snapshot-files.ts'
@@ -56,7 +57,9 @@ function restoreCommand(io: CliIo): Command {
     .option('--json', 'print what the snapshot holds, and what came back, as JSON')
     .addHelpText(
       'after',
-      '\nKeys that are not in the file are deleted. Sessions and locks stay as they are: a locked key keeps its\nholder. Revoked hosts stay revoked. If a choice is needed, nothing changes and the flag is named.',
+      helpNotes(
+        '\nKeys that are not in the file are deleted. Sessions and locks stay as they are: a locked key keeps its\nholder. Revoked hosts stay revoked. If a choice is needed, nothing changes and the flag is named.',
+      ),
     )
     .action((file: string, options: ClientOptions & RestoreFlags) => runFileRestore(io, file, options))
 }

@@ -12,6 +12,7 @@ import {
 } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { parseExact } from '../exact-json.ts'
+import { helpNotes } from '../help/notes.ts'
 import { inputName, inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
@@ -32,9 +33,11 @@ export function txnCommand(io: CliIo): Command {
     .option('--json', 'print the API response as JSON')
     .addHelpText(
       'after',
-      '\nVerbs: set, cas, lock, unlock, get, get-or-empty, get-tree, check-index, check-session, check-not-exists,\n' +
-        'delete, delete-tree, delete-cas. If an operation fails, nothing is written, each failed one is named by its number\n' +
-        'in the file, from 1, and the exit code is 1.',
+      helpNotes(
+        '\nVerbs: set, cas, lock, unlock, get, get-or-empty, get-tree, check-index, check-session, check-not-exists,\n' +
+          'delete, delete-tree, delete-cas. If an operation fails, nothing is written, each failed one is named by its number\n' +
+          'in the file, from 1, and the exit code is 1.',
+      ),
     )
     .action(async (file: string, options: ClientOptions) => {
       const { parseOperations } = await import('../transfer/operations.ts')

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander'
 import { nonEmpty, repeated } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
+import { helpNotes } from '../help/notes.ts'
 import type { CliIo } from '../io.ts'
 import { WATCH_TYPES, type WatchFilters, type WatchType, watchQuery } from '../watch/queries.ts'
 
@@ -36,11 +37,13 @@ export function watchCommand(io: CliIo): Command {
     .option('--filter <expression>', 'services, nodes, service, checks: as ?filter of the API', nonEmpty)
     .addHelpText(
       'after',
-      '\nThe JSON is that of the API: /v1/kv, /v1/catalog/services, /v1/catalog/nodes, /v1/health/service, /v1/health/checks,\n' +
-        '/v1/health/state and /v1/event/list. Indexes alone are no change. Of events, only those that were not printed yet.\n' +
-        'An agent that is away is asked again, after up to 10 s, and so is one that cannot answer; what changed meanwhile is\n' +
-        'printed as one change. The command never runs twice at a time: what changes while it runs, or within 0.1 s, is passed on at\n' +
-        'once. It finds the index in CONSUL_INDEX. Ctrl-C and SIGTERM end the watch with 0.',
+      helpNotes(
+        '\nThe JSON is that of the API: /v1/kv, /v1/catalog/services, /v1/catalog/nodes, /v1/health/service, /v1/health/checks,\n' +
+          '/v1/health/state and /v1/event/list. Indexes alone are no change. Of events, only those that were not printed yet.\n' +
+          'An agent that is away is asked again, after up to 10 s, and so is one that cannot answer; what changed meanwhile is\n' +
+          'printed as one change. The command never runs twice at a time: what changes while it runs, or within 0.1 s, is passed on at\n' +
+          'once. It finds the index in CONSUL_INDEX. Ctrl-C and SIGTERM end the watch with 0.',
+      ),
     )
     .action(
       async (

@@ -12,6 +12,7 @@ export const CERTIFICATES: Feature<CertificatesOptions> = {
     {
       group: 'Services',
       summary: 'List, import, order and export certificates for Traefik',
+      isDaily: true,
       build: certificatesCommand,
     },
   ],

@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { host, nonEmpty } from '../../cli/argument-values.ts'
-import { examplesText, newCommand } from '../../cli/client-command.ts'
+import { newCommand } from '../../cli/client-command.ts'
 import { loadWithoutAgent } from '../../cli/config-options.ts'
 import { CliError } from '../../cli/errors.ts'
 import { utf8Text } from '../../cli/input.ts'
@@ -45,20 +45,17 @@ export function composeCommand(io: CliIo): Command {
 }
 
 function lintCommand(io: CliIo): Command {
-  return withFiles('lint')
-    .description(
-      'Explain what a stack would publish, at which addresses, and what is wrong with it. Exit code 1 if something would not work as asked for.',
-    )
+  return withFiles(
+    'lint',
+    'Explain what a stack would publish, at which addresses, and what is wrong with it. Exit code 1 if something would not work as asked for.',
+    [
+      'constellation compose lint compose.yaml',
+      'constellation compose lint --tunnels compose.yaml',
+      'constellation compose lint compose.yaml compose.override.yaml --config /etc/constellation/constellation.yaml',
+      'constellation compose lint --expose-by-default --json compose.yaml',
+    ],
+  )
     .option('--json', 'print the whole report as JSON')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation compose lint compose.yaml',
-        'constellation compose lint --tunnels compose.yaml',
-        'constellation compose lint compose.yaml compose.override.yaml --config /etc/constellation/constellation.yaml',
-        'constellation compose lint --expose-by-default --json compose.yaml',
-      ]),
-    )
     .action(async (files: string[], options: ComposeOptions) => {
       const { report } = await lint(io, files, options)
       if (options.json === true) io.writeJson(withoutInstances(report), 2)
@@ -68,22 +65,19 @@ function lintCommand(io: CliIo): Command {
 }
 
 function importCommand(io: CliIo): Command {
-  return withFiles('import')
-    .description(
-      'Make service definitions for a watched folder from a stack, for a host whose agent does not watch Docker. ' +
-        'Parts that cannot be converted are listed on standard error.',
-    )
+  return withFiles(
+    'import',
+    'Make service definitions for a watched folder from a stack, for a host whose agent does not watch Docker. ' +
+      'Parts that cannot be converted are listed on standard error.',
+    [
+      'constellation compose import compose.yaml',
+      'constellation compose import compose.yaml --output /etc/constellation/services/shop.yaml',
+    ],
+  )
     .option(
       '--output <file>',
       'where to write; a file that is there is not overwritten (default: standard output)',
       nonEmpty,
-    )
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation compose import compose.yaml',
-        'constellation compose import compose.yaml --output /etc/constellation/services/shop.yaml',
-      ]),
     )
     .action(async (files: string[], options: ComposeOptions) => {
       const { report } = await lint(io, files, options)
@@ -110,8 +104,8 @@ function importCommand(io: CliIo): Command {
     })
 }
 
-function withFiles(name: string): Command {
-  return new Command(name)
+function withFiles(name: string, description: string, examples: readonly string[]): Command {
+  return newCommand(name, description, examples)
     .argument('<files...>', 'Compose files, each merged over those before it')
     .option(
       '--config <file>',

@@ -13,16 +13,23 @@ export const PROJECTS: Feature<ProjectsOptions> = {
   codes: PROJECT_CODES,
   commands: [
     {
-      group: 'Services',
+      group: 'Projects',
       summary: 'Run a Compose project on the cluster, or update it',
+      isDaily: true,
       build: deployCommand,
     },
     {
-      group: 'Services',
-      summary: 'Show, roll back, scale, move and remove projects',
+      group: 'Projects',
+      summary: 'Show projects and logs; roll back, back up, restore and move',
+      isDaily: true,
       build: projectsCommand,
     },
-    { group: 'Services', summary: 'Keep passwords and keys for projects', build: secretsCommand },
+    {
+      group: 'Projects',
+      summary: 'Keep passwords and keys for projects',
+      isDaily: true,
+      build: secretsCommand,
+    },
   ],
   extendCommands: extendSnapshotCommand,
   setup: {

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import { duration, repeated } from '../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../../cli/client-command.ts'
 import { CliError } from '../../cli/errors.ts'
+import { helpNotes } from '../../cli/help/notes.ts'
 import type { CliIo } from '../../cli/io.ts'
 import type { RebootLockState } from './reboot-lock.ts'
 import type { RebootOptions } from './run-reboot.ts'
@@ -58,7 +59,7 @@ export function rebootCommand(io: CliIo): Command {
     .option('--reboots', 'the command reboots the host in a way that systemd here does not show')
     .option('--status', 'only show who holds the reboot lock and what this host would wait for')
     .option('--json', 'with --status: print the API response as JSON')
-    .addHelpText('after', HELP)
+    .addHelpText('after', helpNotes(HELP))
     .action(async (command: readonly string[], options: RebootFlags) => {
       if (options.json === true && options.status !== true)
         throw new CliError('CLI_USAGE', '--json needs --status')

@@ -8,7 +8,12 @@ export const REBOOT: Feature = {
   name: 'reboot',
   codes: REBOOT_CODES,
   commands: [
-    { group: 'Nodes', summary: 'Reboot this host, one host of the cluster at a time', build: rebootCommand },
+    {
+      group: 'Nodes',
+      summary: 'Reboot this host, one host of the cluster at a time',
+      isDaily: true,
+      build: rebootCommand,
+    },
     { group: 'Nodes', summary: 'Take a host out for a while, and probe every route', build: drillCommand },
   ],
   load: () => import('./part.ts'),

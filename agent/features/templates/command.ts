@@ -3,6 +3,7 @@ import { shellCommands } from '../../../providers/compose/shell-words.ts'
 import { duration, nonEmpty } from '../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand } from '../../cli/client-command.ts'
 import { CliError } from '../../cli/errors.ts'
+import { helpNotes } from '../../cli/help/notes.ts'
 import type { CliIo } from '../../cli/io.ts'
 
 const EXAMPLES = {
@@ -27,7 +28,9 @@ interface Options extends ClientOptions {
 
 const HELP = `
 A template is Liquid, with services, nodes, this_node, leases, keys, keys_below and secrets:
-  {% for instance in services["web"].instances %}server {{ instance.endpoint }};{% endfor %}
+  {% for instance in services["web"].instances %}
+    server {{ instance.endpoint }};
+  {% endfor %}
   {{ keys["app/workers"] | default: 4 }}   {{ secrets["db-password"] | json }}
 Text with spaces, quotes and the like needs a filter: nginx, haproxy, caddy, shell, json, identifier or raw.
 
@@ -88,7 +91,7 @@ export function templateCommand(io: CliIo): Command {
         Object.keys(EXAMPLES),
       ),
     )
-    .addHelpText('after', HELP)
+    .addHelpText('after', helpNotes(HELP))
     .action((file: string | undefined, argv: readonly string[], options: Options) =>
       run(file, argv, options, io),
     )

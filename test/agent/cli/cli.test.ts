@@ -114,13 +114,14 @@ t.test('every command has help with examples that begin with the command', async
   const help = await inProcess('--help')
   t.strictSame(await constellation(['--help']), help, 'a process says the same')
   t.equal(help.code, 0)
+  const all = await inProcess('help', '--all')
   for (const command of COMMANDS) {
     const { code, out, err } = await inProcess(...command, '--help')
     t.equal(code, 0, command.join(' '))
     t.equal(err, '')
     t.ok(out.includes(`\nExamples:\n  $ `), command.join(' '))
     t.ok(out.split('Examples:')[1]?.includes(`constellation ${command.join(' ')}`), command.join(' '))
-    t.ok(help.out.includes(`\n  ${command[0]} `), `${command[0]} is listed`)
+    t.ok(all.out.includes(`\n  ${command[0]} `), `${command[0]} is listed`)
   }
 })
 

@@ -16,14 +16,14 @@ function man(files: readonly string[]): { readonly stdout: string; readonly stde
 t.test('man shows a page for each command, without warnings', { skip }, async (t) => {
   const folder = join(t.testdir(), 'man1')
   t.equal((await inProcess('man', folder)).code, 0)
-  const [, list = ''] = (await inProcess('--help')).out.split('Get started:')
+  const [, list = ''] = (await inProcess('help', '--all')).out.split('Get started:')
   const pages = [...list.matchAll(/^ {2}([a-z-]+) /gm)].map(([, name]) => `constellation-${name}.1`)
   t.strictSame(readdirSync(folder).toSorted(), [...pages, 'constellation.1'].toSorted())
   t.equal(man(readdirSync(folder).map((name) => join(folder, name))).stderr, '')
 
   for (const path of [['lock'], ['kv', 'put']]) {
     const shown = man([join(folder, `constellation-${path[0]}.1`)]).stdout.replace(/\s+/g, '')
-    const lines = (await inProcess(...path, '--help')).out.replace(/^\w+:/gm, '').split('\n')
+    const lines = (await inProcess('help', ...path, '--all')).out.replace(/^\w+:/gm, '').split('\n')
     const lost = lines.filter((line) => !shown.includes(line.replace(/\s+/g, '')))
     t.strictSame(lost, [], `the page has the whole help of ${path.join(' ')}`)
   }

@@ -27,7 +27,7 @@ t.test('the feature of CONTRIBUTING.md works with one entry in the list', async 
     await until(async () => (await pulse(node)) > since)
   }
   for (const node of [a, b, c]) await goesOn(node)
-  t.match((await a.run('--help')).out, /Inspect:\n(.+\n)+ {2}pulse +Show the last pulse\n\nServices:/)
+  t.match((await a.run('help', '--all')).out, /Inspect:\n(.+\n)+ {2}pulse +Show the last pulse\n\nServices:/)
   t.match((await a.run('doctor', 'no-pulse')).out, 'There is no pulse yet.')
   t.match((await a.run('config', 'show')).out, /pulse\.every +\S+a\.yaml:1 +50ms/)
 
@@ -66,7 +66,7 @@ t.test('two features cannot have the same code or setting', async (t) => {
 })
 
 t.test('the help has one line for each command, and the first steps first', async (t) => {
-  const [, list = ''] = /(Get started:.*)\n\nExamples:/s.exec((await inProcess('--help')).out) ?? []
+  const [, list = ''] = /(Get started:.*)/s.exec((await inProcess('help', '--all')).out) ?? []
   const lines = list.split('\n').filter((line) => !/^(\S.*:)?$/.test(line))
   t.match(lines.slice(0, 3), [/^ {2}init /, /^ {2}join /, /^ {2}status /])
   t.strictSame(

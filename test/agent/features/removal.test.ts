@@ -43,7 +43,7 @@ function helpAfter(t: Test, change: (list: string) => string): string {
     '--singleThreaded',
   )
   t.strictSame({ status, stdout }, { status: 0, stdout: '' }, 'it compiles')
-  return run('agent/main.ts', '--help').stdout
+  return run('agent/main.ts', 'help', '--all').stdout
 }
 
 for (const [name, kept] of [

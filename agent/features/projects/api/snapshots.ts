@@ -74,13 +74,13 @@ export function chooseSnapshot(
   if (snapshot === undefined && misdatedAt(all, atMs, nowMs).length > 0)
     throw new ProjectError(
       'PRJ_REFUSED',
-      `a wrong clock has dated the snapshots${id ? ` after ${id}` : ''} in the future, so none is known to be of that time; choose one from \`constellation projects snapshots ${name}\`, and name it with --snapshot`,
+      `a wrong clock has dated the snapshots${id ? ` after ${id}` : ''} in the future, so none is known to be of that time; choose one from \`constellation projects snapshots ${name}\`, and name it with --backup`,
     )
   if (id === undefined) throw notFound(name, listing, 'is that old')
   if (held.some((each) => each.name === id)) return id
   const [node] = hostsWith(name, listing, id)
   const earlier = snapshotAt(held, atMs)
-  const instead = earlier ? `, or restore an earlier one with --snapshot ${earlier.name}` : ''
+  const instead = earlier ? `, or restore an earlier one with --backup ${earlier.name}` : ''
   throw new ProjectError(
     'PRJ_REFUSED',
     `the snapshot ${id} is on ${node}, and the project is on ${listing.holder}; first run \`constellation projects move ${name} ${node}\`${instead}`,

@@ -11,9 +11,7 @@ export const YES_OPTION = ['-y, --yes', 'do not ask first'] as const
 export function about(verb: string, description: string, ...examples: readonly string[]): Command {
   const sudo = verb === 'history' ? '' : 'sudo '
   const lines = examples.map((example) => `${sudo}constellation projects ${verb} ${example}`)
-  return clientCommand(verb, description, lines)
-    .summary(description.replace(/(?<=\.) .*/, ''))
-    .argument('<project>', 'its name', projectName)
+  return clientCommand(verb, description, lines).argument('<project>', 'its name', projectName)
 }
 
 /** A command that changes the project, and watches until that is done. */

@@ -26,6 +26,9 @@ const RESERVED =
   `list top history logs rollback promote scale move jobs takeover snapshots backup backups restore exec run forward
   restart stop start outdated unfollow remove`.split(/\s+/)
 
+/** A verb with its line in `projects --help`. */
+type VerbEntry = readonly [build: (io: CliIo) => Command, summary: string]
+
 const changes = () => import('./changes.ts')
 
 /** `constellation projects`: what `deploy` has started. */
@@ -38,32 +41,52 @@ export function projectsCommand(io: CliIo): Command {
     'sudo constellation projects exec shop db -- psql',
     'sudo constellation projects rollback shop',
   ])
-  const verbs = [historyCommand, logsCommand, rollbackCommand, promoteCommand, scaleCommand, moveCommand]
-  group.addCommand(list).addCommand(topCommand(io))
-  for (const build of [
-    ...verbs,
-    jobsCommand,
-    takeoverCommand,
-    dataCommand,
-    snapshotsCommand,
-    backupCommand,
-    backupsCommand,
-    restoreCommand,
-    execCommand,
-    runCommand,
-    filesCommand,
-    cpCommand,
-    forwardCommand,
-    restartCommand,
-    stopCommand,
-    startCommand,
-    outdatedCommand,
-    unfollowCommand,
-    releaseCommand,
-    removeCommand,
-  ])
-    group.addCommand(build(io))
+  for (const [heading, verbs] of Object.entries(verbsByHeading(list)))
+    for (const [build, summary] of verbs)
+      group.addCommand(build(io).helpGroup(`${heading}:`).summary(summary))
   return withNameFirst(group, list, 'project', RESERVED)
+}
+
+function verbsByHeading(list: Command): Readonly<Record<string, readonly VerbEntry[]>> {
+  return {
+    Inspect: [
+      [() => list, 'List the projects, or show one'],
+      [logsCommand, 'Show what the containers have written'],
+      [topCommand, 'Show CPU, memory, data, restarts and requests'],
+      [jobsCommand, 'Show the scheduled jobs, or run one now'],
+    ],
+    Versions: [
+      [historyCommand, 'List the versions'],
+      [rollbackCommand, 'Go back to an earlier version'],
+      [promoteCommand, 'Finish a deploy with --canary or --keep-old'],
+      [outdatedCommand, 'Show which images have a newer one'],
+      [unfollowCommand, 'Stop deploying the revisions of a source'],
+    ],
+    'Data and backups': [
+      [backupCommand, 'Back up now, or set where and when'],
+      [backupsCommand, 'List the backups'],
+      [restoreCommand, 'Go back to a backup or a snapshot'],
+      [snapshotsCommand, 'List or delete the snapshots of a project with a standby'],
+      [dataCommand, 'List the volumes and folders on all hosts, or delete old ones'],
+      [filesCommand, 'List a folder of a service, also in a backup'],
+      [cpCommand, 'Copy files to or from a service, or out of a backup'],
+    ],
+    Containers: [
+      [execCommand, 'Run a command in the container of a service'],
+      [runCommand, 'Run a command in a one-off container'],
+      [forwardCommand, 'Open a local port that leads to a service'],
+      [restartCommand, 'Restart the containers, one copy after the other'],
+      [stopCommand, 'Stop all copies'],
+      [startCommand, 'Start a project that was stopped'],
+    ],
+    Hosts: [
+      [scaleCommand, 'Change the number of copies'],
+      [moveCommand, 'Move a copy and its data to another host'],
+      [takeoverCommand, 'Start a project on its standby after its host has died'],
+      [releaseCommand, 'Hand a project back to plain Compose on its host'],
+      [removeCommand, 'Remove a project from its hosts'],
+    ],
+  }
 }
 
 function listCommand(io: CliIo): Command {

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander'
 import { duration } from '../../../cli/argument-values.ts'
 import { clientCommand } from '../../../cli/client-command.ts'
+import { helpNotes } from '../../../cli/help/notes.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { DrillOptions } from './run-drill.ts'
 import { DURATION_S } from './timing.ts'
@@ -28,7 +29,7 @@ export function drillCommand(io: CliIo): Command {
     )
     .option('--yes', 'do not ask')
     .option('--json', 'print the report as JSON')
-    .addHelpText('after', HELP)
+    .addHelpText('after', helpNotes(HELP))
     .action(async (node: string, options: DrillOptions) =>
       (await import('./run-drill.ts')).runDrill(node, options, io),
     )

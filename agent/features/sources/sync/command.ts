@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, nonEmpty } from '../../../cli/argument-values.ts'
 import { clientCommand } from '../../../cli/client-command.ts'
+import { helpNotes } from '../../../cli/help/notes.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { SyncOptions } from './run-sync.ts'
 
@@ -47,7 +48,7 @@ export function syncCommand(io: CliIo): Command {
       ]),
     )
     .option('--json', 'with --once: print the result as JSON')
-    .addHelpText('after', HELP)
+    .addHelpText('after', helpNotes(HELP))
     .action(async (source: string, folder: string, argv: string[], options: SyncOptions) =>
       (await import('./run-sync.ts')).runSync(io, source, folder, argv, options),
     )

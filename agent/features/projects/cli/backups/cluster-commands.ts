@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { clientCommand } from '../../../../cli/client-command.ts'
 import { childOf } from '../../../../cli/command-tree.ts'
+import { helpNotes } from '../../../../cli/help/notes.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { DETACH_OPTION, JSON_OPTION } from '../about.ts'
 import type { ClusterRestoreOptions } from './cluster-restore.ts'
@@ -26,7 +27,9 @@ export function extendSnapshotCommand(program: Command, io: CliIo): void {
     )
     .addHelpText(
       'after',
-      '\nWith --from or --backup instead of a file, it restores a backup of `snapshot backup`. A new cluster then\ntakes the settings and tokens of the backup, unless you choose otherwise.',
+      helpNotes(
+        '\nWith --from or --backup instead of a file, it restores a backup of `snapshot backup`. A new cluster then\ntakes the settings and tokens of the backup, unless you choose otherwise.',
+      ),
     )
     .action(async (file: string | undefined, options: ClusterRestoreOptions) =>
       (await import('./cluster-restore.ts')).runClusterRestore(io, file, options),

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import { BACKUP_SETTINGS as SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { CliError } from '../../../../cli/errors.ts'
+import { onlyInFullHelp } from '../../../../cli/help/marks.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from '../about.ts'
 import { pastMoment } from '../moment.ts'
@@ -18,12 +19,12 @@ export function backupCommand(io: CliIo): Command {
     'gitea --to n3',
     'gitea --to s3:https://s3.example.com/backups --secret s3-keys --dump db=postgres',
     'gitea',
-    'gitea --verify --every 7d',
+    'gitea --verify-every 7d',
   )
   return withPolicyOptions(command)
     .option(
       '--verify',
-      'restore the newest backup as an isolated project, wait until it is healthy, and remove it; --every then schedules that',
+      'restore the newest backup as an isolated project, wait until it is healthy, and remove it',
     )
     .addOption(optionOf(SETTINGS.verifyEvery))
     .addOption(
@@ -78,7 +79,7 @@ export function restoreCommand(io: CliIo): Command {
         .argParser(nonEmpty)
         .conflicts('snapshot'),
     )
-    .option('--snapshot <id>', 'the same as --backup', nonEmpty)
+    .addOption(onlyInFullHelp(new Option('--snapshot <id>', 'the same as --backup').argParser(nonEmpty)))
     .option('--on <node>', 'restore the backup on this host', nonEmpty)
     .option(
       '--as <name>',

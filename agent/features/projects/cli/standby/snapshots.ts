@@ -52,7 +52,7 @@ export async function restoreSnapshot(
   if (atMs === undefined && id === undefined)
     throw new CliError(
       'CLI_USAGE',
-      `"${name}" has no backup target, so choose a snapshot with --at TIME or --snapshot ID; \`constellation projects snapshots ${name}\` lists them`,
+      `"${name}" has no backup target, so choose a snapshot with --at TIME or --backup ID; \`constellation projects snapshots ${name}\` lists them`,
     )
   const [{ summary }, snapshot] = await preview(io, name, 'restore', options, { atMs, snapshot: id })
   const isOfOtherVersion =

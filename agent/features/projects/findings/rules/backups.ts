@@ -68,7 +68,7 @@ export function verificationHints(
       standingOf(task, records, cluster)?.state === 'partly-verified'
     return [
       records.tasks.some(isOff) &&
-        'nothing shows that the backups restore; `constellation projects backup NAME --verify --every 30d` proves it now and every month',
+        'nothing shows that the backups restore; `constellation projects backup NAME --verify --verify-every 30d` proves it now and every month',
       records.tasks.some(isPartial) &&
         'the backups restore, but the application does not get healthy in isolation; try it with `constellation projects restore NAME --as COPY`',
     ].flatMap((gap) => (gap ? { gap, name: `"${policy.name}"` } : []))

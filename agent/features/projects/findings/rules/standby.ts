@@ -120,7 +120,7 @@ function* findingsIn(
       node,
       subject: `${subject}:${snapshot}`,
       seen: `${node} keeps writes of ${titleOf(facts.project)} that it had not sent before a takeover`,
-      remedy: `\`constellation projects snapshots NAME\` shows the folder in which you can read the files. To replace the present data with them, run ${move}\`sudo constellation projects restore NAME --snapshot ${id}\`. When you no longer need them, run \`sudo constellation projects snapshots NAME --delete ${id}\`.`,
+      remedy: `\`constellation projects snapshots NAME\` shows the folder in which you can read the files. To replace the present data with them, run ${move}\`sudo constellation projects restore NAME --backup ${id}\`. When you no longer need them, run \`sudo constellation projects snapshots NAME --delete ${id}\`.`,
     })
   }
 }

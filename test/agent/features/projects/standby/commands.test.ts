@@ -95,7 +95,7 @@ t.test("restore shows its choice, and takes only the holder's snapshots", async 
   await protect()
   t.match((await cli('projects restore shop --at 1m')).err, /n1 has the data and did not list/)
   world.pools = { n1: poolWith([EARLY, DEPLOY]), n2: poolWith([UNSENT]) }
-  t.match((await cli('projects restore shop')).err, /--at TIME or --snapshot ID/)
+  t.match((await cli('projects restore shop')).err, /--at TIME or --backup ID/)
   t.match((await cli('projects restore shop --at 2019-01-01T10:00')).err, /is that old/)
   t.match((await cli(`projects restore shop --snapshot ${UNSENT}`)).err, /projects move shop n2/)
   t.match((await cli('projects restore shop --at 1m')).err, new RegExp(`${DEPLOY}.*later writes.*--yes`, 's'))

@@ -28,7 +28,7 @@ t.test('each trouble of a standby is one finding', async (t) => {
   reportPool('n2', { isTight: true, unsent: ['s1'] })
   t.match(found(), [
     { code: 'project-pool-tight', node: 'n2' },
-    { code: 'project-unsent-writes', remedy: /move shop n2.*restore shop --snapshot s1.*--delete s1/ },
+    { code: 'project-unsent-writes', remedy: /move shop n2.*restore shop --backup s1.*--delete s1/ },
   ])
   lose('n2')
   t.match(found(), [{ code: 'project-standby-missing', node: null }])

@@ -165,7 +165,7 @@ t.test(
     t.has(model.groups, Array(3).fill({ wanted: 'stopped' }))
     t.match(
       outcomeOf(model, 3).text,
-      /could not go back.*restore \S+ --snapshot 1-.*restore shop--queue --snapshot 1-/,
+      /could not go back.*restore \S+ --backup 1-.*restore shop--queue --backup 1-/,
     )
   },
 )
@@ -202,7 +202,7 @@ t.test(
       if (!hasEnded) t.equal(await ending(model), NOTHING)
       else {
         t.has(model.groups, Array(3).fill({ wanted: 'stopped', current: 2 }))
-        t.match(model.record(name).outcomes.at(-1).text, /is stopped.*restore shop--queue --snapshot 1-/)
+        t.match(model.record(name).outcomes.at(-1).text, /is stopped.*restore shop--queue --backup 1-/)
       }
     }
   },

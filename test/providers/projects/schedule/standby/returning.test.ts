@@ -112,7 +112,7 @@ t.test(
     t.has(model.pass(30), { running: '', record: { wanted: 'stopped' } })
     t.match(
       outcomeOf(model, 3)?.text,
-      /could not go back: .*projects restore shop --snapshot \S+-v3-deploy`, and then/,
+      /could not go back: .*projects restore shop --backup \S+-v3-deploy`, and then/,
     )
   },
 )
