@@ -50,6 +50,10 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
       'The commands are stored unencrypted, and a change of the mounts causes no verification. A pattern with `!` is refused',
   },
   followedBuilds: { feature: 'builds on each push', when: '`deploy --from SOURCE --build`' },
+  declaredSettings: {
+    feature: 'settings in the file',
+    when: 'a deploy of files with `x-constellation.deploy`',
+  },
   jobRules: {
     feature: 'jobs that run once in the cluster',
     when: 'a new version with a [job](../reference/projects/groups.md#jobs), such as a migration',

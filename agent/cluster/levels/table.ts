@@ -41,6 +41,8 @@ export const LEVEL = {
    * such a job, and an older host would run it again.
    */
   jobRules: 7,
+  /** It applies `x-constellation.deploy`. An older agent would not apply that key to a later deploy or to a followed revision. */
+  declaredSettings: 7,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

@@ -1,4 +1,3 @@
-import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { splitKey } from '../model/data-keys.ts'
 import { ProjectError } from '../model/errors.ts'
 import { groupsOf, projectOf, splitOf } from '../model/groups.ts'
@@ -8,8 +7,10 @@ import type { Project } from '../model/project.ts'
 import { liveVersions } from '../model/record.ts'
 import { type Cluster, zoneOf } from '../schedule/cluster.ts'
 import { candidates } from '../schedule/eligibility.ts'
+import { deployCommandOf } from '../schedule/following.ts'
 import { standbyCandidates } from '../schedule/standby/choosing.ts'
 import { withStandbyOrder } from '../schedule/standby/wish.ts'
+import { adviceForFile } from '../spec/settings/advice.ts'
 import type { Cause, Remedy } from './answers.ts'
 import type { DryRun } from './dry-run.ts'
 
@@ -53,10 +54,7 @@ function remedyFor(record: Project, cause: Exclude<Cause, 'dependency'>, run: Dr
       return standbyRemedy(record, run)
     case 'standby-manual':
       return record.standby?.takeover === 'manual'
-        ? {
-            text: 'let the standby take over by itself',
-            command: deployCommand(record, ['--takeover', 'auto'], run.cluster),
-          }
+        ? byDeploy('let the standby take over by itself', record, ['--takeover', 'auto'], run.cluster)
         : null
     case 'image':
       return { text: 'push the image to a registry, and deploy it from there', command: null }
@@ -80,10 +78,7 @@ function hostRemedy(record: Project, cluster: Cluster): Remedy {
     candidates({ ...record, placement: { ...record.placement, on: { kind: 'any' } } }, cluster).length === 0
   )
     return ADD_HOST
-  return {
-    text: 'let it run on any host',
-    command: deployCommand(record, ['--on', forGroup(record, 'any')], cluster),
-  }
+  return byDeploy('let it run on any host', record, ['--on', forGroup(record, 'any')], cluster)
 }
 
 function standbyRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
@@ -110,10 +105,7 @@ function standbyRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
     ...(record.standby?.takeover === 'manual' ? ['--takeover', 'auto'] : []),
     ...includes.flatMap((path) => ['--standby-include', path]),
   ]
-  return {
-    text: 'keep a copy of its data on a host that takes over',
-    command: deployCommand(record, flags, cluster),
-  }
+  return byDeploy('keep a copy of its data on a host that takes over', record, flags, cluster)
 }
 
 /** Prefixes the value of a flag with the service that a user has placed. A plain value applies to the remaining services. */
@@ -122,12 +114,16 @@ function forGroup(record: Project, value: string): string {
   return service === undefined ? value : `${service}=${value}`
 }
 
-function deployCommand(record: Project, flags: readonly string[], cluster: Cluster): string {
-  const groups = groupsOf(projectOf(record), cluster.projects)
-  const follows = groups[0]?.follows
-  const files = follows
-    ? ['--from', follows.source, follows.path, ...follows.files.flatMap((file) => ['-f', file])]
-    : ['FOLDER']
-  const words = [...files, '--name', projectOf(record), ...flags]
-  return `sudo constellation deploy ${words.map(shellQuote).join(' ')}`
+/** Returns the remedy of deploying with these flags, or with their lines if the file has the settings. */
+function byDeploy(text: string, record: Project, flags: readonly string[], cluster: Cluster): Remedy {
+  const [main = record] = groupsOf(projectOf(record), cluster.projects)
+  if (main.declared === undefined) return { text, command: deployCommandOf(main, flags) }
+  const lines = flags
+    .join(' ')
+    .split(/ (?=--)/)
+    .map((flag) => adviceForFile(`\`${flag}\``))
+  return {
+    text: `${text}: write ${lines.join(' and ')} in the file (${main.declared.where})`,
+    command: deployCommandOf(main, []),
+  }
 }

@@ -318,6 +318,8 @@ export interface Project {
   /** Where the Compose file lies on each host on which a user has deployed it, by the name of the host. */
   readonly folders?: Readonly<Record<string, string>>
   readonly follows?: FollowedSource
+  /** Present if the last deploy had `x-constellation.deploy`: the name of its bundle, and the `file:line` of that key. */
+  readonly declared?: { readonly bundle: string; readonly where: string }
   /** Of the main group. */
   readonly autoUpdate?: AutoUpdate
   readonly standby?: Standby

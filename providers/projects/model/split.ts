@@ -41,7 +41,7 @@ export interface SplitShape {
   /** The main group comes first. */
   readonly groups: readonly GroupShape[]
   readonly dependencies: readonly ServiceDependency[]
-  /** What `x-constellation` asks for. A later deploy applies only what differs from it, and so undoes no `scale`, `move` or takeover. */
+  /** What `x-constellation` asks for. A later deploy without `x-constellation.deploy` applies only what differs from it. */
   readonly declared: Readonly<Record<string, object>>
   /** A digest of all images, so that a new image of one group makes a new version of each. */
   readonly images: string

@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { type Revision, short } from '../../sources/source.ts'
 import { mayBegin } from '../model/conflicts.ts'
 import type { FollowedSource, HandledRevision, Project } from '../model/project.ts'
@@ -116,6 +117,15 @@ export function followStatusOf(
   if (rollout?.to === follows.version)
     return is('deploying', `${what} is being rolled back: ${rollout.reason}`)
   return outcome?.result === 'failed' ? is('failed', `${what}: ${outcome.text}`) : held
+}
+
+/** Returns the command that deploys a project again with these flags, from its source if it follows one. */
+export function deployCommandOf({ name, partOf, follows }: Project, flags: readonly string[]): string {
+  const files = follows
+    ? ['--from', follows.source, follows.path, ...follows.files.flatMap((file) => ['-f', file])]
+    : ['FOLDER']
+  const words = [...files, '--name', partOf ?? name, ...flags]
+  return `sudo constellation deploy ${words.map(shellQuote).join(' ')}`
 }
 
 const ROLLOUT = { preparing: 'is being prepared', updating: 'rolls out', waiting: 'waits to be promoted' }

@@ -9,6 +9,7 @@ import {
   flag,
   mayBeStale,
   Names,
+  NextDeploy,
   PLACEMENT,
   PlacementSchema,
   StrategySchema,
@@ -233,6 +234,7 @@ export const ProjectDetail = Type.Object({
     ),
   ),
   autoUpdate: Type.Optional(AutoUpdateDetail),
+  nextDeploy: Type.Optional(NextDeploy),
   follows: Type.Optional(
     Type.Object({
       source: Type.String(),

@@ -88,7 +88,17 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
         const command = await commandFor(given, reply)
         if (verb === 'move' || verb === 'restore' || fieldsOf(given).withData === true)
           await requireUnused(context, reply, command)
-        return change(context, reply, command, fieldsOf(given).dryRun === true, MOVING_VERBS.has(verb))
+        const detail = await change(
+          context,
+          reply,
+          command,
+          fieldsOf(given).dryRun === true,
+          MOVING_VERBS.has(verb),
+        )
+        if (verb !== 'scale' && verb !== 'move') return detail
+        const { nextDeployAfter } = await import('../deploy/settings/next-deploy.ts')
+        const nextDeploy = await nextDeployAfter(verb, context, nameIn(request))
+        return { ...detail, ...(nextDeploy && { nextDeploy }) }
       }),
     })
   add(

@@ -27,6 +27,9 @@ const detailModule = onFirstUse<typeof import('./whole-project.ts')>(import.meta
 /** The largest files of a project in Base64, with their paths. */
 const BODY_BYTES_MAX = 4 << 20
 
+const CONFIRM_LOSSES =
+  'run `constellation deploy --yes` of 0.8.0 or later, or send acceptLosses with the confirmation of the plan'
+
 export const DEPLOY_RESPONSES = {
   200: { description: 'The plan, and unless it was a dry run the project', json: DeployAnswer },
   400: 'The name or the body is wrong',
@@ -140,10 +143,11 @@ export async function deploy(
 ): Promise<DeployAnswer | DeployRefusal> {
   const { request } = reply
   // The readers of Compose files are of no use to an agent that never gets a deploy.
-  const [{ inquire }, { planOf }, { requireLevel }] = await Promise.all([
+  const [{ inquire }, { planOf }, { requireLevel }, { unlessLosing }] = await Promise.all([
     import('../deploy/inquire.ts'),
     import('../deploy/groups/plan.ts'),
     import('../deploy/checks.ts'),
+    import('../deploy/settings/losses.ts'),
   ])
   await refresh(context, leaderCall(reply))
   const inquiry = await inquire(context, name, body, { from, signal: clientSignal(reply) })
@@ -154,11 +158,16 @@ export async function deploy(
     request,
     sources.map((source) => ['files:read', source]),
   )
+  const mayLose = body.dryRun === true || (body.acceptLosses === true && body.confirmation !== undefined)
+  const planned = () => {
+    const decision = planOf(context, inquiry, authorOf(request))
+    return mayLose ? decision : unlessLosing(decision, CONFIRM_LOSSES)
+  }
   // A level keeps older agents out for good, so a deploy that is refused or changes nothing must not raise it.
-  if (body.dryRun !== true && planOf(context, inquiry, authorOf(request)).project !== undefined)
+  if (body.dryRun !== true && planned().project !== undefined)
     await requireLevel(context, inquiry, leaderCall(reply))
   const decide = () => {
-    const decision = planOf(context, inquiry, authorOf(request))
+    const decision = planned()
     const { answer: plan, project = context.store.projects.values.get(name) } = decision
     if (body.dryRun === true) return { answer: { plan, project: undefined, groups: undefined } }
     // Until this commits, somebody who may not deploy can change the source.

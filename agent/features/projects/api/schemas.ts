@@ -1,4 +1,4 @@
-import { type TSchema, Type } from 'typebox'
+import { type Static, type TSchema, Type } from 'typebox'
 import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/model/project.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 
@@ -57,5 +57,14 @@ export const DOMAIN = {
   service: Type.String(),
   port: Type.Integer({ description: 'In the container' }),
 }
+
+export const NextDeploy = Type.Object(
+  { undoes: Type.Boolean(), where: text('The line to change'), text: text('The same for people') },
+  {
+    description:
+      'In the answer to a change: what a deploy of the unchanged x-constellation.deploy does to it',
+  },
+)
+export type NextDeploy = Static<typeof NextDeploy>
 
 export const mayBeStale = flag('This node has no leader, so it may have missed changes')

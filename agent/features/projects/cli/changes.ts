@@ -45,11 +45,13 @@ export async function runChange(
 ): Promise<void> {
   const api = await connect(options, io)
   const project = await call<ProjectDetail>(api, pathOf(name, verb), { method: 'POST', json })
+  const { nextDeploy } = project
+  if (nextDeploy && options.json !== true) io.print(nextDeploy.text)
   // Trouble in another group is no failure of `scale`.
   const concerned = (detail: ProjectDetail): ProjectDetail =>
     (verb === 'scale' && groupIn(detail, name)) || detail
   const goal = goalAfter(concerned(project))
-  await watchChange(io, api, project, (now) => goal(now && concerned(now)), options)
+  await watchChange(io, api, project, (now) => goal(now && concerned(now)), options, { nextDeploy })
 }
 
 /** `projects rollback`. */

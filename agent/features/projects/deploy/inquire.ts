@@ -7,7 +7,7 @@ import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import { withoutJobRules } from '../../../../providers/projects/model/job-rule.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import { versionOf } from '../../../../providers/projects/model/record.ts'
+import { versionOf, without } from '../../../../providers/projects/model/record.ts'
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
@@ -23,6 +23,8 @@ import type { FromSource } from './from-source.ts'
 import { inquireGroups, placesServices } from './groups/inquiry.ts'
 import type { ProjectInquiry } from './inquiry.ts'
 import { outlinesOf } from './outline.ts'
+import { contradictionsOf } from './settings/contradictions.ts'
+import { declaredRequest } from './settings/flags.ts'
 import { surveyFor } from './survey.ts'
 
 /**
@@ -32,12 +34,16 @@ import { surveyFor } from './survey.ts'
 export async function inquire(
   context: ProjectsContext,
   name: string,
-  request: DeployRequest,
+  given: DeployRequest,
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
 ): Promise<ProjectInquiry> {
   const old = context.store.projects.values.get(name)
-  const routed = await analyseWithDomains(context, name, request, signal)
-  const read = withIsolationOf(old, withJobsForAllMembers(context, routed.analysis))
+  const routed = await analyseWithDomains(context, name, given, signal)
+  const read = withContradictions(
+    given,
+    withIsolationOf(old, withJobsForAllMembers(context, routed.analysis)),
+  )
+  const request = read.declared ? declaredRequest(given, read.declared, old) : given
   const analysis = await withClusterNetworks(context, read, signal)
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
@@ -75,6 +81,14 @@ export async function inquire(
   return inquireGroups(context, inquiry, signal)
 }
 
+/** A line that is refused is absent from the settings, so the flags are compared only with sound files. */
+function withContradictions(request: DeployRequest, analysis: Analysis): Analysis {
+  const { declared, refusals } = analysis
+  return declared && refusals.length === 0
+    ? { ...analysis, refusals: contradictionsOf(request, declared) }
+    : analysis
+}
+
 /** While a member runs an older release, the jobs of a new version follow that release's rule, so that the deploy is not refused. */
 function withJobsForAllMembers({ levels }: ProjectsContext, analysis: Analysis): Analysis {
   const { shape, notes } = analysis
@@ -98,7 +112,11 @@ function withIsolationOf(old: Project | undefined, analysis: Analysis): Analysis
       'this project is a restored copy, so it still gets no routes, ports, labels, or external volumes and networks',
     remedy: 'for an ordinary project, deploy under a new name',
   }
-  return { ...analysis, shape: isolated(analysis.shape, isolation), notes: [...analysis.notes, note] }
+  return {
+    ...without(analysis, 'declared'),
+    shape: isolated(analysis.shape, isolation),
+    notes: [...analysis.notes, note],
+  }
 }
 
 async function pin(

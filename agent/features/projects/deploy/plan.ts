@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { packed } from '../../../../providers/projects/model/packing.ts'
 import { MORE_ADDRESSES, type Project } from '../../../../providers/projects/model/project.ts'
-import { versionOf } from '../../../../providers/projects/model/record.ts'
+import { versionOf, without } from '../../../../providers/projects/model/record.ts'
 import { sealedNamesOf } from '../../../../providers/projects/model/store.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
@@ -29,6 +29,8 @@ import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import { memoryNotes } from './memory-notes.ts'
 import type { WriteDecision } from './records.ts'
 import { roomRefusal } from './sealed.ts'
+import { settingChanges } from './settings/changes.ts'
+import { lossesOf } from './settings/losses.ts'
 import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
 import { standbyRemarks } from './standby-remarks.ts'
 import { standbyTermsOf, survivalOf } from './survival.ts'
@@ -106,7 +108,7 @@ function changeOf(
   const {
     name,
     request,
-    analysis: { shape },
+    analysis: { shape, declared },
     pinned: { images },
     survey,
     standby,
@@ -136,7 +138,10 @@ function changeOf(
     homes: standby.found ? [{ node: standby.found.node, places: standby.found.places }] : survey?.homes,
   }
   try {
-    const made = withFirstHosts(deployed(old, deploy, cluster), survey, cluster)
+    const made: Project = {
+      ...without(withFirstHosts(deployed(old, deploy, cluster), survey, cluster), 'declared'),
+      ...(declared && { declared: { bundle, where: declared.where } }),
+    }
     const version = versionOf(made, made.rollout?.to ?? made.current)
     if (version === undefined) throw new Error(`the deploy of "${name}" has made no version`)
     const { next, operations } = withFollowing(
@@ -217,11 +222,15 @@ function factsOf(
       ? []
       : [...survey.plain, ...survey.homes, inquiry.standby.found ?? []].flat().map(({ node }) => node)
   const survival = change && survivalOf(inquiry, change, cluster)
+  const [settings, losses] = change ? [settingChanges(change), lossesOf(inquiry, change)] : [[], []]
   return {
     project: name,
     from: old?.current ?? null,
     version: change?.version.number ?? (old?.versions.at(-1)?.number ?? 0) + 1,
     changesNothing: isDeepStrictEqual(next, old),
+    ...(analysis.declared && { settingsAt: analysis.declared.where }),
+    ...(settings.length > 0 && { settings }),
+    ...(losses.length > 0 && { losses }),
     placement: next?.rollout?.placementAfter ??
       next?.placement ?? { ...(old?.placement ?? DEFAULT_PLACEMENT), ...request.placement },
     strategy: next?.rollout?.strategy ?? { kind: 'rolling' },

@@ -9,7 +9,9 @@ import { isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { LoadedProject, LoadedService } from '../../../../providers/projects/spec/load.ts'
 import { printable, Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { routedFiles } from '../../../../providers/projects/spec/routes/routed-files.ts'
+import type { DeclaredDeploy } from '../../../../providers/projects/spec/settings/declared.ts'
 import { type DomainWish, parseDomain } from '../../../../providers/projects/spec/settings/domain.ts'
+import { DOMAIN } from '../../../../providers/projects/spec/settings/kinds.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
@@ -22,19 +24,21 @@ export interface RoutedAnalysis {
   readonly domains: Pick<DeployPlan, 'domains' | 'unpublishable'>
 }
 
-/** As `analyse`, with the domains of the request and of earlier deploys. @throws HttpError 400 for a text that is no domain */
+/** As `analyse`, with the domains of the file, or else of the request and of earlier deploys. @throws HttpError 400 for a text that is no domain */
 export async function analyseWithDomains(
   context: ProjectsContext,
   name: string,
-  { bundle, domains: asked = {} }: DeployRequest,
+  { bundle, domains: flags = {} }: DeployRequest,
   signal: AbortSignal,
 ): Promise<RoutedAnalysis> {
   const old = context.store.projects.values.get(name)
   const before = routingOf(old)
   const remarks = new Remarks()
-  const wishes = wishesAfter(before, asked, remarks)
   const read = (routing?: Routing) => analyse(bundle, name, context.targetRules(), routing)
   const plain = await read()
+  const declared = isolationOf(old) === undefined ? plain.declared : undefined
+  const asked = declared ? domainsIn(declared) : flags
+  const wishes = wishesAfter(before, asked, remarks)
   const unrouted = (): RoutedAnalysis => ({ analysis: withRemarks(plain, remarks), domains: {} })
   if (wishes.length === 0) noteRepublished(before, plain.shape, remarks)
   else if (isolationOf(old) !== undefined)
@@ -44,7 +48,10 @@ export async function analyseWithDomains(
 
   const loaded = await loadBundle(bundle, name)
   const services = lastingServices(loaded, plain.shape)
-  const kept = asked.remove?.includes('all') ? [] : (before?.domains ?? [])
+  // A port that the file no longer names is forgotten. One that a deploy has chosen stays, so that no domain moves by itself.
+  const kept = (before?.domains ?? []).filter(({ isPortChosen }) =>
+    declared ? isPortChosen : !asked.remove?.includes('all'),
+  )
   const domains = wishes.flatMap((wish) => {
     const route = resolveDomain(
       wish,
@@ -52,7 +59,8 @@ export async function analyseWithDomains(
       services,
     )
     if (!('message' in route)) return route
-    remarks.refuse(route.where, route.message, route.remedy)
+    const line = declared?.domains?.value.find(({ value }) => value.name === wish.name)
+    remarks.refuse(route.where || (line?.where ?? ''), route.message, route.remedy)
     return []
   })
   if (domains.length < wishes.length) return unrouted()
@@ -62,7 +70,7 @@ export async function analyseWithDomains(
     ...(unpublish !== undefined && { unpublish }),
     unpublished: portsToUnpublish(domains, services, unpublish),
   })
-  const routing = routingWith(asked.unpublish ?? before?.unpublish)
+  const routing = routingWith(asked.unpublish ?? (declared ? undefined : before?.unpublish))
   const analysis = await read(routing)
   const routed = lastingServices(routedFiles(loaded, routing), plain.shape)
   const hasTunnels = context.reachesUnpublished()
@@ -82,6 +90,12 @@ export async function analyseWithDomains(
   }
 }
 
+/** Returns the flags that replace all domains with those of the file. */
+function domainsIn({ domains, unpublish }: DeclaredDeploy): NonNullable<DeployRequest['domains']> {
+  const add = (domains?.value ?? []).map(({ value }) => String(DOMAIN.print(value)))
+  return { remove: ['all'], add, ...(unpublish && { unpublish: unpublish.value }) }
+}
+
 /** Returns the domains that the project is to have, sorted by name. */
 function wishesAfter(
   before: Routing | undefined,
@@ -90,10 +104,10 @@ function wishesAfter(
 ): readonly DomainWish[] {
   const wishes = new Map<string, DomainWish>(before?.domains.map(({ name }) => [name, { name }]))
   // A script may repeat its command, so a name that is gone is no error.
-  for (const { name } of remove.filter((text) => text !== 'all').map(wishOf))
+  for (const { name } of remove.filter((text) => text !== 'all').map(domainWishOf))
     if (!wishes.delete(name)) remarks.note('', `the project has no domain "${name}" to remove`)
   if (remove.includes('all')) wishes.clear()
-  const added = add.map(wishOf)
+  const added = add.map(domainWishOf)
   for (const wish of added) {
     if (added.some((other) => other.name === wish.name && !isDeepStrictEqual(other, wish)))
       remarks.refuse('', `"${wish.name}" is given twice`, 'give each port a name of its own')
@@ -112,7 +126,8 @@ function wishesAfter(
   return [...wishes.values()].sort((a, b) => compareText(a.name, b.name))
 }
 
-function wishOf(text: string): DomainWish {
+/** Reads a domain of a request. @throws HttpError 400 */
+export function domainWishOf(text: string): DomainWish {
   const wish = parseDomain(text)
   if (typeof wish === 'string') throw badRequest(`the domain "${printable(text)}" is wrong; ${wish}`)
   return wish

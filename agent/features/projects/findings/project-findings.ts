@@ -4,6 +4,7 @@ import { isVerification } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import { whyUnreadable } from '../../../../providers/projects/schedule/unreadable.ts'
+import { adviceForFile } from '../../../../providers/projects/spec/settings/advice.ts'
 import type { Revision } from '../../../../providers/sources/source.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
@@ -48,5 +49,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
     ...behind,
     ...ofGroup(troubledPools, stuckRemoval, stuckMove, separatedData),
     ...ofProject(stuckRollout),
-  ].map((each) => withNames(each, projectOf(project)))
+  ]
+    .map((each) => withNames(each, projectOf(project)))
+    .map((each) => (project.declared ? { ...each, remedy: adviceForFile(each.remedy) } : each))
 }

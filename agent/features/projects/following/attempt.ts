@@ -3,6 +3,7 @@ import type { KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { FollowedSource, Project } from '../../../../providers/projects/model/project.ts'
 import {
+  deployCommandOf,
   dueAtMs,
   isRepeated,
   withRefusals,
@@ -14,6 +15,7 @@ import { refusalText } from '../api/requests.ts'
 import { planOf } from '../deploy/groups/plan.ts'
 import { type ProjectInquiry, storedBundle } from '../deploy/inquiry.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
+import { unlessLosing } from '../deploy/settings/losses.ts'
 import { withoutSkippedImages } from '../updates/deploying.ts'
 import type { FollowContext } from './building.ts'
 import { examine } from './examine.ts'
@@ -101,12 +103,14 @@ function outcomeOf(
   if (isRepeated(project, { bundle, shape: analysis.shape, images: pinned.images, secrets: {} }))
     return { project: withTaken(project, follows, revision, follows.version) }
   const by = from?.revision.cause === 'fetch' ? `source ${follows.source}` : (from?.revision.by ?? '')
+  const decision = planOf(context, examined, by)
   const {
     answer: plan,
     project: next = project,
     groups = [],
     operations = [],
-  } = planOf(context, examined, by)
+  } = unlessLosing(decision, `run \`${deployCommandOf(project, [])}\`, or take the change back`)
   if (plan.refusals.length === 0) return { project: next, groups, operations }
-  return refused(plan.refusals.map(refusalText), analysis.refusals.length > 0)
+  const awaitsUser = decision.answer.refusals.length === 0
+  return refused(plan.refusals.map(refusalText), awaitsUser || analysis.refusals.length > 0)
 }

@@ -35,6 +35,8 @@ export function updateRemarks(
   const groups = groupsOf(name, store.projects.values.values())
   const wasOn = groups[0]?.autoUpdate !== undefined
   const isOn = asked === undefined ? wasOn : asked !== false
+  // The file asks at each deploy, also for what is in force already.
+  const isAdded = Boolean(asked) && !(wasOn && inquiry.analysis.declared)
   const hasData = next.homes.length > 0 || knownItems(inquiry, version).some(({ scope }) => scope === 'local')
   const isUnprotected =
     isOn && hasData && !next.standby?.isWanted && !store.backups.values.get(name)?.targets.length
@@ -42,7 +44,7 @@ export function updateRemarks(
   const backup = `\`constellation projects backup ${name} --to TARGET\``
   const remedy = `add --standby; or deploy without --auto-update, run ${backup}, and deploy with it`
   const notes = [
-    isUnprotected && !asked && `${message}, so there is none until you run ${backup}`,
+    isUnprotected && !isAdded && `${message}, so there is none until you run ${backup}`,
     isOn &&
       imageCheck() === 'off' &&
       'projects.image_check is off, so only `projects outdated --check` leads to an update',
@@ -54,7 +56,7 @@ export function updateRemarks(
     ),
   ]
   return {
-    refusals: isUnprotected && asked ? [{ where: null, message, remedy }] : [],
+    refusals: isUnprotected && isAdded ? [{ where: null, message, remedy }] : [],
     notes: notes.flatMap((note) => (note ? { where: null, message: note } : [])),
   }
 }

@@ -75,6 +75,11 @@ function hostsOf(words: readonly string[]): Placement['on'] {
 export function planLines(plan: DeployPlan): string[] {
   const { services, images, data, groups, notes } = plan
   return [
+    ...(plan.losses ?? []).map(({ where, message }) => `Loss: ${message} (${where})`),
+    ...(plan.settings ?? []).map(
+      ({ key, service, from, to }) =>
+        `${joined([key, service], ' of ')}: from ${from ?? 'the default'} to ${to ?? 'the default'}`,
+    ),
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
     ...(plan.domains ?? []).map(({ url, service, port }) => `${url}: leads to port ${port} of ${service}`),
     ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),

@@ -73,9 +73,24 @@ function confirm(api: Api, project: string, request: object, plan: DeployPlan): 
     title: `Deploy version ${plan.version} of ${project}?`,
     says: `It will run on ${listed([...new Set((plan.groups ?? [plan]).flatMap(({ hosts }) => hosts))])}.`,
     verb: 'Deploy',
-    fields: <pre>{planLines(plan).join('\n')}</pre>,
-    async run() {
-      await api.put(url`api/v1/projects/${project}`, { ...request, confirmation: plan.confirmation })
+    fields: (
+      <>
+        <pre>{planLines(plan).join('\n')}</pre>
+        {plan.losses && (
+          <Field label={`To accept the losses, type ${project}`}>
+            <input name="losses" required />
+          </Field>
+        )}
+      </>
+    ),
+    async run(field) {
+      if (plan.losses && field('losses') !== project)
+        throw new Error(`Type ${project}. Nothing was deployed.`)
+      await api.put(url`api/v1/projects/${project}`, {
+        ...request,
+        confirmation: plan.confirmation,
+        ...(plan.losses && { acceptLosses: true }),
+      })
       location.hash = url`#/projects/${project}`
       return `Version ${plan.version} of ${project} is on its way.`
     },

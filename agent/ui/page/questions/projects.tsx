@@ -19,6 +19,11 @@ function post(api: Api, name: string, verb: string, json: object = {}): Promise<
   return api.send(url`api/v1/projects/${name}/` + verb, { method: 'POST', body: JSON.stringify(json) })
 }
 
+async function withNextDeploy(notice: string, answer: Response): Promise<string> {
+  const { nextDeploy } = (await answer.json()) as ProjectDetail
+  return nextDeploy ? `${notice} ${nextDeploy.text}` : notice
+}
+
 export function projectOrder(api: Api, verb: keyof typeof ORDERS, name: string): Question {
   const [says, done] = ORDERS[verb]
   return {
@@ -61,8 +66,11 @@ export function scale(
     async run(field) {
       const placement = placementOf('', field('copies'))
       const isRange = placement.copies?.min !== placement.copies?.max
-      await post(api, name, 'scale', { ...placement, cpu: (isRange && Number(field('cpu'))) || null })
-      return `${shown} is being scaled.`
+      const answer = await post(api, name, 'scale', {
+        ...placement,
+        cpu: (isRange && Number(field('cpu'))) || null,
+      })
+      return withNextDeploy(`${shown} is being scaled.`, answer)
     },
   }
 }
@@ -95,7 +103,9 @@ export function move(
       </Field>
     ),
     run: (field) =>
-      post(api, summary.name, 'move', { from, to: field('to') }).then(() => `${shown} is moving.`),
+      post(api, summary.name, 'move', { from, to: field('to') }).then((answer) =>
+        withNextDeploy(`${shown} is moving.`, answer),
+      ),
   }
 }
 

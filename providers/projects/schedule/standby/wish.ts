@@ -20,6 +20,8 @@ export interface StandbyWish {
   readonly takeover?: Standby['takeover'] | undefined
   /** Absolute binds to add to the pool. */
   readonly includes?: readonly string[] | undefined
+  /** The wish comes from the file, so `includes` must name each path that the version needs in the pool. */
+  readonly isComplete?: boolean
 }
 
 export interface StandbyOrder extends StandbyWish {
@@ -74,6 +76,7 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
   const next = { ...project, standby, ...(isNew && { homes: [{ node: holder, places: {} }] }) }
   const unknown = includes.find(
     (path) =>
+      !(order.isComplete && old?.includes.includes(path)) &&
       !liveVersions(next).some(({ shape }) =>
         shape.data.some(({ key, scope }) => key === `path:${path}` && scope === 'local'),
       ),
@@ -82,7 +85,8 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     throw refused(
       `--standby-include names ${JSON.stringify(unknown)}, but no service keeps local data at that absolute path`,
     )
-  requirePoolable(next)
+  // The record keeps a path that the file no longer names, because the pool still has its data for a rollback.
+  requirePoolable(order.isComplete ? withStandby(next, { includes }) : next)
   return next
 }
 
@@ -229,6 +233,6 @@ function hostOf(
   const reason =
     obstacles?.get(candidates[0] ?? '') ?? (other && whyNotStandby(project, holder, other.name, cluster))
   throw refused(
-    `no host can be the standby: ${reason ?? 'add a second host with `sudo constellation setup --projects`'}`,
+    `no host can be the standby: ${reason ?? 'add a second host with `sudo constellation invite`, or with `sudo constellation setup --projects` on a member; until then, leave out --standby'}`,
   )
 }

@@ -11,7 +11,7 @@ import { safety } from '../../../safety.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { closedServer, rules } from '../../security/access/fixtures.ts'
 import { host, projectsOver } from './api/fixtures.ts'
-import { projectServer, requestOf, WEB } from './api/server.ts'
+import { projectServer, requestOf, WEB, WITH_DB, withKey } from './api/server.ts'
 
 const MOUNTING = `${WEB}    volumes: [site:/srv]\nvolumes: { site: }\nx-constellation: { files: { site: infra } }\n`
 const release = (n: number | string) => ({ 'compose.yaml': `${WEB}    command: "run ${n}"\n` })
@@ -76,6 +76,26 @@ t.test('each revision is deployed once, the newest after a rollout, and none wit
   t.same(causes(), ['c1', 'c2', 'c4'], safety('one version for a revision'))
   t.match(await standing(), { state: 'current', text: 'commit c5 is deployed' })
   t.equal(record().placement.copies.min, 2)
+})
+
+t.test('a revision changes the settings in its file, and only reports a loss', async (t) => {
+  const { push, follow, finish, take, record, findings, standing } = await following(t)
+  const revision = (lines: string) => ({ 'compose.yaml': withKey(WITH_DB, lines) })
+  await push(revision('standby: true, takeover: manual'))
+  await follow()
+  await finish()
+  await take(revision('standby: true'))
+  await finish()
+  t.equal(record().standby.takeover, 'auto')
+  await take(revision(''))
+  t.match(record(), { rollout: null, standby: { isWanted: true } }, safety('a push deletes no snapshots'))
+  t.match(findings(), [
+    /compose.yaml:1: .*all snapshots.*`sudo constellation deploy --from infra \. --name shop`/,
+  ])
+  t.equal((await standing()).text, 'commit c3 was refused')
+  const { confirmation } = (await follow({ dryRun: true })).json().plan
+  await follow({ confirmation, acceptLosses: true })
+  t.same([record().standby.isWanted, findings()], [false, []])
 })
 
 t.test('a revision still counts as deployed after an automatic update', async (t) => {

@@ -1,32 +1,57 @@
+import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../../../runtime/json.ts'
 import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
 import type { DeployAnswer, DeployPlan, DeployRequest } from '../../api/deploy/answers.ts'
+import { type AskingOptions, warnAndConfirm } from '../changes.ts'
 import { planLines } from './plan.ts'
 
 const ATTEMPTS_MAX = 10
 
+/** Has the user type the project's name if the plan has losses, unless `--yes` is given. @throws CliError if the user does not agree */
+export async function confirmLosses(
+  io: CliIo,
+  { project, losses }: DeployPlan,
+  options: AskingOptions,
+): Promise<void> {
+  if (losses === undefined) return
+  // With --json no plan was shown.
+  await warnAndConfirm(
+    io,
+    project,
+    options,
+    options.json ? losses.map(({ where, message }) => `${where}: ${message}`) : [],
+  )
+}
+
 /**
  * Has the agent carry out a plan, and returns the plan that was carried out. A new project goes to the hosts with the least load, which
  * the deploy of any other project can change. So its plan is made and shown again, unless that takes over other data or containers, or
- * somebody else has deployed the same project.
+ * somebody else has deployed the same project. The caller has called `confirmLosses`.
  * @throws CliError
  */
 export async function confirmPlan(
   first: DeployPlan,
-  put: (fields: Pick<DeployRequest, 'dryRun' | 'confirmation'>) => Promise<DeployAnswer>,
+  put: (fields: Pick<DeployRequest, 'dryRun' | 'confirmation' | 'acceptLosses'>) => Promise<DeployAnswer>,
   tell: (lines: readonly string[]) => void,
 ): Promise<DeployAnswer> {
   let plan = first
   for (let attempt = 1; ; attempt++) {
     try {
-      const { project } = await put(plan.confirmation ? { confirmation: plan.confirmation } : {})
+      const { project } = await put({
+        ...(plan.confirmation && { confirmation: plan.confirmation }),
+        ...(plan.losses && { acceptLosses: true }),
+      })
       return { plan, project }
     } catch (error) {
       const isOutdated = error instanceof CliError && fieldsOf(error.cause).code === 'PRJ_PLAN_CHANGED'
       if (!isOutdated || first.from !== null || attempt === ATTEMPTS_MAX) throw error
       plan = (await put({ dryRun: true })).plan
       const isAlike =
-        plan.from === null && plan.version === first.version && plan.adopts.join() === first.adopts.join()
+        plan.from === null &&
+        plan.version === first.version &&
+        plan.adopts.join() === first.adopts.join() &&
+        isDeepStrictEqual(plan.losses, first.losses)
       if (!isAlike || plan.confirmation === null) throw error
       tell(['The cluster has changed meanwhile, so this is the new plan:', ...planLines(plan), ''])
     }

@@ -97,6 +97,7 @@ export function deployCommand(io: CliIo): Command {
     .addOption(optionOf(SETTINGS.healthyWithin))
     .addOption(optionOf(SETTINGS.autoUpdate, nonEmpty))
     .addOption(negationOf(SETTINGS.autoUpdate))
+    .option('-y, --yes', 'do not ask if a setting in the file deletes data or snapshots')
     .option('--dry-run', 'show the plan, and change nothing')
     .option(...DETACH_OPTION)
     .option(...JSON_OPTION)

@@ -27,7 +27,7 @@ import type { ByService } from '../values.ts'
 import { goalAfter, type WatchGoal } from '../watching/goals.ts'
 import { thenStandby } from '../watching/standby-goal.ts'
 import { type ProjectWatchOptions, watchChange } from '../watching/watch.ts'
-import { confirmPlan } from './confirm-plan.ts'
+import { confirmLosses, confirmPlan } from './confirm-plan.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
 
 export interface DeployOptions
@@ -42,6 +42,7 @@ export interface DeployOptions
   readonly on?: ByService<HostSelector>
   readonly copies?: ByService<Placement['copies']>
   readonly ungroup?: boolean
+  readonly yes?: boolean
   readonly cpu?: number
   readonly once?: boolean
   readonly failback?: boolean
@@ -101,6 +102,7 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
     return tell([
       plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
     ])
+  await confirmLosses(io, plan, options)
   const { project, plan: confirmed } = await confirmPlan(
     answered,
     (fields) => put({ ...request, ...fields }),

@@ -17,10 +17,11 @@ export interface DomainOptions {
  */
 export async function askToUnpublish(
   io: CliIo,
-  { unpublishable, refusals }: DeployPlan,
+  { unpublishable, refusals, settingsAt }: DeployPlan,
   { domain, dryRun, json }: DomainOptions & { readonly dryRun?: boolean; readonly json?: boolean },
 ): Promise<boolean> {
-  if (!unpublishable || refusals.length > 0 || !domain || dryRun || json) return false
+  // A yes would contradict a file with settings, whose plan names the line instead.
+  if (!unpublishable || settingsAt || refusals.length > 0 || !domain || dryRun || json) return false
   using dialogue = Dialogue.on(io)
   if (dialogue === null) return false
   const answer = await dialogue.ask([

@@ -21,6 +21,8 @@ import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
 import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../inquiry.ts'
+import { declaredInForce } from '../settings/in-force.ts'
+import { appliedFlags } from '../settings/kept-hosts.ts'
 import { inquireStandby } from '../standby-inquiry.ts'
 import { surveyFor } from '../survey.ts'
 
@@ -110,7 +112,14 @@ async function partsOf(
     }),
   )
   const general = { placement: request.placement ?? {}, standby: request.standby ?? {} }
-  const flags = flagsOfGroups(planned, wishes, general)
+  const applied =
+    analysis.declared &&
+    appliedFlags(planned, analysis.declared, await declaredInForce(context, project), context.clusterOf())
+  const flags = applied ?? flagsOfGroups(planned, wishes, general)
+  const noted = {
+    ...analysis,
+    notes: [...analysis.notes, ...(applied?.values().flatMap(({ notes }) => notes) ?? [])],
+  }
   const shapes = new Map([
     [project, analysis.shape],
     ...living
@@ -121,7 +130,7 @@ async function partsOf(
   const healthyWithinMs = request.healthyWithinMs ?? living[0]?.healthyWithinMs
   const shared = {
     ...whole,
-    analysis: groups.length > 0 ? await withSplitNetworks(context, analysis, signal) : analysis,
+    analysis: groups.length > 0 ? await withSplitNetworks(context, noted, signal) : noted,
     request: { ...request, ...(healthyWithinMs && { healthyWithinMs }) },
   }
   return [...shapes].map(([name, shape]) => ({
@@ -147,7 +156,12 @@ function partOf(
     ...whole,
     name,
     from: name === whole.name ? whole.from : null,
-    request: { ...request, placement: {}, standby: {}, ...flags, filledFolders } as DeployRequest,
+    request: {
+      ...request,
+      placement: flags?.placement ?? {},
+      standby: flags?.standby ?? {},
+      filledFolders,
+    } as DeployRequest,
     analysis: { ...analysis, shape, ...(name !== whole.name && { refusals: [], notes: [], checks: [] }) },
     outlines: new Map(
       [...outlines].filter(([service]) => shape.services.some((each) => each.name === service)),

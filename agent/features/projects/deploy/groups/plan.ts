@@ -15,6 +15,7 @@ import { withCanaryNote } from '../../canary/plan.ts'
 import type { ProjectInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
+import { withAdviceForFile } from '../settings/advice.ts'
 import { refusalsAcrossGroups } from './checks.ts'
 
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
@@ -25,7 +26,10 @@ export function planOf(
 ): WriteDecision<DeployPlan> {
   const cluster = context.clusterOf()
   const planned = planOfGroups(context, inquiry, by)
-  const decision = { ...planned, answer: withCanaryNote(planned.answer, inquiry.analysis.shape) }
+  const decision = {
+    ...planned,
+    answer: withAdviceForFile(withCanaryNote(planned.answer, inquiry.analysis.shape)),
+  }
   if (decision.answer.refusals.length > 0) return withRefusals(decision.answer, clashesOf(inquiry, cluster))
   const known = inquiry.groups.map(({ name }) => name)
   const isOutdated = groupsOf(inquiry.name, cluster.projects).some(
@@ -111,6 +115,7 @@ function joined(
     ...new Map(plans.flatMap(of).map((each) => [JSON.stringify(each), each])).values(),
   ]
   const refusals = all((plan) => plan.refusals)
+  const [settings, losses] = [all((plan) => plan.settings ?? []), all((plan) => plan.losses ?? [])]
   const digest = hash('sha256', plans.map(({ confirmation }) => confirmation?.digest).join(), 'base64url')
   const groups = formed.map(({ name, services, reasons }) => {
     const { placement, hosts, survival, backup } = plans.find(({ project }) => project === name) as DeployPlan
@@ -132,6 +137,8 @@ function joined(
       ({ name, action }) =>
         action !== 'remove' || !whole.analysis.shape.services.some((each) => each.name === name),
     ),
+    ...(settings.length > 0 && { settings }),
+    ...(losses.length > 0 && { losses }),
     images: all((plan) => plan.images),
     data: all((plan) => plan.data),
     adopts: all((plan) => plan.adopts),

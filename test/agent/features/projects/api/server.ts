@@ -28,6 +28,11 @@ export const WITH_SECRET = `${WEB}    secrets: [password]
 secrets: { password: { external: true } }
 `
 
+/** Adds `x-constellation` to a Compose file, with `deploy` in its first line and `services` in its second. */
+export function withKey(compose: string, deploy: string, services = ''): string {
+  return `x-constellation: { deploy: { ${deploy} },\n  services: { ${services} } }\n${compose}`
+}
+
 /** The request that deploys a Compose file, with further files by their paths. */
 export function requestOf(
   compose: string,

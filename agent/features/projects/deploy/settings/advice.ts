@@ -1,0 +1,23 @@
+import { adviceForFile } from '../../../../../providers/projects/spec/settings/advice.ts'
+import type { DeployPlan } from '../../api/deploy/answers.ts'
+
+/** Has the plan of files with settings advise lines in place of flags. A refusal about a setting gets the place of the key. */
+export function withAdviceForFile(plan: DeployPlan): DeployPlan {
+  const { settingsAt, groups, notes, refusals } = plan
+  if (settingsAt === undefined) return plan
+  return {
+    ...withSurvivalReworded(plan),
+    ...(groups && { groups: groups.map(withSurvivalReworded) }),
+    notes: notes.map((note) => ({ ...note, message: adviceForFile(note.message) })),
+    refusals: refusals.map((refusal) => {
+      const [message, remedy] = [adviceForFile(refusal.message), adviceForFile(refusal.remedy)]
+      const isReworded = message !== refusal.message || remedy !== refusal.remedy
+      return { ...refusal, where: refusal.where ?? (isReworded ? settingsAt : null), message, remedy }
+    }),
+  }
+}
+
+function withSurvivalReworded<Part extends Pick<DeployPlan, 'survival'>>(part: Part): Part {
+  const { survival } = part
+  return survival ? { ...part, survival: { ...survival, lines: survival.lines.map(adviceForFile) } } : part
+}

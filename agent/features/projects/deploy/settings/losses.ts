@@ -1,0 +1,55 @@
+import { addressOf } from '../../../../../providers/projects/model/groups.ts'
+import { isPooled } from '../../../../../providers/projects/model/pooled.ts'
+import type { Home } from '../../../../../providers/projects/model/project.ts'
+import type { DeployLoss, DeployPlan } from '../../api/deploy/answers.ts'
+import type { DeployChange } from '../effects.ts'
+import type { DeployInquiry } from '../inquiry.ts'
+import type { WriteDecision } from '../records.ts'
+import { linesOf } from './flags.ts'
+
+/** Returns the data and snapshots that one group loses by the settings in the file. Without them, a typed flag is its own confirmation. */
+export function lossesOf(
+  { analysis: { declared }, group, survey }: DeployInquiry,
+  { old, next }: DeployChange,
+): DeployLoss[] {
+  if (declared === undefined) return []
+  const lines = group ? linesOf(declared, group) : declared
+  const name = `"${addressOf(next)}"`
+  const loss = (key: 'standby' | 'on', message: string): DeployLoss => ({
+    key,
+    where: (lines[key] ?? declared).where,
+    message,
+  })
+  if (isPooled(next))
+    return next.standby.isWanted || old?.standby?.isWanted === false
+      ? []
+      : [loss('standby', `the standby's copy and all snapshots of ${name} are deleted`)]
+  const before = old?.homes.length ? old.homes : (survey?.homes ?? [])
+  if (before.length === 0 || next.homes.length === 0) return []
+  const startOn = (host: string): string =>
+    old?.formerHomes?.some(({ node }) => node === host) ? 'the old data that it has left there' : 'empty data'
+  return [
+    ...onlyIn(before, next.homes).map((host) =>
+      loss('on', `the data of ${name} on ${host} are left behind, and no copy uses them`),
+    ),
+    ...onlyIn(next.homes, before).map((host) =>
+      loss('on', `${name} gets a copy on ${host} that starts with ${startOn(host)}`),
+    ),
+  ]
+}
+
+/** Turns a deploy with losses that nobody has confirmed into a refusal, which writes nothing. @param remedy says how to confirm them */
+export function unlessLosing(decision: WriteDecision<DeployPlan>, remedy: string): WriteDecision<DeployPlan> {
+  const { answer: plan } = decision
+  if (!plan.losses?.length || plan.refusals.length > 0) return decision
+  const refusals = plan.losses.map(({ where, message }) => ({
+    where,
+    message: `this needs a confirmation: ${message}`,
+    remedy,
+  }))
+  return { answer: { ...plan, refusals, confirmation: null } }
+}
+
+function onlyIn(some: readonly Home[], others: readonly Home[]): readonly string[] {
+  return some.map(({ node }) => node).filter((host) => !others.some(({ node }) => node === host))
+}
