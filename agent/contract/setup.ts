@@ -13,8 +13,8 @@ export interface SetupFlag {
   readonly setting?: string
   /** A switch that changes the whole cluster, and that `join` therefore lacks too. */
   readonly isForCluster?: true
-  /** A switch that a bare `init` offers last, with yes as the default. */
-  readonly isRecommended?: true
+  /** What the proposal and the result call the thing that the flag sets up, such as "access control". */
+  readonly title?: string
 }
 
 /** The flags that were given, by name. A switch is true. */
@@ -33,14 +33,26 @@ export interface FeatureSetup {
 
 /** The steps of a feature. None of these functions changes anything. */
 export interface SetupSteps {
-  /** What a bare `init` asks on a terminal, by the name of the flag. It leaves out what this host cannot have. */
-  questions?(host: SetupHost): Promise<Readonly<Record<string, string>>>
+  /** Returns what `init` proposes for this host; null if the feature has nothing to do there. */
+  offer?(host: SetupHost): Promise<SetupOffer | null>
   /** The flags that make another host like this one. `invite` prints them, and `setup` without flags repeats them. */
   present?(config: Config): Promise<SetupChoices>
   /** The ports at which other machines must reach this host. */
   ports?(choices: SetupChoices, config: Config): readonly NeededPorts[]
   /** Checks all it can, and answers what to do; null for nothing. @throws JoinError that says what to change */
   plan(choices: SetupChoices, host: SetupHost): Promise<SetupPlan | null>
+}
+
+/** One line of the proposal of `init`. */
+export interface SetupOffer {
+  /** The name of the switch that is proposed. */
+  readonly flag: string
+  /** What the switch does to this host, in a few words. */
+  readonly effect: string
+  /** The name of another proposed switch, without which this one is left out. */
+  readonly needs?: string
+  /** Why this host cannot have it now, and what to do about that. The proposal then leaves the switch out. */
+  readonly obstacle?: string | null
 }
 
 /** TCP ports that a firewall must let in. `purpose` says in a few words who needs them. */
@@ -57,12 +69,14 @@ export interface SetupHost {
   readonly before: Config
   /** Whether the agent of this host creates a cluster in this run. */
   readonly isFounding: boolean
+  /** Whether the operator has accepted the proposal of `init`. */
+  readonly isProposed?: boolean
   /** The configuration file. */
   readonly file: string
   /** Null where the operator starts the agent. */
   readonly unit: Unit | null
   say(line: string): void
-  /** Does `work` and prints "`did` `what`.", or for `--dry-run` only "Would `verb` `what`.". A list gives several lines. */
+  /** Does `work`, and with `--verbose` prints "`did` `what`.". `--dry-run` only prints "Would `verb` `what`.". A list gives several lines. */
   change(
     verbs: readonly [verb: string, did: string],
     what: string | readonly string[],

@@ -29,11 +29,11 @@ t.test(
     await Promise.all(three.map((host) => host.must(`dpkg -i ${debOnHost()}`)))
 
     await t.test('init checks before it changes', (t) => checksFirst(t, n1))
-    await t.test('a bare init offers what it finds', (t) => offers(t, n1))
+    await t.test('init proposes what it finds', (t) => offers(t, n1))
     await n1.must(SITE)
     const invited = await n1.run('constellation invite --uses 2')
     t.match(invited.out, /constellation join \S+$/m, 'for a script the token stays the last word')
-    t.match(invited.err, /add: --docker --traefik$/m)
+    t.match(invited.err, /add: --docker --traefik --projects --open-ports$/m)
     const line = `${/constellation join \S+/.exec(invited.out)?.[0]} --docker --traefik`
     await t.test('a join that failed halfway is mended by repeating it', (t) => mends(t, n2, line))
     await t.test('setup on a member', (t) => member(t, n3, line.replace(/ --.*/, '')))
@@ -74,7 +74,7 @@ async function checksFirst(t: Test, host: Host): Promise<void> {
   await refuses(t, host, `sudo -u admin ${init}`, /with sudo/)
   await refuses(t, host, 'constellation setup --docker', /belongs to no cluster yet/)
   await host.must('docker run -d --name mine -p 443:80 nginx')
-  await refuses(t, host, init, /port 443 is taken by the container mine/)
+  await refuses(t, host, init, /port 443 is in use by the container mine/)
   await host.must('docker rm -f mine; docker create --name constellation-traefik nginx')
   await refuses(t, host, init, /was not made by this command/)
   await host.must('docker rm constellation-traefik')
@@ -86,14 +86,11 @@ async function checksFirst(t: Test, host: Host): Promise<void> {
 async function offers(t: Test, host: Host): Promise<void> {
   const onTerminal = (typed: string) => host.run('script -qec "constellation init" /dev/null', typed)
   const before = await host.must(STATE)
-  t.match(await onTerminal('y\n\x04'), { code: 1, out: /Run Traefik.*nothing was changed/s })
+  t.match(await onTerminal('n\n'), { code: 1, out: /Traefik +a container.*nothing was changed/s })
   t.equal(await host.must(STATE), before)
-  const { code, out } = await onTerminal('y\nperhaps\ny\nexample.com\n10.0.0.2\n10.0.0.50\n\n')
-  t.equal(code, 0, out)
-  t.match(
-    out,
-    /Docker runs here.*type y or n.*10.0.0.1\/24.*is in use.*\[Y\/n\].*Enabled access control.*Started the container.*--docker --traefik/s,
-  )
+  const out = await host.must('constellation init --yes --domain example.com --address 10.0.0.50')
+  t.match(out, /^Set up access control, .*Traefik.*10.0.0.50/m)
+  t.match(out, /\nNext: sudo constellation deploy .*$/)
   t.equal(await host.must(STARTS), '1')
   const secret = await host.must(`cat ${OPERATOR_TOKEN}`)
   t.notOk((out + (await host.must('journalctl -o cat'))).includes(secret), 'the first token is in no log')
@@ -119,13 +116,17 @@ async function mends(t: Test, host: Host, line: string): Promise<void> {
     err: /cannot pull traefik.*repeat this command/,
   })
   await host.must(`docker tag aside ${TRAEFIK_IMAGE}`)
-  t.match(await host.must(line), /already a member.*Started the container/s)
+  t.match(await host.must(line), /already a member.*Set up Docker and Traefik/s)
   t.equal(await host.must(STARTS), '1')
   t.match(await serves(host), 'nginx', 'with access control on')
 }
 
 async function member(t: Test, host: Host, bareLine: string): Promise<void> {
-  t.match(await host.must(bareLine), 'floating-address.conf', 'a bare join gets the rights for the address')
+  t.match(
+    await host.must(`${bareLine} --verbose`),
+    'floating-address.conf',
+    'a bare join gets the rights for the address',
+  )
   await refuses(
     t,
     host,
@@ -142,7 +143,7 @@ async function member(t: Test, host: Host, bareLine: string): Promise<void> {
   const before = await host.must(STATE)
   const planned = await host.must('constellation setup --docker --traefik --dry-run')
   t.equal(await host.must(STATE), before)
-  const done = await host.must('constellation setup --docker --traefik')
+  const done = await host.must('constellation setup --docker --traefik --verbose')
   t.equal(done.replace(/^\w+/gm, ''), planned.replace(/^Would \w+/gm, ''), 'it does what the dry run said')
   t.equal(await host.must(STARTS), '2', 'with one restart')
   t.match(await serves(host), 'nginx')
@@ -226,7 +227,7 @@ async function ownTraefik(t: Test, host: Host): Promise<void> {
       t,
       host,
       'constellation setup --traefik',
-      /port 80 is taken by (traefik|the container own-traefik-1)/,
+      /port 80 is in use by (traefik|the container own-traefik-1)/,
     )
     await inFolder('docker compose down -t 0')
   }

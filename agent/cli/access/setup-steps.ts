@@ -3,19 +3,15 @@ import { replaceFile } from '../../../runtime/atomic-file.ts'
 import { refusal } from '../../cluster/joining/errors.ts'
 import { requireUnit } from '../../cluster/joining/host/unit.ts'
 import { fileReason } from '../../config/errors.ts'
-import type { SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
+import type { SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../contract/setup.ts'
 import type { ApiClient } from '../api-client.ts'
 import { call } from './calls.ts'
 import { findPollers } from './poll-warning.ts'
 import { notesAfterEnable } from './switches.ts'
 
-/** Offers access control, unless the unix socket is off: the step works through that socket, and so does `sudo` afterwards. */
-export async function questions({ config }: SetupHost): Promise<Readonly<Record<string, string>>> {
-  if (config.socket === null && config.origin.found.has('http.socket')) return {}
-  return {
-    access:
-      'Enable access control? Commands then need sudo or a token. Without it, every user of a host can change the cluster.',
-  }
+/** Proposes access control, without which every user of a host could change the cluster. */
+export async function offer(): Promise<SetupOffer> {
+  return { flag: 'access', effect: 'commands need sudo or a token' }
 }
 
 /** Does what `access enable` does, and keeps the secret in a file, because the output of `init` often ends in a log. @throws JoinError */
@@ -31,19 +27,15 @@ async function enable(api: ApiClient, host: SetupHost): Promise<void> {
   if (!host.isFounding) await checkPollers(api)
   const file = join(dirname(host.file), 'operator.token')
   let notes: readonly string[] = []
-  await host.change(
-    ['enable', 'Enabled'],
-    `access control, with the first token in ${file}. Commands then need sudo or a token`,
-    async () => {
-      const answer = await call(api, '/api/v1/access/enable', {})
-      await replaceFile(file, `${answer.secret}\n`).catch((error: unknown) => {
-        throw refusal(
-          `access control is on, but ${file} cannot be written: ${fileReason(error)}. Repeat this command; "sudo constellation access recover" then prints another token`,
-        )
-      })
-      notes = notesAfterEnable(answer)
-    },
-  )
+  await host.change(['enable', 'Enabled'], `access control, with the first token in ${file}`, async () => {
+    const answer = await call(api, '/api/v1/access/enable', {})
+    await replaceFile(file, `${answer.secret}\n`).catch((error: unknown) => {
+      throw refusal(
+        `access control is on, but ${file} cannot be written: ${fileReason(error)}. Repeat this command; "sudo constellation access recover" then prints another token`,
+      )
+    })
+    notes = [`Commands now need sudo, or the token in ${file}.`, ...notesAfterEnable(answer)]
+  })
   for (const note of notes) host.say(note)
 }
 

@@ -7,7 +7,7 @@ export const ACCESS_SETUP: FeatureSetup = {
       name: 'access',
       description: 'enable access control, and write the first token to a file that only root can read',
       isForCluster: true,
-      isRecommended: true,
+      title: 'access control',
     },
   ],
   load: () => import('./setup-steps.ts'),

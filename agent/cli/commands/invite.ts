@@ -4,7 +4,7 @@ import { nonEmpty } from '../argument-values.ts'
 import { newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { order, printInvitation, timeText } from '../joining/invitation.ts'
+import { order, printInvitation, timeText, warnOfFirewall } from '../joining/invitation.ts'
 import { addPlaceOptions, addTermOptions, type TermOptions } from '../joining/options.ts'
 import { cell, renderTable } from '../table.ts'
 
@@ -26,6 +26,7 @@ export function inviteCommand(io: CliIo): Command {
       if (options.name !== undefined && options.uses > 1)
         throw new CliError('CLI_USAGE', 'only one host can have the name of --name: leave --uses out')
       await printInvitation(options, io)
+      await warnOfFirewall(options, io)
     })
 }
 

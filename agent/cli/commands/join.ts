@@ -42,10 +42,15 @@ export function joinCommand(io: CliIo): Command {
       const token = await readToken(source, io)
       const { joinCluster } = await import('../../cluster/joining/host/join.ts')
       const { HostSetup } = await import('../setup/host-setup.ts')
+      const choices = choicesIn(options, io)
       await repeatWithin(options.wait ?? 0, io, async () => {
         const setup = await findSetup(options, io)
-        const steps = new HostSetup({ choices: choicesIn(options, io) }, setup, io.tables.setups)
+        const steps = new HostSetup({ choices }, setup, io.tables.setups)
         await joinCluster(token, options, { ...setup, steps })
+        if (steps.hasChanged && choices.projects !== undefined)
+          io.print(
+            'Next: "sudo constellation deploy" can now use this host for copies, a standby or backups.',
+          )
       })
     })
 }

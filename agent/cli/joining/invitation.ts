@@ -39,10 +39,13 @@ export async function printInvitation(
     )
   }
   const { presentChoices } = await import('../setup/present.ts')
-  const present = await presentChoices(await findSetup(options, io), io.tables.setups)
-  // A host does not show whether its ports were opened for it, so only `init` hands that flag on.
-  const flags = flagWords({ ...present, ...(options.openPorts === true && { [OPEN_PORTS]: true }) })
-  if (options.json === true) return io.writeJson({ ...made, flags }, 2)
+  const setup = await findSetup(options, io)
+  const present = await presentChoices(setup, io.tables.setups)
+  // The new host may have a firewall although this one has none. A script changes no firewall unless it has asked for that.
+  const forPeople = flagWords({ ...present, [OPEN_PORTS]: true })
+  const forScripts = options.openPorts === true ? forPeople : flagWords(present)
+  if (options.json === true) return io.writeJson({ ...made, flags: forScripts }, 2)
+  const flags = io.isTerminal ? forPeople : forScripts
   io.print([
     `Run this on ${uses === 1 ? 'the new host' : 'each other host'}:`,
     '',
@@ -50,7 +53,15 @@ export async function printInvitation(
     '',
     `It admits ${name ?? (uses === 1 ? 'one host' : `up to ${uses} hosts`)} until ${timeText(made.expires)}. Keep it secret; "constellation invite revoke ${made.id}" ends it sooner.`,
   ])
-  if (!hasFlags && flags.length > 0) io.note(`To arrange a host like this one, add: ${flags.join(' ')}`)
+  if (!hasFlags && setup.unit !== null) io.note(`To set up a host like this one, add: ${forPeople.join(' ')}`)
+}
+
+/** Warns if the firewall of this host keeps an invited host out. It opens nothing, because a rule that it cannot read may be meant. */
+export async function warnOfFirewall(places: InstallationPaths, io: CliIo): Promise<void> {
+  const { activeFirewalls, closedPortsWarning, meshPorts } = await import('../setup/firewall/open-ports.ts')
+  const needed = meshPorts((await findSetup(places, io)).installation.config.mesh.listen)
+  const remedy = `Before the join, run "sudo constellation setup --${OPEN_PORTS}" on this host`
+  for (const firewall of await activeFirewalls()) io.note(closedPortsWarning(firewall, needed, remedy))
 }
 
 /** Reads a token of `invite prepare`, as `join` reads any. @throws CliError, JoinError */

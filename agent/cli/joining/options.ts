@@ -39,11 +39,20 @@ export function addTermOptions(command: Command, uses: number): Command {
 }
 
 /** Finds the files and the unit of this host. @throws ConfigError, JoinError */
-export async function findSetup(places: InstallationPaths, io: CliIo): Promise<Setup> {
+export async function findSetup(
+  places: InstallationPaths & { readonly verbose?: boolean },
+  io: CliIo,
+): Promise<Setup> {
   const { Installation } = await import('../../cluster/joining/host/installation.ts')
   const { findUnit } = await import('../../cluster/joining/host/unit.ts')
   const installation = new Installation(places, io)
-  return { installation, unit: await findUnit(installation.file), say: (...lines) => io.print(lines) }
+  const say: Setup['say'] = (...lines) => io.print(lines)
+  return {
+    installation,
+    unit: await findUnit(installation.file),
+    say,
+    ...(places.verbose && { detail: say }),
+  }
 }
 
 function parseUses(value: string): number {

@@ -13,10 +13,10 @@ export function hostFlags(io: CliIo): readonly SetupFlag[] {
   return allFlags(io).filter(({ setting, isForCluster }) => setting === undefined && !isForCluster)
 }
 
-/** Adds these flags to a command. */
+/** Adds these flags and `--verbose` to a command. */
 export function addSetupFlags(command: Command, flags: readonly SetupFlag[]): Command {
   for (const flag of flags) command.addOption(optionOf(flag))
-  return command
+  return command.option('--verbose', 'print each change')
 }
 
 /** The flags of the features among the parsed options of a command. A `--no-` flag counts as none. */
@@ -33,6 +33,11 @@ export function choicesIn(options: object, io: CliIo): SetupChoices {
 /** Choices as the words of a command line. */
 export function flagWords(choices: SetupChoices): readonly string[] {
   return Object.entries(choices).flatMap(([name, value]) => [`--${name}`, ...(value === true ? [] : [value])])
+}
+
+/** Returns what people call the thing that a flag sets up. */
+export function titleOf(flag: string, flags: readonly SetupFlag[]): string {
+  return flags.find(({ name }) => name === flag)?.title ?? `--${flag}`
 }
 
 function optionOf({ name, value, description }: SetupFlag): Option {

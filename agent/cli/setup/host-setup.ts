@@ -1,5 +1,6 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
+import { listed } from '../../../runtime/words.ts'
 import { refusal } from '../../cluster/joining/errors.ts'
 import type { Installation } from '../../cluster/joining/host/installation.ts'
 import { untilMember } from '../../cluster/joining/host/own-agent.ts'
@@ -8,7 +9,6 @@ import type { Unit } from '../../cluster/joining/host/unit.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import type { SettingRow } from '../../cluster/settings/rows.ts'
 import { spoken } from '../../cluster/settings/value-text.ts'
-import { isLoopback } from '../../config/host-port.ts'
 import type { Config } from '../../config/types.ts'
 import type {
   FeatureSetup,
@@ -32,10 +32,17 @@ import {
   withDefaults,
   withFlags,
 } from './cluster-values.ts'
-import type { Dialogue } from './dialogue.ts'
 import { OPEN_PORTS } from './firewall/firewall.ts'
-import { activeFirewalls, closedPortsWarning, listenersWarning, openPorts } from './firewall/open-ports.ts'
-import { askOffers, type Offer } from './offers.ts'
+import {
+  activeFirewalls,
+  closedPortsWarning,
+  listenersWarning,
+  meshPorts,
+  openPorts,
+  portsText,
+} from './firewall/open-ports.ts'
+import { titleOf } from './flags.ts'
+import { type Proposal, proposalOf } from './proposal.ts'
 
 /** What the operator has asked for. */
 export interface SetupWishes {
@@ -43,8 +50,8 @@ export interface SetupWishes {
   readonly isDryRun?: boolean
   /** Without a flag no step runs, and a new cluster only gets its defaults. */
   readonly needsFlags?: boolean
-  /** Offers the flags to the founder of a cluster who gave none. */
-  readonly dialogue?: Dialogue | null
+  /** The choices are those of a proposal that the operator has accepted. */
+  readonly isProposed?: boolean
 }
 
 interface Checked {
@@ -64,10 +71,11 @@ interface Checked {
 export class HostSetup implements SetupHooks {
   /** Whether a step had something to do. */
   hasChanged = false
-  readonly #wishes: SetupWishes
+  #wishes: SetupWishes
   readonly #setup: Setup
   readonly #features: readonly FeatureSetup[]
   readonly #warned = new Set<string>()
+  #hasFirewall = false
   #checked: Checked | null = null
 
   constructor(wishes: SetupWishes, setup: Setup, features: readonly FeatureSetup[]) {
@@ -82,20 +90,36 @@ export class HostSetup implements SetupHooks {
     return isFounding && choices[flag] === undefined
   }
 
+  /** Looks at what this host can have besides the given flags, and changes nothing. `unwanted` names switches not to propose. */
+  async propose(isFounding: boolean, mesh: HostPort, unwanted: readonly string[]): Promise<Proposal> {
+    const { config } = this.#setup.installation
+    const host = this.#host(config, config, isFounding)
+    const all = await Promise.all(this.#features.map(async ({ load }) => (await load()).offer?.(host)))
+    const offers = all.flatMap((offer) => (offer && !unwanted.includes(offer.flag) ? offer : []))
+    const proposal = await proposalOf(offers, this.#wishes.choices, (one) => this.#plan(one, isFounding))
+    const ports = [...meshPorts(mesh), ...(await this.#plan(proposal.choices, isFounding)).ports]
+    const included = proposal.included.map((offer) =>
+      offer.flag === OPEN_PORTS
+        ? { ...offer, effect: `${offer.effect} ${portsText(ports) || 'no more ports'}` }
+        : offer,
+    )
+    return { ...proposal, included }
+  }
+
+  /** Makes the following steps set up what was proposed. */
+  accept({ choices }: Proposal): void {
+    this.#wishes = { ...this.#wishes, choices, isProposed: true }
+  }
+
   async check(isFounding: boolean): Promise<void> {
-    const { choices, dialogue } = this.#wishes
-    const offers = dialogue && isFounding && isEmpty(choices) && this.#setup.unit !== null
-    const plan = (wanted: SetupChoices): Promise<Checked> => this.#plan(wanted, isFounding)
-    this.#checked = await plan(offers ? await askOffers(await this.#offers(), dialogue, plan) : choices)
+    this.#checked = await this.#plan(this.#wishes.choices, isFounding)
   }
 
   async openPorts(mesh: HostPort): Promise<void> {
     const { choices, config, ports } = this.#result()
-    const needed = [
-      ...(isLoopback(mesh.host) ? [] : [{ ports: [mesh.port], purpose: 'the other hosts' }]),
-      ...ports,
-    ]
+    const needed = [...meshPorts(mesh), ...ports]
     for (const firewall of await activeFirewalls()) {
+      this.#hasFirewall = true
       if (choices[OPEN_PORTS] === undefined) this.#warnOnce(closedPortsWarning(firewall, needed))
       else await openPorts(firewall, needed, this)
       this.#warnOnce(listenersWarning(firewall, config))
@@ -127,15 +151,17 @@ export class HostSetup implements SetupHooks {
         await commit(api, cluster.changes)
         await untilSeen(config, cluster.changes)
       })
-    if (plans.length === 0) return
+    if (plans.length === 0) return this.#sumUp(false)
     const agent = await this.#runningAgent(unit, api)
-    if (plans.some((plan) => plan.needsRestart?.(agent)))
+    const needsRestart = plans.some((plan) => plan.needsRestart?.(agent))
+    if (needsRestart)
       await this.change(['restart', 'Restarted'], 'the agent', async () => {
         await unit.run('restart')
         await untilMember(installation.reread())
       })
     if (api !== null) for (const plan of plans) await plan.finish?.(api)
-    const waiting = cluster.changes.filter(({ needsRestart }) => needsRestart).map(({ name }) => name)
+    this.#sumUp(needsRestart)
+    const waiting = cluster.changes.filter((change) => change.needsRestart).map(({ name }) => name)
     if (!isFounding && waiting.length > 0)
       this.#setup.say(
         `Repeat this command on the other hosts, one at a time: ${waiting.join(' and ')} waits for that.`,
@@ -146,7 +172,7 @@ export class HostSetup implements SetupHooks {
     this.hasChanged = true
     const { isDryRun } = this.#wishes
     if (!isDryRun) await work()
-    this.#setup.say(...[what].flat().map((each) => `${isDryRun ? `Would ${verb}` : did} ${each}.`))
+    this.#setup.detail?.(...[what].flat().map((each) => `${isDryRun ? `Would ${verb}` : did} ${each}.`))
   }
 
   async #plan(choices: SetupChoices, isFounding: boolean): Promise<Checked> {
@@ -179,22 +205,21 @@ export class HostSetup implements SetupHooks {
     return { installation, isFounding, choices, config, plans, ports, settings, cluster }
   }
 
-  async #offers(): Promise<readonly Offer[]> {
-    const { config } = this.#setup.installation
-    const offers: Offer[] = []
-    for (const { flags, load } of this.#features) {
-      const questions = (await (await load()).questions?.(this.#host(config, config, true))) ?? {}
-      for (const flag of flags) {
-        const question = questions[flag.name]
-        if (question !== undefined) offers.push({ flag, question })
-      }
-    }
-    return offers
+  /** Says in one line what the flags have set up, unless each change was printed. */
+  #sumUp(isRestarted: boolean): void {
+    if (!this.hasChanged || this.#setup.detail !== undefined) return
+    const flags = this.#features.flatMap((feature) => feature.flags)
+    const done = Object.entries(this.#result().choices)
+      .filter(([flag]) => flag !== OPEN_PORTS || this.#hasFirewall)
+      .map(([flag, value]) => titleOf(flag, flags) + (value === true ? '' : ` ${value}`))
+    if (done.length > 0)
+      this.#setup.say(`Set up ${listed(done)}.${isRestarted ? ' Restarted the agent.' : ''}`)
   }
 
   #host(config: Config, before: Config, isFounding: boolean): SetupHost {
     const { installation, unit, say } = this.#setup
-    return { config, before, isFounding, file: installation.file, unit, say, change: this.change }
+    const { isProposed = false } = this.#wishes
+    return { config, before, isFounding, isProposed, file: installation.file, unit, say, change: this.change }
   }
 
   async #setInCluster(work: () => Promise<void>): Promise<void> {

@@ -19,6 +19,7 @@ export const DOCKER: Feature<DockerConfig | null> = {
     flags: [
       {
         name: 'docker',
+        title: 'Docker',
         description: 'register the containers of this host; the agent gets the power of root',
       },
     ],

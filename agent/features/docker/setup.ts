@@ -6,16 +6,18 @@ import { refusal } from '../../cluster/joining/errors.ts'
 import { requireUnit } from '../../cluster/joining/host/unit.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
-import type { RunningAgent, SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
+import type { RunningAgent, SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../contract/setup.ts'
 import { DOCKER_SETTINGS, USUAL_SOCKET } from './settings.ts'
 
 const GROUP_READS_AND_WRITES = 0o060
+const NO_DOCKER = `no Docker answers at ${USUAL_SOCKET}. Install it ("apt install docker.io") or start it ("systemctl start docker")`
 
-/** Offers an engine that answers. */
-export async function questions(): Promise<Readonly<Record<string, string>>> {
-  if (!(await answers())) return {}
+/** Proposes access to the engine of this host. */
+export async function offer(): Promise<SetupOffer> {
   return {
-    docker: 'Docker runs here. Register its labelled containers? The agent gets the power of root with that.',
+    flag: 'docker',
+    effect: 'the agent may use Docker, which gives it the power of root',
+    obstacle: (await answers()) ? null : NO_DOCKER,
   }
 }
 
@@ -36,10 +38,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     return {
       prepare: async () => host.say('Kept providers.docker.socket, and gave the agent no group for it.'),
     }
-  if (!(await answers()))
-    throw refusal(
-      `no Docker answers at ${USUAL_SOCKET}. Install it ("apt install docker.io") or start it ("systemctl start docker"), or leave --${flag} out`,
-    )
+  if (!(await answers())) throw refusal(`${NO_DOCKER}, or leave --${flag} out`)
   const settings = isOn ? {} : { 'providers.docker': true }
   const waits = ({ pending }: RunningAgent): boolean => pending.includes('providers.docker')
   const user = await unit.property('User')

@@ -11,6 +11,7 @@ export const LOAD_BALANCER: Feature<LbConfig> = {
     flags: [
       {
         name: 'address',
+        title: 'the floating address',
         value: 'ip',
         description: 'unused address of the local network that follows a living host',
         setting: 'lb.address',

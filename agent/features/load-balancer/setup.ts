@@ -24,15 +24,6 @@ AmbientCapabilities=CAP_NET_ADMIN
 PrivateUsers=no
 `
 
-/** Offers an address to a host whose network has room for one. It suggests none, because it cannot see the range of DHCP. */
-export async function questions({ config }: SetupHost): Promise<Readonly<Record<string, string>>> {
-  const networks = ownNetworks()
-  if (networks === '' || optionsOf(config, LB_SETTINGS).addresses.length > 0) return {}
-  return {
-    address: `This host is in ${networks}. Which unused address, outside the range of DHCP, shall follow a living host?`,
-  }
-}
-
 /** The ports for visitors, on a host that has or gets a proxy. */
 export function ports(choices: SetupChoices, config: Config): readonly NeededPorts[] {
   const lb = optionsOf(config, LB_SETTINGS)

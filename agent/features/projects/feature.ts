@@ -36,6 +36,7 @@ export const PROJECTS: Feature<ProjectsOptions> = {
     flags: [
       {
         name: 'projects',
+        title: 'projects',
         description:
           'run projects of "constellation deploy" here, with --docker; whoever may deploy is root here',
       },

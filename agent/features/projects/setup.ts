@@ -1,14 +1,20 @@
 import { runProgram } from '../../cli/setup/program.ts'
 import { JoinError, refusal } from '../../cluster/joining/errors.ts'
-import { requireUnit } from '../../cluster/joining/host/unit.ts'
+import { requireUnit, type Unit } from '../../cluster/joining/host/unit.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
-import type { SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
+import type { SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../contract/setup.ts'
 import { DOCKER_SETTINGS } from '../docker/settings.ts'
 
 const SETTING = 'providers.docker.projects'
 /** Where systemd looks for programs. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+
+/** Proposes to run projects, if the agent will find Compose. */
+export async function offer({ unit }: SetupHost): Promise<SetupOffer> {
+  const effect = '"deploy" runs Compose projects here; whoever may deploy has the power of root'
+  return { flag: 'projects', effect, needs: 'docker', obstacle: unit && (await whyNoCompose(unit)) }
+}
 
 export async function present(config: Config): Promise<SetupChoices> {
   return runsProjects(config) ? { projects: true } : {}
@@ -18,12 +24,13 @@ export async function present(config: Config): Promise<SetupChoices> {
 export async function plan(choices: SetupChoices, host: SetupHost): Promise<SetupPlan | null> {
   if (choices.projects === undefined) return null
   const unit = requireUnit(host.unit, '--projects', `set ${SETTING} to true in ${host.file}`)
-  await checkCompose((await unit.property('User')) || 'root')
+  const obstacle = await whyNoCompose(unit)
+  if (obstacle !== null) throw refusal(`${obstacle}, or leave --projects out`)
   const isOn = runsProjects(host.config)
   return {
     settings: isOn ? {} : { [SETTING]: true },
     prepare: async () => {
-      if (!isOn)
+      if (!isOn && !host.isProposed)
         host.say('Whoever may run "constellation deploy" in this cluster has the power of root here.')
     },
     needsRestart: ({ pending }) => pending.includes(SETTING),
@@ -35,7 +42,8 @@ function runsProjects(config: Config): boolean {
 }
 
 /** Runs Compose as the agent will: a plugin in the caller's home folder, or a program on the caller's PATH, is of no use to it. */
-async function checkCompose(user: string): Promise<void> {
+async function whyNoCompose(unit: Unit): Promise<string | null> {
+  const user = (await unit.property('User')) || 'root'
   const clean = ['env', '-i', `PATH=${UNIT_PATH}`, 'HOME=/nonexistent'] as const
   const asAgent = process.getuid?.() === 0 ? (['runuser', '-u', user, '--', ...clean] as const) : clean
   let found = 'finds no Compose'
@@ -44,13 +52,11 @@ async function checkCompose(user: string): Promise<void> {
       const { out } = await runProgram([...asAgent, ...compose, 'version', '--short'], (reason) => reason)
       // Some builds call themselves `dev`.
       const [old] = /^v?[01]\.[.\d]+/.exec(out) ?? []
-      if (old === undefined) return
+      if (old === undefined) return null
       found = `finds only Compose ${old}`
     } catch (error) {
       if (!(error instanceof JoinError)) throw error
     }
   }
-  throw refusal(
-    `projects need Docker Compose 2 or newer, and the user ${user} ${found}. Install it for all users (Docker's package is docker-compose-plugin), or leave --projects out`,
-  )
+  return `projects need Docker Compose 2 or newer, and the user ${user} ${found}. Install it for all users (Docker's package is docker-compose-plugin)`
 }

@@ -20,6 +20,7 @@ export const REACH: Feature<ReachConfig> = {
     flags: [
       {
         name: 'bridge',
+        title: 'the route for bridge networks',
         description:
           'let containers in bridge networks reach tunnels, by a local route; this moves the members of tunnelled Redis and MongoDB sets',
       },

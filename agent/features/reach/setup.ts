@@ -22,10 +22,12 @@ const RANGE = 'providers.reach.range'
 
 /** Gives a new cluster with `--traefik` tunnels, and this host the route that the range needs. @throws JoinError */
 export async function plan(choices: SetupChoices, host: SetupHost): Promise<SetupPlan | null> {
-  const defaults = choices.traefik === undefined ? {} : { 'providers.reach.tunnels': true }
+  // A Traefik that the proposal has left out for now will need tunnels to the application that gives up port 80 for it.
+  const hasTunnels = choices.traefik !== undefined || (host.isProposed && choices.projects !== undefined)
+  const defaults = hasTunnels ? { 'providers.reach.tunnels': true } : {}
   const present = optionsOf(host.config, REACH_SETTINGS).range
   const moves = isLoopbackRange(present)
-  if (moves && choices.bridge === undefined) return choices.traefik === undefined ? null : { defaults }
+  if (moves && choices.bridge === undefined) return hasTunnels ? { defaults } : null
   const range = moves ? BRIDGE_RANGE : present
   const byHand = `run "ip ${routeWords('replace', range).join(' ')}" at each boot`
   if (choices.bridge !== undefined)

@@ -16,10 +16,11 @@ export const TRAEFIK: Feature<TraefikConfig | null> = {
   ],
   setup: {
     flags: [
-      { name: 'traefik', description: 'run Traefik in a container on ports 80 and 443' },
+      { name: 'traefik', title: 'Traefik', description: 'run Traefik in a container on ports 80 and 443' },
       { name: 'traefik-image', value: 'image', description: `image for that (default: ${IMAGE})` },
       {
         name: 'domain',
+        title: 'the domain',
         value: 'domain',
         description: 'route SERVICE.DOMAIN to each service whose labels give no rule',
         setting: 'providers.traefik.domain',

@@ -33,7 +33,7 @@ export const BRIDGE: readonly Scene<RentedSite>[] = [
     what: '`setup --bridge` on one host after the other: the last moves the range, and that Traefik answers',
     async play(site) {
       const [first, second] = site.homes
-      const setUp = (host: Host) => host.must('constellation setup --bridge')
+      const setUp = (host: Host) => host.must('constellation setup --bridge --verbose')
       assert.match(await setUp(site.server), /Added a local route.*on home1, home2 too/s)
       assert.match(await setUp(first), /on home2 too/)
       await answers(first)
@@ -124,7 +124,9 @@ async function joinLater(site: RentedSite): Promise<void> {
 async function initBridge({ network }: RentedSite): Promise<void> {
   const host = await network.boot('alone', { address: '203.0.113.13', gateway: INTERNET.gateway })
   await host.must('dpkg -i /mnt/constellation_*.deb')
-  const said = await host.must('constellation init --docker --traefik --bridge --domain example.com')
+  const said = await host.must(
+    'constellation init --docker --traefik --bridge --domain example.com --verbose',
+  )
   assert.equal(said.match(/Set providers.reach.range/g)?.length, 1, said)
   await host.must('docker run -d -l traefik.enable=true -l constellation.service=www nginx')
   await answers(host)

@@ -1,9 +1,10 @@
+import type { HostPort } from '../../../../discovery/host-port.ts'
 import { listed } from '../../../../runtime/words.ts'
 import { ownAddresses } from '../../../cluster/joining/host/address.ts'
 import { INNER_BRIDGE } from '../../../cluster/own-address/interfaces.ts'
 import { isLoopback } from '../../../config/host-port.ts'
 import type { Config } from '../../../config/types.ts'
-import type { NeededPorts, SetupHost } from '../../../contract/setup.ts'
+import type { NeededPorts, SetupHost, SetupOffer } from '../../../contract/setup.ts'
 import { runProgram } from '../program.ts'
 import type { Ask, Firewall } from './firewall.ts'
 import { OPEN_PORTS } from './firewall.ts'
@@ -16,12 +17,15 @@ const ask: Ask = (...command) =>
     () => null,
   )
 
-/** Offers the flag on a host with a firewall. */
-export async function questions(): Promise<Readonly<Record<string, string>>> {
+/** Proposes the flag on a host with a firewall. `HostSetup` adds the ports, which depend on the other offers. */
+export async function offer(): Promise<SetupOffer | null> {
   const names = (await activeFirewalls()).map(({ name }) => name)
-  return names.length === 0
-    ? {}
-    : { [OPEN_PORTS]: `Let the other hosts and visitors through ${listed(names)}?` }
+  return names.length === 0 ? null : { flag: OPEN_PORTS, effect: `${listed(names)} lets in` }
+}
+
+/** Returns the port at which other hosts reach a mesh that listens at this address; none on loopback. */
+export function meshPorts({ host, port }: HostPort): readonly NeededPorts[] {
+  return isLoopback(host) ? [] : [{ ports: [port], purpose: 'the other hosts' }]
 }
 
 /** The flag needs no plan. */
@@ -56,11 +60,15 @@ export async function openPorts(
 }
 
 /** What the operator must know about ports for which the firewall has no rule; no line if there are none. */
-export function closedPortsWarning(firewall: Firewall, needed: readonly NeededPorts[]): readonly string[] {
+export function closedPortsWarning(
+  firewall: Firewall,
+  needed: readonly NeededPorts[],
+  remedy = `Repeat this command with --${OPEN_PORTS}`,
+): readonly string[] {
   const closed = closedIn(firewall, needed)
   if (closed.length === 0) return []
   return [
-    `warning: ${firewall.name} is active, and has no rule for ${portsText(closed)}. Repeat this command with --${OPEN_PORTS}, or run as root:`,
+    `warning: ${firewall.name} is active, and has no rule for ${portsText(closed)}. ${remedy}, or run as root:`,
     ...closed
       .flatMap(({ ports }) => ports.flatMap(firewall.toOpen))
       .map((command) => `  ${command.join(' ')}`),
@@ -93,6 +101,7 @@ function closedIn(firewall: Firewall, needed: readonly NeededPorts[]): readonly 
     .filter(({ ports }) => ports.length > 0)
 }
 
-function portsText(needed: readonly NeededPorts[]): string {
+/** Names ports with their purposes. */
+export function portsText(needed: readonly NeededPorts[]): string {
   return needed.map(({ ports, purpose }) => `TCP ${listed(ports.map(String))} (${purpose})`).join(', and ')
 }

@@ -43,11 +43,20 @@ export function candidates(own: readonly OwnAddress[]): readonly OwnAddress[] {
   inside.addSubnet('100.64.0.0', 10)
   inside.addSubnet('172.16.0.0', 12)
   inside.addSubnet('192.168.0.0', 16)
-  const usable = own.filter(
-    ({ ip, device }) => !isLoopback(ip) && !/^(fe80:|169\.254\.)/i.test(ip) && !INNER_BRIDGE.test(device),
-  )
+  const usable = reachable(own)
   const ipv4 = usable.filter(({ ip }) => !isIPv6(ip))
   return [ipv4.filter(({ ip }) => inside.check(ip)), ipv4].find(({ length }) => length > 0) ?? usable
+}
+
+/** Returns the addresses that could be advertised instead of `chosen`, of the same IP version. */
+export function alternativesTo(chosen: string, own: readonly OwnAddress[]): readonly OwnAddress[] {
+  return reachable(own).filter(({ ip }) => ip !== chosen && isIPv6(ip) === isIPv6(chosen))
+}
+
+function reachable(own: readonly OwnAddress[]): readonly OwnAddress[] {
+  return own.filter(
+    ({ ip, device }) => !isLoopback(ip) && !/^(fe80:|169\.254\.)/i.test(ip) && !INNER_BRIDGE.test(device),
+  )
 }
 
 /** The address from which this host reaches a member. Connecting a UDP socket asks the routing table and sends nothing. */

@@ -4,8 +4,10 @@ import { generateClusterKey, readClusterKey } from '../../../../discovery/mesh/h
 import { isLoopback } from '../../../config/host-port.ts'
 import { refusal } from '../errors.ts'
 import {
+  alternativesTo,
   bridgeOf,
   candidates,
+  type MeshPlace,
   namedPlace,
   type OwnAddress,
   ownAddresses,
@@ -16,13 +18,23 @@ import { askOwnAgent, untilMember } from './own-agent.ts'
 import { inspect, isInUse } from './own-data.ts'
 import { type Setup, startAdvice } from './setup.ts'
 
+/** The place of the mesh that `init` is going to use. */
+export interface FoundPlace extends MeshPlace {
+  /** The addresses that were passed over, if nobody has named one. */
+  readonly others: readonly OwnAddress[]
+  /** Whether it comes from the configuration, which then stays as it is. */
+  readonly isConfigured: boolean
+}
+
 interface InitOptions {
   readonly advertise?: string
   readonly node?: string
   /** The host:port to which a prepared invitation sends the other hosts. */
   readonly invited?: string | undefined
-  /** Lets the operator pick one of several addresses. */
-  readonly choose: (addresses: readonly OwnAddress[]) => Promise<string>
+  /** Lets the operator pick one of several addresses. Without it, the first is taken. */
+  readonly choose?: (addresses: readonly OwnAddress[]) => Promise<string>
+  /** Runs before the first change to a host without other members, and throws to prevent it. */
+  readonly propose?: (place: FoundPlace, isFounding: boolean) => Promise<void>
 }
 
 /**
@@ -42,8 +54,10 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
   if (data.others.length > 0 && (options.advertise ?? options.node) !== undefined) {
     say(`This host has other members, so its address and name stay as ${installation.file} has them.`)
   }
+  const place = data.others.length === 0 ? await findPlace(options, setup) : null
+  if (place !== null) await options.propose?.(place, data.cluster === null)
   await steps?.check(data.cluster === null)
-  const isChanged = data.others.length === 0 && (await prepare(options, setup))
+  const isChanged = place !== null && (await prepare(place, options, setup))
   await steps?.prepare()
   const prepared = installation.reread()
   if (unit !== null) {
@@ -60,15 +74,15 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
   return hosts
 }
 
-/** Writes what is missing of configuration and key. False if nothing was. */
-async function prepare(
+/** Finds where the other hosts will reach this one. @throws JoinError */
+async function findPlace(
   { advertise, invited, choose }: InitOptions,
-  { installation, say }: Setup,
-): Promise<boolean> {
-  const { config, file, keyFile } = installation
+  { installation }: Setup,
+): Promise<FoundPlace> {
+  const { mesh } = installation.config
   const own = ownAddresses()
-  const named = namedPlace(advertise, config.mesh)
-  const place = named ?? placeAt(invited ?? (await pick(candidates(own), choose)), config.mesh)
+  const named = namedPlace(advertise, mesh)
+  const place = named ?? placeAt(invited ?? (await pick(candidates(own), choose)), mesh)
   const { host } = place.advertise
   const bridge = bridgeOf(host, own)
   if (bridge !== null) {
@@ -76,25 +90,38 @@ async function prepare(
       `${host} belongs to the bridge ${bridge}, which only this host reaches: give --advertise another address`,
     )
   }
+  const others = named === null && invited === undefined ? alternativesTo(host, own) : []
+  return { ...place, others, isConfigured: named !== null && advertise === undefined }
+}
+
+/** Writes what is missing of configuration and key. False if nothing was. */
+async function prepare(
+  place: FoundPlace,
+  { invited }: InitOptions,
+  { installation, say, detail }: Setup,
+): Promise<boolean> {
+  const { file, keyFile } = installation
+  const { host } = place.advertise
   const hasKey = existsSync(keyFile)
   if (hasKey) await readClusterKey(keyFile)
-  const isEdited = await installation.configure(
-    named !== null && advertise === undefined ? {} : placeSettings(place),
-  )
-  const who = isLoopback(host) ? 'only agents on this machine reach' : 'other hosts reach'
+  const isEdited = await installation.configure(place.isConfigured ? {} : placeSettings(place))
+  const who = isLoopback(host) ? 'Only agents on this machine reach' : 'Other hosts reach'
   const address = formatHostPort(place.advertise)
-  if (isEdited) say(`Wrote ${file}: ${who} this one at ${address}.`)
+  if (isEdited) {
+    detail?.(`Wrote ${file}.`)
+    say(`${who} this one at ${address}.`)
+  }
   if (invited !== undefined && invited !== address) {
     say(
       `warning: the invitation sends hosts to ${invited}, but this one advertises ${address}. See that both lead here.`,
     )
   }
-  if (isEdited && !isLoopback(host) && !own.some(({ ip }) => ip === host)) {
+  if (isEdited && !isLoopback(host) && !ownAddresses().some(({ ip }) => ip === host)) {
     say(`warning: no interface here has the address ${host}. See that it leads to this host.`)
   }
   if (!hasKey) {
     await installation.writeKey(generateClusterKey())
-    say(`Wrote a new cluster key to ${keyFile}.`)
+    detail?.(`Wrote a new cluster key to ${keyFile}.`)
   }
   return isEdited || !hasKey
 }
@@ -103,5 +130,5 @@ async function pick(found: readonly OwnAddress[], choose: InitOptions['choose'])
   const [first] = found
   if (first === undefined)
     throw refusal('this host has no address that others could reach: name one with --advertise')
-  return found.length === 1 ? first.ip : await choose(found)
+  return found.length === 1 || choose === undefined ? first.ip : await choose(found)
 }

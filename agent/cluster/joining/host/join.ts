@@ -156,7 +156,7 @@ async function enter(
     changes: { ...changesFor(welcome.join), ...(isHidden ? { 'mesh.behind_nat': true } : {}) },
   })
   if (aside !== null) say(`What this host had before is in ${aside}.`)
-  say(`Wrote ${installation.file} and ${installation.keyFile}.`)
+  setup.detail?.(`Wrote ${installation.file} and ${installation.keyFile}.`)
   return { hosts: welcome.hosts, isOnEtcd }
 }
 

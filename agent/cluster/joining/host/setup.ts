@@ -22,6 +22,8 @@ export interface Setup {
   readonly steps?: SetupHooks
   /** Prints lines for the operator. */
   readonly say: (...lines: readonly string[]) => void
+  /** Prints single changes. It is absent unless the operator wants to see each of them. */
+  readonly detail?: Setup['say']
 }
 
 /** What an operator without the unit does next. */

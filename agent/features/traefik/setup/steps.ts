@@ -8,7 +8,7 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { JoinError, refusal } from '../../../cluster/joining/errors.ts'
 import { requireUnit } from '../../../cluster/joining/host/unit.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
-import type { SetupChoices, SetupHost, SetupPlan } from '../../../contract/setup.ts'
+import type { SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../../contract/setup.ts'
 import { LB_SETTINGS } from '../../load-balancer/settings.ts'
 import { TRAEFIK_SETTINGS, type TraefikConfig } from '../settings.ts'
 import { awaitsSecret, readSecret } from './certificates-secret.ts'
@@ -34,17 +34,15 @@ import { TraefikToken } from './token.ts'
 
 const OWN_TRAEFIK = '"constellation traefik config" prints the files for a Traefik of your own'
 
-/** Offers a Traefik where one could run. A domain also serves a Traefik of the user. */
-export async function questions(host: SetupHost): Promise<Readonly<Record<string, string>>> {
-  const canRun = await plan({ traefik: true }, host).then(
-    () => true,
-    () => false,
-  )
-  const lacksDomain = optionsOf(host.config, TRAEFIK_SETTINGS)?.domain === null
-  return {
-    ...(canRun && { traefik: 'Ports 80 and 443 are free. Run Traefik on them, in a container?' }),
-    ...(lacksDomain && { domain: 'Under which domain shall services be routed, as SERVICE.DOMAIN?' }),
-  }
+/** Proposes a Traefik, and says how to free its ports if an application has them. */
+export async function offer(): Promise<SetupOffer> {
+  const effect = 'a container on ports 80 and 443 routes your domains'
+  // The offer of Docker reports an engine that does not answer.
+  const taken = await takenPort().catch(() => null)
+  const obstacle =
+    taken &&
+    `${taken}. Stop it, or move it to another port. A Compose project needs no such port once you deploy it with --domain`
+  return { flag: 'traefik', effect, needs: 'docker', obstacle }
 }
 
 /** Whether the host has the managed container, and from which image. */
@@ -110,7 +108,8 @@ async function planContainer(
   await requireNoReplacement()
   const found = await findProven()
   const image = choose(found)
-  if (!found?.isRunning && !(await findContainer())?.isRunning) await checkPorts()
+  const taken = found?.isRunning ? null : await takenPort()
+  if (taken !== null) throw refusal(`${taken}. Stop that, or leave --traefik out: ${OWN_TRAEFIK}`)
   await TraefikFolder.read(FOLDER)
   await readSecret(host.config)
   // `init` turns retries on, unless the configuration says otherwise.
@@ -197,7 +196,9 @@ async function provideImage({ image, pullsAgain, routes }: Wanted, host: SetupHo
   return found
 }
 
-async function checkPorts(): Promise<void> {
+/** Says which port of Traefik another program has; null if none. */
+async function takenPort(): Promise<string | null> {
+  if ((await findContainer())?.isRunning) return null
   for (const listen of [{ port: 80 }, { port: 443 }, { port: PING_PORT, host: '127.0.0.1' }]) {
     const server = createServer()
     const failure = await once(server.listen(listen), 'listening').then(
@@ -210,6 +211,7 @@ async function checkPorts(): Promise<void> {
     const containers = await publishers(port)
     const program = /"(.+?)",pid=/.exec(await outputOf('ss', '-Hltnp', `sport = :${port}`))?.[1]
     const holder = containers === '' ? (program ?? 'another program') : `the container ${containers}`
-    throw refusal(`port ${port} is taken by ${holder}. Stop that, or leave --traefik out: ${OWN_TRAEFIK}`)
+    return `port ${port} is in use by ${holder}`
   }
+  return null
 }

@@ -30,6 +30,6 @@ export function updateCommand(io: CliIo): Command {
         load: async () => ({ plan: (_, host) => planUpdate(options, host) }),
       }
       const wishes = { choices: { traefik: true }, isDryRun: options.dryRun === true } as const
-      await setUpMember(wishes, await findSetup({}, io), [update])
+      await setUpMember(wishes, await findSetup({ verbose: true }, io), [update])
     })
 }

@@ -1,18 +1,13 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Readable } from 'node:stream'
 import t, { type Test } from 'tap'
 import { plan } from '../../../../agent/cli/access/setup-steps.ts'
 import { ApiClient } from '../../../../agent/cli/api-client.ts'
-import { CliIo } from '../../../../agent/cli/io.ts'
-import { Dialogue } from '../../../../agent/cli/setup/dialogue.ts'
-import { askOffers } from '../../../../agent/cli/setup/offers.ts'
 import type { Unit } from '../../../../agent/cluster/joining/host/unit.ts'
 import type { SetupHost } from '../../../../agent/contract/setup.ts'
 import { reservePorts } from '../../../real/ports.ts'
 import { localCluster } from '../../local-cluster.ts'
-import { TABLES } from '../../tables.ts'
 import { runInProcess } from '../run.ts'
 
 /** A running agent, and the step of `--access` against it. The trials of the packages run that step under systemd. */
@@ -74,28 +69,6 @@ t.test('it does not lock the Traefik of an existing cluster out', async (t) => {
   await step({ isFounding: true })
   t.equal(await ask('/api/v1/traefik'), 403)
 })
-
-t.test(
-  'it is the last question, with yes as the default, and the end of the input declines it',
-  async (t) => {
-    const offers = TABLES.setups
-      .flatMap(({ flags }) => flags)
-      .filter(({ name }) => ['access', 'docker'].includes(name))
-      .map((flag) => ({ flag, question: `${flag.name}?` }))
-    const answer = async (typed: string) => {
-      let shown = ''
-      const screen = { isTTY: true, write: (text: unknown) => (shown += text) }
-      const stdin = Object.assign(Readable.from([typed]), { isTTY: true })
-      using dialogue = Dialogue.on(new CliIo({ env: {}, stdin, stdout: screen, stderr: screen }, TABLES))
-      return { choices: await askOffers(offers, dialogue as Dialogue, async () => {}), shown }
-    }
-    t.strictSame(await answer('\n\n'), { choices: { access: true }, shown: 'docker? [y/N]\naccess? [Y/n]\n' })
-    t.strictSame((await answer('y\nn\n')).choices, { docker: true })
-    t.strictSame((await answer('n\nperhaps\nyes\n')).choices, { access: true })
-    t.strictSame((await answer('y\n')).choices, { docker: true })
-    await t.rejects(answer(''), /nothing was changed/)
-  },
-)
 
 t.test('join has no such flag, because the cluster hands access control on', async (t) => {
   t.match(await runInProcess(['join', 'TOKEN', '--access']), { code: 64, err: /unknown option '--access'/ })

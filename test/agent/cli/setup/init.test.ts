@@ -32,7 +32,7 @@ t.test(
   'every init leaves the defaults of a new cluster, and a repeated one may correct a flag',
   async (t) => {
     const { init, proposed } = hostWith(t)
-    t.match(await init(), { code: 0, out: 'Set providers.traefik.retries to true for all hosts.' })
+    t.match(await init('--verbose'), { code: 0, out: 'Set providers.traefik.retries to true for all hosts.' })
     t.strictSame(proposed(), [
       'providers.reach.containers=labelled',
       'providers.traefik.retries=true',
@@ -56,6 +56,13 @@ t.test('--no-access is what a script gets without a flag', async (t) => {
     'providers.traefik.retries=true',
     'providers.traefik.loopback_ports=',
   ])
+})
+
+t.test('--yes says that it cannot do more without the unit, and lists no single change', async (t) => {
+  const { code, out } = await hostWith(t).init('--yes')
+  t.equal(code, 0)
+  t.match(out, /^warning: without the systemd unit.*start the agent yourself/s)
+  t.notMatch(out, /^(Set|Wrote) /m)
 })
 
 t.test('a default does not override the file', async (t) => {
