@@ -3,6 +3,7 @@
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
+import { README } from './readme/scenes.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
 import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
 import { STANDBY, STANDBY_GROUPS } from './standby/groups.ts'
@@ -23,6 +24,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...TRUST, groups: TRUST_GROUPS },
   { ...BACKUP, groups: BACKUP_GROUPS },
   { ...UPGRADE, groups: UPGRADE_GROUPS },
+  { name: README.name, what: README.what, groups: [README] },
 ]
 
 /** Tells whether the hosts of a group have their data on ext4 instead of in memory. */

@@ -38,15 +38,23 @@ export class Lab {
     this.address = new AddressWatch(hosts, FLOATING_ADDRESS)
   }
 
-  /** Boots n1, n2 and n3, which see the folder `shared` as /mnt and have the folders `onDisk` on ext4. The contender is not installed yet. */
-  static async open(contender: Contender, shared: string, onDisk: readonly string[] = []): Promise<Lab> {
+  /**
+   * Boots n1, n2 and n3, which see the folder `shared` as /mnt and have the folders `onDisk` on ext4. The contender is not installed yet.
+   * With `allHaveUfw` all get the system of n2, the only one that has ufw.
+   */
+  static async open(
+    contender: Contender,
+    shared: string,
+    onDisk: readonly string[] = [],
+    { allHaveUfw = false } = {},
+  ): Promise<Lab> {
     const [oldest, middle, newest] = (await mixedHosts()).map((model) => ({ ...model, onDisk }))
-    const network = await Hosts.open(shared, oldest)
+    const network = await Hosts.open(shared, allHaveUfw ? middle : oldest)
     try {
       const hosts = await Promise.all([
         network.boot('n1'),
         network.boot('n2', undefined, middle),
-        network.boot('n3', undefined, newest),
+        network.boot('n3', undefined, allHaveUfw ? middle : newest),
       ])
       await hosts[1].must(ENABLE_FIREWALL)
       return new Lab(contender, network, hosts, await network.connect('visitor', VISITOR_ADDRESS))

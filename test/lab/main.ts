@@ -47,7 +47,12 @@ interface Options extends Pick<SiteOptions, 'small' | 'minutes' | 'seed' | 'data
   readonly laptop?: true
 }
 
-const PLAYS = [...ROWS, CERTIFICATES, RENTED, ...GROUP_SETS.flatMap((set) => [set, ...set.groups])]
+const PLAYS = [
+  ...ROWS,
+  CERTIFICATES,
+  RENTED,
+  ...GROUP_SETS.flatMap((set) => [set, ...set.groups.filter(({ name }) => name !== set.name)]),
+]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
 const MORE_HELP = `
@@ -108,7 +113,11 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const site = { ...options, rounds, isShort, tell }
   // To save time, the short form plays all groups on the same hosts.
   const projects = isShort
-    ? await onNewHosts(groups, shared, site)
+    ? await onNewHosts(
+        groups.filter(({ isBare }) => !isBare),
+        shared,
+        site,
+      )
     : await inTurns(groups, options.jobs, (group) => onNewHosts([group], shared, site))
   if (isEnding) return
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
@@ -153,13 +162,12 @@ async function onNewHosts(
   const hosts = { close: async () => void (await Promise.all([...own].map((lab) => lab.close()))) }
   labs.add(hosts)
   try {
-    const { installs } = groups[0] as Group
+    const { installs, isBare } = groups[0] as Group
     const mounted = installs === undefined ? shared : await withEarlierPackage(shared, installs)
-    const lab = await installed(
-      ACCESS,
-      { shared: mounted, labs: own, tell },
-      groups.some(needsDisks) ? onDisk : [],
-    )
+    const lab = isBare
+      ? await Lab.open(ACCESS, shared, onDisk, { allHaveUfw: true })
+      : await installed(ACCESS, { shared: mounted, labs: own, tell }, groups.some(needsDisks) ? onDisk : [])
+    own.add(lab)
     return await playProjects(lab, groups, options)
   } catch (error) {
     tell(messageOf(error))

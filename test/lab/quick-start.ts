@@ -24,7 +24,7 @@ export const QUICK_START: Guide = {
   ],
 }
 const DOCS = join(import.meta.dirname, '../../docs')
-const JOIN = /sudo constellation join .*/
+export const JOIN = /sudo constellation join .*/
 
 /** One thing that the reader of a guide does. */
 export type Step =
@@ -87,8 +87,9 @@ export async function typeSteps(
   return printed
 }
 
-function sameButToken(documented: string, printed: string): string {
+/** Returns the printed `join` line. @throws Error unless it equals the documented one but for the token */
+export function sameButToken(documented: string, printed: string): string {
   const form = (line: string) => line.replace(/ join \S+/, ' join TOKEN')
   if (form(documented) === form(printed)) return printed
-  throw new Error(`the guide has "${form(documented)}", but init printed "${form(printed)}"`)
+  throw new Error(`the guide has "${form(documented)}", but the first host printed "${form(printed)}"`)
 }

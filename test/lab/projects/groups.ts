@@ -24,6 +24,8 @@ export interface Group {
   readonly isTimed?: boolean
   /** Its hosts are set up with the package of this earlier commit. */
   readonly installs?: string
+  /** Its hosts have nothing installed, because its scenes do that. It has no short form. */
+  readonly isBare?: true
 }
 
 /** For the command line, where it stands among the rows. */

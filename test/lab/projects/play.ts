@@ -4,14 +4,14 @@ import { type Outcome, playScenes } from '../scenes.ts'
 import type { Group } from './groups.ts'
 import { ProjectSite, type SiteOptions } from './site.ts'
 
-/** Plays groups of scenes on hosts that have followed the quick start. They are of no use for other rows afterwards. */
+/** Plays groups of scenes on hosts that have followed the quick start, or on bare ones. They are of no use for other rows afterwards. */
 export async function playProjects(
   lab: Lab,
   groups: readonly Group[],
   options: SiteOptions,
 ): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
-  await new ProjectSite(lab, options).start()
+  if (!groups[0]?.isBare) await new ProjectSite(lab, options).start()
   for (const { name, scenes } of groups) {
     if (options.isShort && !scenes.some(({ isShort }) => isShort)) continue
     const site = new ProjectSite(lab, { ...options, tell: (line) => options.tell(`${name}: ${line}`) })
