@@ -49,6 +49,16 @@ t.test('without a quorum nothing moves, and a guarded copy stops on a living hos
   ])
 })
 
+t.test('the remedy names the line if the file has the settings', async (t) => {
+  const { cluster } = running(on('n1')).command((project) => ({
+    ...project,
+    declared: { bundle: 'a', where: 'compose.yaml:9' },
+  }))
+  t.same(forecastsOf(cluster, ['n1'])[0].remedies, [
+    { text: 'let it run on any host: write `on: any` in the file (compose.yaml:9)', command: DEPLOY },
+  ])
+})
+
 t.test('the remedy for a copy without another host fits the obstacle', async (t) => {
   const pinned = running(on('n1'))
   t.match(forecastsOf(pinned.cluster, ['n1']), [

@@ -4,6 +4,7 @@ import { projectFindings } from '../../../../../agent/features/projects/findings
 import { setUpPoolMetrics } from '../../../../../agent/features/projects/metrics.ts'
 import { eventsBetween } from '../../../../../providers/projects/schedule/changes.ts'
 import { endMove } from '../../../../../providers/projects/schedule/way-back.ts'
+import { requestOf, WITH_DB, withKey } from '../api/server.ts'
 import { poolWith, site } from './site.ts'
 
 async function watched(t: Test) {
@@ -87,7 +88,7 @@ t.test('metrics name projects only without access control', async (t) => {
 })
 
 t.test('a standby in the zone of its holder is reported if another zone has a host', async (t) => {
-  const { found, world, deploy } = await watched(t)
+  const { found, world, deploy, run } = await watched(t)
   const foundIn = (zones: string) => {
     world.nodes = world.nodes.map((node, at) => ({ ...node, meta: { zone: zones.charAt(at) } }))
     return found()
@@ -97,4 +98,6 @@ t.test('a standby in the zone of its holder is reported if another zone has a ho
   t.match(foundIn('aab'), [{ code: 'project-standby-same-zone', remedy: /--standby-on n3/ }])
   t.same(foundIn('aaa'), [])
   t.same(foundIn('abc'), [])
+  await run(requestOf(withKey(WITH_DB, 'standby: true, takeover: manual')))
+  t.match(foundIn('aab').at(-1), { code: 'project-standby-same-zone', remedy: '`standby: n3`' })
 })
