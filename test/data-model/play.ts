@@ -121,7 +121,8 @@ export class Play {
   async change(project: Project, words: string, effect: Effect = {}): Promise<Result> {
     const [{ model, watch }, { spec, contents, interruption }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
-    const ended = await this.command(project, words)
+    // The steps of the hosts tell a deploy that has failed from one that was refused.
+    const ended = await this.command(project, words.startsWith('deploy ') ? `${words} --verbose` : words)
     const isInterrupted = ended.isDone && interruption !== undefined
     if (isInterrupted) await interruption()
     const result = { ...ended, isDone: ended.isDone && !isInterrupted }

@@ -8,8 +8,9 @@ import type { CertificatesOptions } from './settings.ts'
 
 /** Beyond this many answers, those for names that are gone are dropped by a new revision. */
 const ANSWERS_MAX = 20_000
-const NOT_SET_UP =
-  'the cluster orders no certificates; HTTPS and a redirect follow without a deploy after `sudo constellation settings set certificates.email ADDRESS`'
+/** Why a domain gets no certificate in a cluster that orders none. */
+export const NOT_SET_UP =
+  'no HTTPS until you run `sudo constellation settings set certificates.email ADDRESS`'
 
 /** Tells for the domains of projects whether they have or get a certificate. */
 export class Coverage {

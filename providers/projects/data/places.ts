@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
-import { splitKey } from '../model/data-keys.ts'
+import { isGeneratedName, itemText, shortName, splitKey } from '../model/data-keys.ts'
 import type { DataPlace, Project } from '../model/project.ts'
 import type { DataItem } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
@@ -96,9 +96,14 @@ export function groupsOf(places: DataLocations): readonly (readonly string[])[] 
   })
 }
 
-/** Such as `the volume "shop_db"`. */
-export function placeText(place: DataPlace): string {
-  return 'volume' in place ? `the volume ${JSON.stringify(place.volume)}` : JSON.stringify(place.path)
+/**
+ * Names a place for users, such as `the volume "shop_db"`.
+ * @param key of its data item, which describes a volume better than a name that Docker has generated
+ */
+export function placeText(place: DataPlace, key = ''): string {
+  if ('path' in place) return JSON.stringify(place.path)
+  if (!isGeneratedName(place.volume)) return `the volume ${JSON.stringify(place.volume)}`
+  return key.startsWith('anonymous:') ? itemText(key) : `the unnamed volume ${shortName(place.volume)}`
 }
 
 /** Says that a move has left data on a host, and which command lists and deletes them. */

@@ -69,7 +69,7 @@ export async function demandPresent(
   const remedy = isRecorded
     ? `${back}. To restore the newest backup: sudo constellation projects restore ${project.name}. ${anew}`
     : 'Create it there, or choose another host'
-  const missing = noData(`${placeText(place)} is missing on ${node}. ${remedy}`)
+  const missing = noData(`${placeText(place, key)} is missing on ${node}. ${remedy}`)
   if ('volume' in place) {
     if (!(await storage.has(place, signal))) throw missing
     return

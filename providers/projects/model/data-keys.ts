@@ -16,5 +16,15 @@ export function itemText(key: string): string {
   const { kind, rest } = splitKey(key)
   if (kind !== 'anonymous') return `the ${kind} ${JSON.stringify(rest)}`
   const { kind: service, rest: target } = splitKey(rest)
-  return `the volume of "${service}" at ${JSON.stringify(target)}`
+  return `the unnamed volume at ${JSON.stringify(target).slice(1, -1)} of service "${service}"`
+}
+
+/** Tells whether Docker has generated the name of a volume. Its 64 digits mean nothing to users. */
+export function isGeneratedName(name: string): boolean {
+  return /^[\da-f]{64}$/.test(name)
+}
+
+/** Returns the name of a volume or a path for users. The first 12 digits of a generated name are enough to find the volume. */
+export function shortName(name: string): string {
+  return isGeneratedName(name) ? `${name.slice(0, 12)}…` : name
 }

@@ -317,6 +317,8 @@ export interface Project {
   readonly copyNumbers?: Readonly<Record<string, number>>
   /** Where the Compose file lies on each host on which a user has deployed it, by the name of the host. */
   readonly folders?: Readonly<Record<string, string>>
+  /** Of the main group: a digest of each note in the plan of the last deploy by a user, which the next plan need not repeat. */
+  readonly shownNotes?: readonly string[]
   readonly follows?: FollowedSource
   /** Present if the last deploy had `x-constellation.deploy`: the name of its bundle, and the `file:line` of that key. */
   readonly declared?: { readonly bundle: string; readonly where: string }

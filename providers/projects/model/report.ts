@@ -25,6 +25,8 @@ export interface CopyReport {
   readonly service?: string
   /** While it is `working`: the services whose new containers it has awaited for some seconds. */
   readonly awaited?: readonly string[]
+  /** Those of `awaited` that have crashed, are unhealthy, or are near their time limit. */
+  readonly troubled?: readonly string[]
   /** While the copy is `working`: how far those of its services are for which other hosts may wait. A job is `ready` once it has completed. */
   readonly progress?: Readonly<Record<string, 'started' | 'ready'>>
   /** While it is `working`: the time limit of its containers in milliseconds, if a HEALTHCHECK has extended that of the project. */

@@ -191,5 +191,5 @@ export interface Version {
 
 /** Words the key of a data item for users. Only the key of an unnamed volume changes. */
 export function dataName(key: string, article: 'the ' | '' = 'the '): string {
-  return key.replace(/^anonymous:([^:]+):(.*)$/s, `${article}unnamed volume at $2 of "$1"`)
+  return key.replace(/^anonymous:([^:]+):(.*)$/s, `${article}unnamed volume at $2 of service "$1"`)
 }

@@ -44,6 +44,8 @@ export class CopyContext {
   isDrained = false
   /** The services whose new containers are slow to get healthy. */
   readonly awaited = new Set<string>()
+  /** As `CopyReport.troubled`. */
+  readonly troubled = new Set<string>()
   /** As `CopyReport.progress`, in this task. */
   readonly progress = new Map<string, 'started' | 'ready'>()
   /** What the hosts that follow in a rollout may rely on, in this task. */

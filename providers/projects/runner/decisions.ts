@@ -1,5 +1,4 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
-import type { DataItem } from '../model/version.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { RestartPolicy, ServicePlan } from './plan/plan.ts'
 import type { TrackedContainer } from './saved-state.ts'
@@ -17,6 +16,8 @@ export type ContainerVerdict =
 
 /** How long a container without a HEALTHCHECK must stay up. */
 export const STEADY_MS = 3_000
+/** The share of its time limit after which a container is unlikely to get healthy. */
+const LATE_SHARE = 0.75
 const RESTART_PAUSE = { firstMs: 500, maxMs: 30_000 }
 
 /**
@@ -49,6 +50,19 @@ export function verdictOn(
   if (container.health === null && facts.upMs < (facts.steadyMs ?? STEADY_MS))
     return { kind: 'serving', text: 'it has just started' }
   return { kind: 'healthy' }
+}
+
+/** Tells whether a new container does worse than start slowly, so that the user should see its log. */
+export function isInTrouble(
+  { kind }: ContainerVerdict,
+  trial: { readonly restarts: number; readonly waitedMs: number; readonly limitMs: number },
+): boolean {
+  return (
+    kind === 'ended' ||
+    kind === 'unhealthy' ||
+    trial.restarts > 0 ||
+    trial.waitedMs >= LATE_SHARE * trial.limitMs
+  )
 }
 
 /** Describes what is wrong with a container that was healthy before, such as `is unhealthy`; null if nothing is wrong. */
@@ -87,17 +101,6 @@ export function restartPauseMs(attempts: number): number {
 /** Describes how a container exited, such as `has ended with exit code 1`. */
 export function endOf({ exitCode, isOutOfMemory }: ContainerStatus): string {
   return `has ended with exit code ${exitCode}${isOutOfMemory ? ', out of memory' : ''}`
-}
-
-/** Tells whether the old containers of a service must end before a new one starts. `data` has the `VOLUME`s of the images. */
-export function stopsFirst(
-  service: Pick<ServicePlan, 'name' | 'stopsFirst'>,
-  data: readonly DataItem[],
-  isOnce: boolean,
-): boolean {
-  const isOwn = ({ key, scope }: DataItem): boolean =>
-    scope === 'local' && key.startsWith(`anonymous:${service.name}:`)
-  return isOnce || service.stopsFirst || data.some(isOwn)
 }
 
 /**

@@ -37,6 +37,8 @@ export function dataOf(
       remarks.note(
         where,
         `"${service}" can control Docker: containers and volumes that it makes are no part of the project`,
+        '',
+        { kind: 'docker-socket', subject: `"${service}"` },
       )
     const key = isRelative(volume) ? inFolders(source, folders)?.key : dataKey(volume)
     if (key === null || key === undefined) continue
@@ -66,6 +68,7 @@ export function dataOf(
       tree.where,
       `the volume "${name}" lies on a file server, but ties the project to one host`,
       remedy,
+      { kind: 'file-server', subject: `"${name}"` },
     )
   }
   return { items: [...items.values()].sort((a, b) => compareText(a.key, b.key)), itemOf }

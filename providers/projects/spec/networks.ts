@@ -52,6 +52,7 @@ export function networksOf({ project, services }: LoadedProject): ProjectNetwork
         mode.where,
         `"${name}" is in no network of the project, so it reaches services on other hosts only at their published ports`,
         'remove network_mode to reach them by name',
+        { kind: 'network-mode', subject: `"${name}"` },
       )
   }
   return { external, ifSplit }
@@ -76,7 +77,10 @@ function checkSpanning(key: string, network: Tree, remarks: Remarks): void {
       'remove ipam; projects.network_range sets the addresses of such networks',
     )
   if (ipv6 !== undefined && scalarText(ipv6) === 'true')
-    remarks.note(ipv6.where, `the network "${key}" spans hosts, and therefore has only IPv4`)
+    remarks.note(ipv6.where, `the network "${key}" spans hosts, and therefore has only IPv4`, '', {
+      kind: 'ipv4-only',
+      subject: `"${key}"`,
+    })
 }
 
 /** Returns the entries of the networks that a service joins, by their keys. */
@@ -133,6 +137,7 @@ export function checkPorts(services: readonly LoadedService[], remarks: Remarks)
           where,
           'this port is bound to an address that only one host may have',
           'choose that host with --on',
+          { kind: 'bound-address', subject: `"${name}"` },
         )
     }
     for (const { published, protocol, hostIp, where } of replicas > 0 ? ports.filter(isFixed) : []) {
@@ -141,6 +146,7 @@ export function checkPorts(services: readonly LoadedService[], remarks: Remarks)
           where,
           `"${name}" cannot start on a host whose Traefik has port ${published}`,
           `let Traefik pass the requests on, with --domain NAME=${name} --unpublish. A proxy that only adds HTTPS can be removed; to keep its ports, choose a host without Traefik with --on`,
+          { kind: 'traefik-port', subject: `"${name}" with port ${published}` },
         )
       const others = taken.get(`${published}/${protocol}`) ?? []
       const other = others.find(

@@ -1,9 +1,10 @@
 import { shorten } from '../../../runtime/text.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { writtenText } from '../../compose/values.ts'
+import type { NoteTopic } from './note-kinds.ts'
 
 /** Something that the author of a project's files must know. It holds no value of a variable, and no control character. */
-export interface Remark {
+export interface Remark extends Partial<NoteTopic> {
   /** `file:line`, relative to the folder of the project; only the file, or "", if no line is to blame. */
   readonly where: string
   readonly message: string
@@ -24,8 +25,17 @@ export class Remarks {
     this.#add(this.refusals, { where, message, remedy })
   }
 
-  note(where: string, message: string, remedy = ''): void {
-    this.#add(this.notes, { where, message, remedy })
+  note(
+    where: string,
+    message: string,
+    remedy = '',
+    { subject, brief, ...topic }: Partial<NoteTopic> = {},
+  ): void {
+    const texts = {
+      ...(subject && { subject: printable(subject) }),
+      ...(brief && { brief: printable(brief) }),
+    }
+    this.#add(this.notes, { where, message, remedy, ...topic, ...texts })
   }
 
   /** Drops later remarks about a line, which would only follow from an earlier one. */
@@ -33,9 +43,14 @@ export class Remarks {
     this.#settled.add(where)
   }
 
-  #add(list: Remark[], { where, message, remedy }: Remark): void {
+  #add(list: Remark[], { where, message, remedy, ...topic }: Remark): void {
     if (list.length >= REMARKS_MAX || this.#settled.has(where)) return
-    const remark = { where: printable(where), message: printable(message), remedy: printable(remedy) }
+    const remark = {
+      where: printable(where),
+      message: printable(message),
+      remedy: printable(remedy),
+      ...topic,
+    }
     if (!list.some((each) => each.where === remark.where && each.message === remark.message))
       list.push(remark)
   }
@@ -44,6 +59,19 @@ export class Remarks {
 /** A remark as one line. */
 export function remarkLine({ where, message, remedy }: Remark): string {
   return `${where === '' ? '' : `${where}: `}${message}${remedy === '' ? '' : `; ${remedy}`}`
+}
+
+/** Returns a note as a plan has it, with its remedy at the end of its message. */
+export function planNoteOf<Note extends { readonly where: string | null; readonly message: string }>({
+  where,
+  message,
+  remedy,
+  ...topic
+}: Note & { readonly remedy?: string }): Omit<Note, 'where' | 'message' | 'remedy'> & {
+  where: string | null
+  message: string
+} {
+  return { ...topic, where: where || null, message: remedy ? `${message}; ${remedy}` : message }
 }
 
 /** By file, then by line. */

@@ -37,6 +37,7 @@ export function schedulesOf(
         cron.where,
         `this schedule has no effect, since the profile of "${name}" is off`,
         'choose it with --profile',
+        { kind: 'idle-schedule', subject: `"${name}"` },
       )
   }
   return schedules

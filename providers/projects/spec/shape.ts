@@ -60,7 +60,12 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
     const hasOffer = labels.has(DOMAIN_ROUTERS) && ports.length > 0
     if (isRouted && !hasOffer && obstacles.every(({ remedy }) => remedy !== '')) {
       for (const { where, reason, remedy } of obstacles)
-        remarks.note(where, `an update stops "${name}" before it starts the new one, since ${reason}`, remedy)
+        remarks.note(
+          where,
+          `an update stops "${name}" before it starts the new one, since ${reason}`,
+          remedy,
+          { kind: 'stops-first', subject: `"${name}" since ${reason}` },
+        )
     }
     const stopsFirst = obstacles[0]?.reason ?? null
     const mounts = mountsOf(service, context)

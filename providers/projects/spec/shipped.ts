@@ -113,5 +113,9 @@ function checkWritable({ source, where, shown }: Volume, bytes: Buffer | null, r
       `${shown} looks like a file for data, and writes to a shipped file are lost`,
       remedy,
     )
-  else remarks.note(where, `${shown} is a shipped file: writes to it are lost`, remedy)
+  else
+    remarks.note(where, `${shown} is a shipped file: writes to it are lost`, remedy, {
+      kind: 'shipped-file',
+      subject: shown,
+    })
 }

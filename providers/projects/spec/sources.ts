@@ -28,7 +28,11 @@ export function mountedSources(
   for (const volume of volumes) {
     if (!others.includes(volume)) checkMount(loaded, volume, volumes, remarks)
     const problem = volume.type === 'bind' && posix.isAbsolute(volume.source) && missesSwitch(volume.source)
-    if (problem) remarks.note(volume.where, `${volume.shown} ${problem.message}`, problem.remedy)
+    if (problem)
+      remarks.note(volume.where, `${volume.shown} ${problem.message}`, problem.remedy, {
+        kind: 'source-bind',
+        subject: volume.shown,
+      })
   }
   return { mounted: declared.filter((each) => volumes.some((volume) => isOf(each, volume))), others }
 }

@@ -10,6 +10,8 @@ export function parallelismIn({ tree }: LoadedService, remarks: Remarks): number
     remarks.note(
       other[1].where,
       'deploy.update_config has no effect, except for its parallelism and failure_action',
+      '',
+      { kind: 'ignored-key' },
     )
   const field = entries.get('parallelism')
   if (field === undefined) return undefined
@@ -32,6 +34,8 @@ export function skipsProbation({ tree }: LoadedService, remarks: Remarks): boole
     isKept
       ? 'with this failure_action a crash after the update causes no rollback, but a failure during the update does'
       : 'failure_action has no effect unless it is continue, pause or rollback',
+    '',
+    { kind: 'failure-action' },
   )
   return isKept
 }

@@ -22,7 +22,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       const build = (release: number) =>
         asAdmin(n1, `printf 'FROM nginx\\nENV BUILD=${release}' | docker build -q -t own -`)
       await build(1)
-      const plan = await deploy(site, 'shop', { image: 'own' }, '--copies 2')
+      const plan = await deploy(site, 'shop', { image: 'own' }, '--copies 2 --verbose')
       must(/from the host n1.*docker\.io/s.test(plan), plan)
       await deploy(site, 'shop', { image: 'own' })
       await build(2)

@@ -188,7 +188,7 @@ export const VERSIONS: readonly Scene<ProjectSite>[] = [
       await unnoticed(site, async () => {
         await deploy(site)
         await write(site, 7, { ports: ['8080:80'] })
-        const said = await deploy(site)
+        const said = await deploy(site, '--verbose')
         site.options.tell(said)
         demand(/port 8080/.test(said) && /\d s\b/.test(said), 'it does not say why, or for how long')
       })

@@ -83,7 +83,7 @@ export async function openSite(t: Test) {
   /** Also counts all bytes from the caller, and all between the hosts and from the registry. */
   const deploy = async (flags: string, variables: Record<string, string> = {}) => {
     const before = { sent, network: onNetwork() }
-    const result = await runInProcess(['deploy', folder, ...flags.split(' ').filter(Boolean)], {
+    const result = await runInProcess(['deploy', folder, '--verbose', ...flags.split(' ').filter(Boolean)], {
       env: { ...env, ...variables },
     })
     return { ...result, fromCaller: sent - before.sent, betweenHosts: onNetwork() - before.network }

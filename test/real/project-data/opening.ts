@@ -121,7 +121,9 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       })
       await t.rejects(
         n1.open(await update('db:2', './data:/data')),
-        noData(/"db" at "\/db" would take the place of the volume of "db" at "\/db\/data"/),
+        noData(
+          /at \/db of service "db" would take the place of the unnamed volume at \/db\/data of service "db"/,
+        ),
         safety('no start on a new anonymous volume'),
       )
       const inner = await n1.open(await update('db:1', './data/web:/data'))

@@ -78,7 +78,7 @@ await t.test('an agent with Docker, Traefik and a CA', { timeout: 270_000 }, asy
   await until(async () => (await n1.json<{ pollers: [] }>('/api/v1/traefik/pollers')).pollers.length > 0)
 
   const first = await deploy('app', app('one'), '--domain app.example.test')
-  t.match(first, /http:\/\/app.example.test\/ +leads to web:80.*orders no certificates/s)
+  t.match(first, /http:\/\/app.example.test\/ +leads to web:80.*no HTTPS until/s)
   t.notMatch(first, /no Traefik polls/)
   t.equal(await visit('http://app.example.test/'), '200 one')
   t.equal(await visit('http://host/', { port: 8080 }), '200 one', 'the port stays published')

@@ -4,6 +4,7 @@ import t from 'tap'
 import { findCompose } from '../../../providers/projects/runner/plan/compose-program.ts'
 import { until } from '../../until.ts'
 import { leavingScenario } from './leaving.ts'
+import { outputScenario } from './output.ts'
 import { openShop, PATIENT } from './shop.ts'
 
 t.setTimeout(400_000)
@@ -109,3 +110,7 @@ await t.test('what ends a one-off container', SLOW, async (t) => {
   await noneIsLeft()
   t.notMatch(JSON.stringify(await engine.ask('GET /networks')), /shop_/)
 })
+
+await t.test('a deploy does what its plan says, and shows a log only in trouble', (t) =>
+  outputScenario(t, shop),
+)

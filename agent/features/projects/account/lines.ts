@@ -1,4 +1,6 @@
 import type { AccountEntry } from '../../../../providers/projects/data/account/account.ts'
+import { placeText } from '../../../../providers/projects/data/places.ts'
+import { isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable, section } from '../../../cli/table.ts'
@@ -59,7 +61,8 @@ export function isDisposable({ state, keptBecause }: AccountEntry): boolean {
   return state === 'replaced' && keptBecause === null
 }
 
-function nameOf({ place }: AccountEntry): string {
+function nameOf({ place, key }: AccountEntry): string {
+  if ('volume' in place && isGeneratedName(place.volume)) return placeText(place, key)
   if (!('pool' in place)) return 'volume' in place ? place.volume : place.path
   return place.snapshot === undefined ? `pool ${place.pool}` : `snapshot ${place.snapshot} in ${place.pool}`
 }

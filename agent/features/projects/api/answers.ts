@@ -87,6 +87,9 @@ const RecordDetail = Type.Object({
           description: 'The services whose new containers are slow to get healthy',
         }),
       ),
+      troubled: Type.Optional(
+        Type.Array(text('An awaited service that has crashed, is unhealthy, or is near its time limit')),
+      ),
     }),
   ),
   isPlaced: Type.Optional(

@@ -1,9 +1,12 @@
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
+import { placeText } from '../../../../providers/projects/data/places.ts'
+import { isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { ChangeOutcome, DataPlace, Project } from '../../../../providers/projects/model/project.ts'
 import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { DataItem } from '../../../../providers/projects/model/version.ts'
+import { whyStopsFirst } from '../../../../providers/projects/runner/update/stop-first.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import {
@@ -70,6 +73,9 @@ export function projectDetail(
   const moving = cluster.moveOf(project.name)
   const progress = moving?.id === move?.id ? moving : null
   const services = liveVersions(project).at(-1)?.shape.services ?? []
+  const data = dataOf(project, cluster)
+  const used = data.filter((item) => item.services.length > 0)
+  const facts = { project, data: used, isGuarded: modeOf(project).isGuarded }
   const judged = rollout && canaryText(rollout)
   return {
     summary: projectSummary(project, summary),
@@ -102,12 +108,12 @@ export function projectDetail(
     services: services.map(({ name, image, stopsFirst, isRouted, isJob, schedule }) => ({
       name,
       image,
-      stopsFirst,
+      stopsFirst: whyStopsFirst({ name, stopsFirst }, facts),
       isRouted,
       isJob,
       ...(schedule && { schedule: schedule.cron }),
     })),
-    data: dataOf(project, cluster),
+    data,
     history: versions.map(({ number, at, by, cause, isForSecrets, images, secrets }) => ({
       ...{ number, at, by, cause },
       ...(isForSecrets && { isForSecrets }),
@@ -148,6 +154,11 @@ export function placeName(place: DataPlace): string {
   return 'volume' in place ? place.volume : place.path
 }
 
+/** Names a place in a message: in quotes, or by its data item if Docker has generated its name. */
+export function quotedPlace(place: DataPlace, key?: string): string {
+  return isGeneratedName(placeName(place)) ? placeText(place, key) : `"${placeName(place)}"`
+}
+
 function copyOf({
   node,
   role,
@@ -175,6 +186,7 @@ function copyOf({
     isPassing,
     ...(service && { service }),
     ...awaited,
+    ...(awaited && report.troubled && { troubled: [...report.troubled] }),
   }
 }
 

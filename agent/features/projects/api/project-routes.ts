@@ -16,6 +16,7 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { FromSource } from '../deploy/from-source.ts'
+import { withShownNotes } from '../deploy/notes.ts'
 import { commit, isCurrent, refresh } from '../deploy/records.ts'
 import { ProjectDetail, ProjectList, RouteAnswers } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
@@ -167,7 +168,7 @@ export async function deploy(
   if (body.dryRun !== true && planned().project !== undefined)
     await requireLevel(context, inquiry, leaderCall(reply))
   const decide = () => {
-    const decision = planned()
+    const decision = withShownNotes(planned(), context.store.projects.values.get(name))
     const { answer: plan, project = context.store.projects.values.get(name) } = decision
     if (body.dryRun === true) return { answer: { plan, project: undefined, groups: undefined } }
     // Until this commits, somebody who may not deploy can change the source.

@@ -33,6 +33,8 @@ export const SurvivalPlan = Type.Object(
     node: nullable(text("The standby's host")),
     isChanged: flag('This deploy adds, changes or removes the standby'),
     lines: Type.Array(text('The answer, followed by its costs and consequences')),
+    brief: Type.Optional(Type.Array(text('The answer and its lasting costs, in fewer words'))),
+    isRepeated: Type.Optional(flag('The plan of the previous deploy had the same `brief`')),
   },
   { description: 'Whether the project survives the loss of its host. Absent if it has no data' },
 )

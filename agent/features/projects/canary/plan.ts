@@ -1,13 +1,27 @@
 import { stepsOf } from '../../../../providers/projects/model/record.ts'
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
+import { notesOf } from '../deploy/notes.ts'
 
-/** Adds a note to the plan of a canary with steps if no service will have two versions to compare. @param shape that of the whole project */
+/** Adds a note to the plan of a strategy with two versions if a service with a route will run in only one. @param shape that of the whole project */
 export function withCanaryNote(plan: DeployPlan, shape: ProjectShape): DeployPlan {
-  const isCompared = ({ name, action }: DeployPlan['services'][number]): boolean =>
-    action === 'side-by-side' && shape.services.some((each) => each.name === name && each.isRouted)
-  if (stepsOf(plan.strategy) === undefined || plan.services.some(isCompared)) return plan
-  const message =
-    'no service with a route will run in both versions, so --step has nothing to compare and the deploy will wait for `projects promote`; deploy this change without --canary'
-  return { ...plan, notes: [...plan.notes, { where: null, message }] }
+  const routed = plan.services.filter(({ name }) =>
+    shape.services.some((each) => each.name === name && each.isRouted),
+  )
+  const { kind } = plan.strategy
+  const notes = notesOf(
+    'idle-strategy',
+    // The scheduler refuses this if the files show it, but it does not see the VOLUMEs of images.
+    ...routed.map(
+      ({ name, action, change }) =>
+        kind !== 'rolling' &&
+        action === 'stop-first' &&
+        change !== undefined &&
+        `--${kind} has no effect on "${name}", which cannot run twice`,
+    ),
+    stepsOf(plan.strategy) !== undefined &&
+      !routed.some(({ action }) => action === 'side-by-side') &&
+      'no service with a route will run in both versions, so --step has nothing to compare and the deploy will wait for `projects promote`; deploy this change without --canary',
+  )
+  return { ...plan, notes: [...plan.notes, ...notes] }
 }

@@ -1,3 +1,4 @@
+import { shortName } from '../../../../providers/projects/model/data-keys.ts'
 import { dataName } from '../../../../providers/projects/model/version.ts'
 import { explanationOf } from '../../../../providers/projects/model/wording.ts'
 import { sizeText } from '../../../../runtime/text.ts'
@@ -114,7 +115,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
           ? [[dataName(key), scope]]
           : places.map(({ node, place, sharedWith }) => [
               dataName(key),
-              `${place} on ${node}${sharedWith ? `, shared with ${sharedWith.join(', ')}` : ''}`,
+              `${shortName(place)} on ${node}${sharedWith ? `, shared with ${sharedWith.join(', ')}` : ''}`,
             ]),
       ),
     ),

@@ -5,9 +5,10 @@ import { copiesOf, copiesWanted } from '../../../../providers/projects/model/rec
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, spread } from '../../../../providers/projects/schedule/eligibility.ts'
 import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
+import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
-import { placeName } from '../api/detail.ts'
+import { quotedPlace } from '../api/detail.ts'
 import type { DeployInquiry } from './inquiry.ts'
 
 const NAMED_MAX = 5
@@ -64,7 +65,7 @@ export function surveyRemarks(
   const [refusals, notes]: [Refusal[], DeployPlan['notes']] = [[], []]
   if (survey === null) return { refusals, notes }
   const refuse = (message: string, remedy: string) => refusals.push({ where: null, message, remedy })
-  const note = (message: string) => notes.push({ where: null, message })
+  const note = (message: string, kind: NoteKind = 'found-data') => notes.push({ where: null, message, kind })
   const hasData = modeOf(project).hasLocalData || analysis.shape.data.some(({ scope }) => scope === 'local')
   const { on } = project.placement
   const silent = survey.silent.filter((name) => {
@@ -115,10 +116,10 @@ export function surveyRemarks(
     ]
     if (modeOf(project).isSingle)
       refuse(`${message}, so it would run twice`, `${remedy}, or choose that host with --on`)
-    else note(`${message}; it goes on until you ${remedy}`)
+    else note(`${message}; it goes on until you ${remedy}`, 'plain-compose')
   }
   for (const { node, place } of survey.unused)
-    note(`${node} has "${placeName(place)}" of this project, which no service mounts; it is kept`)
+    note(`${node} has ${quotedPlace(place)} of this project, which no service mounts; it is kept`)
   for (const { node } of survey.homes.filter(({ node }) => !hosts.includes(node)))
     note(`${node} also has data of "${name}"; they are kept, and not used`)
   return { refusals, notes }

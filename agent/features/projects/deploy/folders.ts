@@ -37,6 +37,6 @@ export function unusedFolderNotes(
     const hosts = homes.map((home) => home.node).join(', ')
     const name = project.partOf ?? project.name
     const message = `the folder ${JSON.stringify(rest)} here is not the one that the project uses on ${hosts}, so changes to it have no effect; \`constellation projects data ${name}\` shows that one`
-    return [{ where: where || null, message }]
+    return [{ where: where || null, message, kind: 'unused-folder' }]
   })
 }

@@ -1,4 +1,4 @@
-import { type DataChanges, dataChanges } from '../../../../providers/projects/data/changes.ts'
+import { dataChanges } from '../../../../providers/projects/data/changes.ts'
 import { withImageVolumes } from '../../../../providers/projects/data/items.ts'
 import { historyOf } from '../../../../providers/projects/data/origins.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
@@ -6,6 +6,7 @@ import { versionOf } from '../../../../providers/projects/model/record.ts'
 import type { DataItem, Version } from '../../../../providers/projects/model/version.ts'
 import { whyNotWithData } from '../../../../providers/projects/schedule/homes.ts'
 import { abridged } from '../../../../runtime/text.ts'
+import type { PlanRemarks } from './adoption.ts'
 import type { DeployInquiry } from './inquiry.ts'
 
 const NAMED_MAX = 5
@@ -29,7 +30,7 @@ export function knownItems(inquiry: DeployInquiry, version: Version): readonly D
 export function dataRemarks(
   inquiry: DeployInquiry,
   { old, next, version }: { readonly old: Project | null; readonly next: Project; readonly version: Version },
-): DataChanges {
+): PlanRemarks {
   const before = old === null ? undefined : versionOf(old, old.current)
   const isKnown = (service: string) =>
     [before ?? version, version].every((each) => declaredVolumes(inquiry, each, service) !== undefined)
@@ -48,6 +49,8 @@ export function dataRemarks(
     .map(({ name }) => `"${name}"`)
   const blind = {
     where: null,
+    kind: 'unseen-image',
+    brief: `no host has the image of ${abridged(unseen, NAMED_MAX)} yet; its VOLUMEs will count as data`,
     message: `no host has the image of ${abridged(unseen, NAMED_MAX)} yet, so this plan cannot show its VOLUMEs`,
     remedy: before
       ? 'the host refuses the version if a VOLUME with data has moved or gone'
@@ -58,6 +61,9 @@ export function dataRemarks(
       ...(changes?.refusals ?? []),
       ...(conflict ? [{ where: null, message: conflict, remedy: '' }] : []),
     ],
-    notes: [...(changes?.notes ?? []), ...(unseen.length > 0 ? [blind] : [])],
+    notes: [
+      ...(changes?.notes ?? []).map((note) => ({ ...note, kind: 'data-change' })),
+      ...(unseen.length > 0 ? [blind] : []),
+    ],
   }
 }

@@ -96,6 +96,7 @@ function withJobsForAllMembers({ levels }: ProjectsContext, analysis: Analysis):
     return analysis
   const note = {
     where: '',
+    kind: 'older-member' as const,
     message: "a member runs an older release, so the jobs of this version follow that release's rule",
     remedy: `upgrade all members to ${releasesOf(LEVEL.jobRules)} to run a migration once, and before a canary`,
   }
@@ -108,6 +109,7 @@ function withIsolationOf(old: Project | undefined, analysis: Analysis): Analysis
   if (isolation === undefined) return analysis
   const note = {
     where: '',
+    kind: 'restored-copy' as const,
     message:
       'this project is a restored copy, so it still gets no routes, ports, labels, or external volumes and networks',
     remedy: 'for an ordinary project, deploy under a new name',

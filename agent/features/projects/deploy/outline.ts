@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { ComposeError } from '../../../../providers/compose/errors.ts'
+import type { Tree } from '../../../../providers/compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../../providers/compose/values.ts'
 import type { BundleFiles } from '../../../../providers/projects/model/packing.ts'
 import type { Routing } from '../../../../providers/projects/model/routing.ts'
@@ -16,6 +17,7 @@ import { secretsOf } from '../../../../providers/projects/spec/secrets.ts'
 import { lenders } from '../../../../providers/projects/spec/shape.ts'
 import { Shipped } from '../../../../providers/projects/spec/shipped.ts'
 import { isRelative, volumesOf } from '../../../../providers/projects/spec/volumes.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
 import { byKey } from '../../../../runtime/text.ts'
 
 /** What a plan needs to know about a service beyond its shape. */
@@ -28,9 +30,18 @@ export interface ServiceOutline {
   readonly secrets: readonly string[]
   /** The services with whose containers its own are replaced. */
   readonly follows: readonly string[]
+  /** It has `links` outside of the project's networks, or is the target of such a link. */
+  readonly isLinked: boolean
+  readonly replicas: number
+  /** The definitions of its networks, by key and name. A host creates a network again if its definition changes. */
+  readonly networks: ReadonlyMap<string, string>
   /** How other hosts get to it. `setting`: only by a tunnel or a routable network, if the cluster has those. */
   readonly reach: 'own' | 'setting' | 'none'
 }
+
+/** The keys of a service that its containers do not depend on. The plan compares the pinned images by themselves. */
+const WITHOUT_EFFECT =
+  /^(x-.*|build|depends_on|deploy|develop|image|links|profiles|pull_policy|restart|scale)$/
 
 /** The outlines of the services of a bundle that `analyse` has accepted, by name. Empty if this release cannot read it. */
 export async function outlinesOf(
@@ -79,18 +90,39 @@ function outlineOf(
   ]
   const sources = (kind: string) =>
     itemsOf(fieldOf(tree, kind)).map((use) => scalarText(fieldOf(use, 'source') ?? use))
+  const joined = [...entriesOf(tree, 'networks').keys()]
+  const networks = joined.length > 0 || service.networkMode !== '' ? joined : ['default']
+  const others = [...loaded.services.values()]
+  const follows = [
+    ...lenders(service).keys(),
+    ...linkedBy(service),
+    ...[...entriesOf(tree, 'depends_on')].flatMap(([name, wish]) =>
+      scalarText(fieldOf(wish, 'restart')) === 'true' ? name : [],
+    ),
+  ]
   const definitions = Object.entries({
     secrets: sources('secrets'),
     configs: sources('configs'),
     volumes: volumes.map(({ source }) => source),
-    networks: ['default', ...entriesOf(tree, 'networks').keys()],
+    networks,
   }).flatMap(([kind, names]) => names.flatMap((name) => fieldOf(root, kind, name) ?? []))
   const passedOn = [
     ...[...entriesOf(tree, 'environment')].flatMap(([name, value]) => (plain(value) === null ? [name] : [])),
     ...definitions.map((definition) => scalarText(fieldOf(definition, 'environment'))).filter(Boolean),
   ]
   const inputs = [
-    [tree, ...definitions].map(plain),
+    Object.entries(plain(tree) ?? {})
+      .filter(([key]) => !WITHOUT_EFFECT.test(key))
+      .sort(byKey),
+    [...entriesOf(tree, 'deploy')].flatMap(([key, value]) =>
+      key === 'replicas' || key === 'restart_policy' ? [] : [key, plain(value)],
+    ),
+    definitions.map(plain),
+    follows,
+    // Within a network, the alias of a link becomes a name of its target.
+    networks.length === 0
+      ? linksOf(service)
+      : others.flatMap(linksOf).filter((link) => link.startsWith(`${service.name}:`)),
     volumes.map(({ source }) => scalarText(fieldOf(root, 'x-constellation', 'files', source))),
     passedOn.map((name) => variables(name)),
     [...files]
@@ -101,14 +133,27 @@ function outlineOf(
     where: service.where,
     fingerprint: hash('sha256', JSON.stringify(inputs)),
     secrets: sourced.secrets,
-    follows: [
-      ...lenders(service).keys(),
-      ...[...entriesOf(tree, 'depends_on')].flatMap(([name, wish]) =>
-        scalarText(fieldOf(wish, 'restart')) === 'true' ? name : [],
-      ),
-    ],
+    follows,
+    isLinked: linkedBy(service).length > 0 || others.some((each) => linkedBy(each).includes(service.name)),
+    replicas: service.replicas,
+    networks: new Map(networks.flatMap((key) => networkOf(root, key))),
     reach: reachOf(service),
   }
+}
+
+function linksOf({ tree }: LoadedService): readonly string[] {
+  return itemsOf(fieldOf(tree, 'links')).map(scalarText)
+}
+
+/** Returns the services to whose containers the engine links a service that is in no network of the project. */
+function linkedBy(service: LoadedService): readonly string[] {
+  return service.networkMode === '' ? [] : linksOf(service).map((link) => link.replace(/:.*/, ''))
+}
+
+function networkOf(root: Tree | null, key: string): [id: string, definition: string][] {
+  const tree = fieldOf(root, 'networks', key)
+  const { name = '', external, ...definition } = fieldsOf((tree && plain(tree)) ?? {})
+  return external && external !== 'false' ? [] : [[`${key} ${name}`, JSON.stringify(definition)]]
 }
 
 /** By the rules of docs/reference/docker.md, "Addresses and ports". In doubt it is reachable. */

@@ -10,8 +10,9 @@ import { type Deploy, deployed } from '../../../../providers/projects/schedule/d
 import { DEFAULT_PLACEMENT } from '../../../../providers/projects/schedule/placement-change.ts'
 import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { notesOnChecks } from '../../../../providers/projects/spec/checks/health.ts'
+import { planNoteOf } from '../../../../providers/projects/spec/remark.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
+import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
 import { backupGapOf } from '../findings/rules/backups.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
 import {
@@ -22,18 +23,20 @@ import {
   withNewFolders,
 } from './adoption.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
-import { type DeployChange, dataEffects, serviceEffects } from './effects.ts'
+import { type DeployChange, dataEffects } from './effects.ts'
 import { unusedFolderNotes, withFolder } from './folders.ts'
 import { dataRemarks, knownItems } from './image-volumes.ts'
 import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import { memoryNotes } from './memory-notes.ts'
+import { notesOf } from './notes.ts'
 import type { WriteDecision } from './records.ts'
 import { roomRefusal } from './sealed.ts'
+import { serviceEffects } from './service-effects.ts'
 import { settingChanges } from './settings/changes.ts'
 import { lossesOf } from './settings/losses.ts'
 import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
 import { standbyRemarks } from './standby-remarks.ts'
-import { standbyTermsOf, survivalOf } from './survival.ts'
+import { poolRisks, standbyTermsOf, survivalOf } from './survival.ts'
 
 /** Each node watches all records, and the scheduler looks at each in every step. */
 export const PROJECTS_MAX = 256
@@ -75,10 +78,9 @@ export function planOfRecord(
     ...[roomRefusal(bytes) ?? []].flat(),
   ]
   const facts = { ...factsOf(inquiry, old, change, cluster), ...sourceEffects(context, inquiry) }
-  const notes = [...analysis.notes, ...(remarks?.notes ?? [])].map((each) => ({
-    where: each.where || null,
-    message: 'remedy' in each && each.remedy ? `${each.message}; ${each.remedy}` : each.message,
-  }))
+  const notes = [...analysis.notes, ...(remarks?.notes ?? []), ...(request.notes ?? [])].map((each) =>
+    planNoteOf<PlanNote>(each),
+  )
   if (change === null || refusals.length > 0)
     return { answer: { ...facts, notes, refusals, confirmation: null } }
   const confirmation = {
@@ -177,23 +179,38 @@ function remarksOf(
   const updates = updateRemarks(context, inquiry, change)
   const { missing, wanted } = previewOf(next, cluster)
   const asked = inquiry.request.strategy?.kind ?? 'rolling'
-  const messages = [
-    missing !== null && `only ${hosts.length} of ${wanted} copies can run for now, with ${missing}`,
-    ...(missing === null ? memoryNotes(next, hosts, cluster) : []),
-    asked !== (next.rollout?.strategy.kind ?? 'rolling') &&
-      `--${asked} has no effect: it needs a version that runs, and another one to deploy`,
-    ...hosts.map(
-      (name) =>
-        nodeOf(cluster, name)?.lacksAddresses === true &&
-        `Docker on ${name} has no addresses left, so a new network would fail there; ${MORE_ADDRESSES}`,
+  const others = [
+    ...notesOf(
+      'missing-copies',
+      missing !== null && `only ${hosts.length} of ${wanted} copies can run for now, with ${missing}`,
     ),
-    next.placement.isOnce &&
-      change.version.shape.data.length > 0 &&
-      `with --once a container is started again after \`docker stop\`, so for a backup by another program use \`constellation projects stop ${next.partOf ?? next.name}\``,
-    old?.wanted === 'stopped' && 'the project is stopped, and this starts it',
-    old?.follows !== undefined &&
-      old.follows.source !== next.follows?.source &&
-      `the project stops following the source "${old.follows.source}"`,
+    ...notesOf('short-of-memory', ...(missing === null ? memoryNotes(next, hosts, cluster) : [])),
+    ...notesOf(
+      'idle-strategy',
+      asked !== (next.rollout?.strategy.kind ?? 'rolling') &&
+        `--${asked} has no effect: it needs a version that runs, and another one to deploy`,
+    ),
+    ...notesOf(
+      'address-pools',
+      ...hosts.map(
+        (name) =>
+          nodeOf(cluster, name)?.lacksAddresses === true &&
+          `Docker on ${name} has no addresses left, so a new network would fail there; ${MORE_ADDRESSES}`,
+      ),
+    ),
+    ...notesOf(
+      'once-restarts',
+      next.placement.isOnce &&
+        change.version.shape.data.length > 0 &&
+        `with --once a container is started again after \`docker stop\`, so for a backup by another program use \`constellation projects stop ${next.partOf ?? next.name}\``,
+    ),
+    ...notesOf('was-stopped', old?.wanted === 'stopped' && 'the project is stopped, and this starts it'),
+    ...notesOf(
+      'following-ends',
+      old?.follows !== undefined &&
+        old.follows.source !== next.follows?.source &&
+        `the project stops following the source "${old.follows.source}"`,
+    ),
   ]
   return {
     refusals: [...found.refusals, ...data.refusals, ...standby.refusals, ...updates.refusals],
@@ -204,7 +221,7 @@ function remarksOf(
       ...data.notes,
       ...standby.notes,
       ...updates.notes,
-      ...messages.flatMap((message) => (message ? { where: null, message } : [])),
+      ...others,
     ],
   }
 }
@@ -244,6 +261,7 @@ function factsOf(
       text: pinned.texts[image] ?? '',
     })),
     data: change === null ? [] : dataEffects(inquiry, change),
+    risks: change === null ? [] : poolRisks(inquiry, change),
     ...(survival && { survival }),
     ...(next?.autoUpdate && { autoUpdate: next.autoUpdate.window }),
     adopts: hosts.filter((node) => found.includes(node)),
@@ -253,7 +271,7 @@ function factsOf(
 
 /** Covers what a person has agreed to, and not the words or durations with which the plan has said it. */
 function digestOf({ request }: DeployInquiry, facts: ReturnType<typeof factsOf>, next: Project): string {
-  const { services, images, data: _, survival: __, ...rest } = facts
+  const { services, images, data: _, survival: __, risks: ___, ...rest } = facts
   const actions = services.map(({ name, action }) => [name, action])
   const references = images.map(({ name, reference }) => `${name} ${reference}`).sort()
   const agreed = [request.bundle, rest, actions, references, next.homes, standbyTermsOf(next)]

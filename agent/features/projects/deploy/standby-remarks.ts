@@ -1,6 +1,7 @@
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import { isRemoved } from '../../../../providers/projects/model/record.ts'
-import { placeName } from '../api/detail.ts'
+import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
+import { quotedPlace } from '../api/detail.ts'
 import type { PlanRemarks } from './adoption.ts'
 import type { DeployChange } from './effects.ts'
 import { declaredVolumes, knownItems } from './image-volumes.ts'
@@ -15,7 +16,8 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
   } = inquiry
   const remarks: PlanRemarks = { refusals: [], notes: [] }
   const refuse = (message: string, remedy: string) => remarks.refusals.push({ where: null, message, remedy })
-  const note = (message: string) => remarks.notes.push({ where: null, message })
+  const note = (message: string, kind: NoteKind = 'found-data') =>
+    remarks.notes.push({ where: null, message, kind })
   if (next.standby && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
     if (version.shape.services.every((each) => declaredVolumes(inquiry, version, each.name)))
       refuse(
@@ -23,7 +25,10 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
         `${old?.standby || found ? 'first deploy the version with data with --no-standby' : 'leave out --standby'}; another host takes over a project without local data anyway`,
       )
     else if (next.standby.isWanted)
-      note('the files name no local data, so the standby works only if an image has a VOLUME')
+      note(
+        'the files name no local data, so the standby works only if an image has a VOLUME',
+        'standby-without-data',
+      )
   }
   if (found || (old !== null && isRemoved(old) && isPooled(old)))
     note(
@@ -32,10 +37,10 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
   if (!found) return remarks
   for (const { node, places } of survey?.homes ?? [])
     refuse(
-      `"${name}" has data in the pool "${found.pool}" on ${found.node}, and other data on ${node}: ${Object.values(
+      `"${name}" has data in the pool "${found.pool}" on ${found.node}, and other data on ${node}: ${Object.entries(
         places,
       )
-        .map((place) => `"${placeName(place)}"`)
+        .map(([key, place]) => quotedPlace(place, key))
         .join(', ')}`,
       `save and delete the data that you do not want (\`constellation projects data ${name}\` lists them), or deploy under another name with --name`,
     )

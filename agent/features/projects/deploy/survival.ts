@@ -9,12 +9,13 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
 import { sizeText } from '../../../../runtime/text.ts'
+import type { PlanRisk } from '../api/deploy/answers.ts'
 import type { SurvivalPlan } from '../api/standby-answers.ts'
 import { type DeployChange, subjectOf } from './effects.ts'
 import { knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
 
-type SurvivalVerdict = Pick<SurvivalPlan, 'takeover' | 'lines'>
+type SurvivalVerdict = Pick<SurvivalPlan, 'takeover' | 'lines' | 'brief'>
 
 /** Returns the part of a standby that a user agrees to. The pool's name is random, and the rest changes by itself. */
 export function standbyTermsOf(project: Project | null): readonly unknown[] {
@@ -39,27 +40,71 @@ export function survivalOf(
     next.homes.some(({ places }) =>
       Object.keys(places).some((key) => !items.some((item) => item.key === key)),
     )
-  if (isTied || standby) return { takeover: 'none', lines: tiedLines(change), node: null, isChanged }
-  return items.length === 0 ? null : { ...withoutLocalData(next, cluster), node: null, isChanged }
+  if (isTied || standby) return { ...withoutStandby(change), node: null, isChanged }
+  if (items.length === 0) return null
+  const verdict = withoutLocalData(next, cluster)
+  return { ...verdict, brief: verdict.lines, node: null, isChanged }
 }
 
-function tiedLines({ next, hosts, version }: DeployChange): string[] {
-  if (hosts.length > 1)
-    return [
-      'no; each copy has its own data, which no other host has. --standby protects a project with one copy',
-    ]
-  const verdict = `no; if ${hosts[0] ?? 'its host'} dies, ${subjectOf(version)} is down until that host returns`
-  if (next.standby === undefined)
-    return [`${verdict}. --standby keeps a copy on a second host, which takes over`]
+/** Returns what a deploy interrupts and does to data because it adds, extends or removes a standby. */
+export function poolRisks({ standby: { dataBytes } }: DeployInquiry, change: DeployChange): PlanRisk[] {
+  const { next, version } = change
+  const direction = conversionOf(next)
+  const subject = version.shape.split ? `the group ${addressOf(next)}` : 'the project'
+  const text = `${subject} stops while its data${dataBytes ? ` (${sizeText(dataBytes)})` : ''} are copied ${direction}${isPooled(next) ? '' : '; the old data are kept'}`
+  const lines = next.standby?.isWanted === false ? releaseLines(change) : includedLines(change)
   return [
-    verdict,
-    `${subjectOf(version)} stops briefly while its data are copied out of the pool`,
+    ...(direction === null ? [] : [{ kind: 'downtime' as const, text }]),
+    ...lines.map((line) => ({ kind: 'data' as const, text: line })),
+  ]
+}
+
+/** Says where the scheduler copies the data after the rollout, for which it stops all services; null if the data stay. */
+export function conversionOf(project: Project): 'into a pool' | 'out of the pool' | null {
+  if (project.standby === undefined) return null
+  if (!project.standby.isWanted) return 'out of the pool'
+  return isPooled(project) ? null : 'into a pool'
+}
+
+function withoutStandby(change: DeployChange): SurvivalVerdict {
+  const { next, hosts, version } = change
+  if (hosts.length > 1) {
+    const verdict = 'no; each copy has its own data, which no other host has'
+    return {
+      takeover: 'none',
+      brief: [verdict],
+      lines: [`${verdict}. --standby protects a project with one copy`],
+    }
+  }
+  const verdict = `no; if ${hosts[0] ?? 'its host'} dies, ${subjectOf(version)} is down until that host returns`
+  const lines =
+    next.standby === undefined
+      ? [`${verdict}. --standby keeps a copy on a second host, which takes over`]
+      : [
+          verdict,
+          `${subjectOf(version)} stops briefly while its data are copied out of the pool`,
+          ...releaseLines(change),
+        ]
+  return { takeover: 'none', brief: [`${verdict}, as it has no standby`], lines }
+}
+
+function releaseLines({ next, hosts }: DeployChange): string[] {
+  return [
     'the pools on all hosts are then deleted, with all snapshots',
-    ...next.standby.includes.map(
+    ...(next.standby?.includes ?? []).map(
       (path) =>
         `${JSON.stringify(path)} on ${hosts[0]} receives its data back, so move its old contents aside first`,
     ),
   ]
+}
+
+function includedLines({ old, next }: DeployChange): string[] {
+  return (next.standby?.includes ?? [])
+    .filter((path) => !old?.standby?.includes.includes(path))
+    .map(
+      (path) =>
+        `${JSON.stringify(path)} is kept in the pool, which the host that runs the project shows at that path`,
+    )
 }
 
 function withoutLocalData(project: Project, cluster: Cluster): SurvivalVerdict {
@@ -78,10 +123,11 @@ function withoutLocalData(project: Project, cluster: Cluster): SurvivalVerdict {
 
 function withStandby(
   { standby: { dataBytes } }: DeployInquiry,
-  { old, next, hosts, version }: DeployChange,
+  change: DeployChange,
   standby: Standby,
   cluster: Cluster,
 ): SurvivalVerdict {
+  const { next, hosts, version } = change
   const isAuto = isAutomatic({ standby }, cluster)
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
   // The loss of the only voter takes the quorum, without which `projects takeover` is refused.
@@ -89,9 +135,8 @@ function withStandby(
     ? `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
     : `${standby.node ?? 'the standby'} keeps a copy, but with two hosts a takeover can need \`raft recover\` first`
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
-  const included = standby.includes.filter((path) => !old?.standby?.includes.includes(path))
   const down = standby.node && whyDown(cluster, standby.node)
-  const lines = [
+  const verdict = [
     down
       ? `not now, since ${down}; when the standby has caught up, it takes over ${isAuto ? 'by itself' : 'on request'}`
       : isAuto
@@ -100,18 +145,22 @@ function withStandby(
     !isAuto &&
       standby.takeover === 'auto' &&
       'a third agent, even without Docker, makes the takeover automatic',
+  ].filter((line) => line !== false)
+  const quorum = `${subjectOf(version)} stops while its host has no quorum; --takeover manual avoids that`
+  const lines = [
+    ...verdict,
     `the data are copied every ${ROUND_MS / 1000} s, so a takeover loses the last seconds of writes`,
     `the data and their snapshots take disk space on both hosts${size}`,
     'database commits are slower, and the containers pause briefly for each snapshot',
-    isAuto
-      ? `${subjectOf(version)} stops while its host has no quorum; --takeover manual avoids that`
-      : `${subjectOf(version)} keeps running without a quorum`,
+    isAuto ? quorum : `${subjectOf(version)} keeps running without a quorum`,
     !isPooled(next) &&
       `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the old data are kept, and \`constellation projects data\` lists them`,
-    ...included.map(
-      (path) =>
-        `${JSON.stringify(path)} is kept in the pool, which the host that runs the project shows at that path`,
-    ),
+    ...includedLines(change),
   ]
-  return { takeover: isAuto ? 'auto' : 'manual', lines: lines.filter((line) => line !== false) }
+  const brief = [
+    ...verdict,
+    'a takeover loses the last seconds of writes; a standby takes disk space and slows commits',
+    ...(isAuto ? [quorum] : []),
+  ]
+  return { takeover: isAuto ? 'auto' : 'manual', brief, lines: lines.filter((line) => line !== false) }
 }

@@ -105,7 +105,8 @@ function wishesAfter(
   const wishes = new Map<string, DomainWish>(before?.domains.map(({ name }) => [name, { name }]))
   // A script may repeat its command, so a name that is gone is no error.
   for (const { name } of remove.filter((text) => text !== 'all').map(domainWishOf))
-    if (!wishes.delete(name)) remarks.note('', `the project has no domain "${name}" to remove`)
+    if (!wishes.delete(name))
+      remarks.note('', `the project has no domain "${name}" to remove`, '', { kind: 'domain-ends' })
   if (remove.includes('all')) wishes.clear()
   const added = add.map(domainWishOf)
   for (const wish of added) {
@@ -114,7 +115,7 @@ function wishesAfter(
     wishes.set(wish.name, wish)
   }
   for (const { name } of before?.domains ?? [])
-    if (!wishes.has(name)) remarks.note('', `"${name}" is no longer routed`)
+    if (!wishes.has(name)) remarks.note('', `"${name}" is no longer routed`, '', { kind: 'domain-ends' })
   if (wishes.size > DOMAINS_MAX)
     remarks.refuse('', `a project has at most ${DOMAINS_MAX} domains`, 'route more with Traefik labels')
   if (wishes.size === 0 && unpublish)

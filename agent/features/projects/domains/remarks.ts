@@ -39,7 +39,10 @@ export function checkRoutedPorts(
   for (const { service, port, published, where } of written.flatMap(bindingsOf)) {
     const why = routing.unpublish ? '--no-unpublish takes that back' : 'Traefik needs ports 80 and 443'
     if (unpublishedOf(routing, service).includes(port))
-      remarks.note(where, `"${service}" does not publish port ${published ?? port}`, why)
+      remarks.note(where, `"${service}" does not publish port ${published ?? port}`, why, {
+        kind: 'unpublished-port',
+        subject: `port ${published ?? port} of "${service}"`,
+      })
   }
   // After --no-unpublish the user knows better, as when Traefik runs on other hosts or ports.
   const rivals = routing.unpublish === false ? [] : routed.flatMap(bindingsOf).filter(takesEntryPort)
@@ -65,7 +68,12 @@ export function checkRoutedPorts(
         `publish it, or turn tunnels on: ${TUNNELS_ON}`,
       )
     if (TLS_PORTS.has(route.port) && route.balancer === undefined)
-      remarks.note(where, `Traefik sends plain HTTP to ${target}`, 'if that port expects HTTPS, name another')
+      remarks.note(
+        where,
+        `Traefik sends plain HTTP to ${target}`,
+        'if that port expects HTTPS, name another',
+        { kind: 'plain-http', subject: target },
+      )
     if (publisherOf(route, routed).networkMode !== 'host') continue
     if ([80, 443].includes(route.port) && routing.unpublish !== false)
       remarks.refuse(
@@ -78,6 +86,7 @@ export function checkRoutedPorts(
         where,
         `${target} is in the network of its host, so it stays open there`,
         'a firewall must let the other hosts reach it',
+        { kind: 'host-network', subject: target },
       )
   }
 }
@@ -91,7 +100,10 @@ export function noteRepublished(
   for (const each of before?.unpublished ?? []) {
     const hasPorts = services.some(({ name, ports }) => name === each.service && ports.length > 0)
     if (hasPorts && !(routing && unpublishedOf(routing, each.service).includes(each.port)))
-      remarks.note('', `"${portText(each)}" is published again as the files say`)
+      remarks.note('', `"${portText(each)}" is published again as the files say`, '', {
+        kind: 'republished-port',
+        subject: `"${portText(each)}"`,
+      })
   }
 }
 
@@ -113,10 +125,16 @@ export function offerUnpublishing(
     const gain = obstacle
       ? `though an update still stops it first, since ${obstacle}`
       : 'so that updates run side by side'
+    const message = `"${service}" still publishes port ${published}`
     remarks.note(
       where,
-      `"${service}" still publishes port ${published}`,
+      message,
       `--unpublish closes it, ${gain}${hasTunnels ? '' : `. That needs tunnels: ${TUNNELS_ON}`}`,
+      {
+        kind: 'published-port',
+        subject: `port ${published} of "${service}"`,
+        ...(obstacle && hasTunnels && { brief: `${message}; --unpublish closes it` }),
+      },
     )
     if (!obstacle && hasTunnels) ports.add(published)
   }
@@ -135,18 +153,21 @@ export function plannedDomains(
       '',
       'no Traefik polls this cluster, so nothing serves the domains yet',
       'run `sudo constellation setup --traefik` on the hosts that visitors reach',
+      { kind: 'no-traefik' },
     )
   return domains.map(({ name, service, port }) => {
     const { routedBy = null, whyNoHttps = null } = names.get(name) ?? {}
     // A rival that came later must not block the updates of the project.
-    const verdict = before?.domains.some((each) => each.name === name) ? 'note' : 'refuse'
-    if (routedBy !== null)
-      remarks[verdict](
-        '',
+    const isKept = before?.domains.some((each) => each.name === name)
+    if (routedBy !== null) {
+      const [message, remedy] = [
         `${routedBy} routes "${name}" already`,
         'remove that route, or choose another name',
-      )
-    if (whyNoHttps !== null) remarks.note('', whyNoHttps)
+      ]
+      if (isKept) remarks.note('', message, remedy, { kind: 'domain-taken' })
+      else remarks.refuse('', message, remedy)
+    }
+    if (whyNoHttps !== null) remarks.note('', whyNoHttps, '', { kind: 'no-https' })
     return { name, service, port, url: `${whyNoHttps === null ? 'https' : 'http'}://${name}/` }
   })
 }

@@ -17,7 +17,7 @@ export function takenNameFindings(node: string, projects: Iterable<Project>, tak
       (isPooled(project) && taken.byPool.get(name)) || [],
     ].flat()
     if (places.length === 0 || !homes.some((home) => home.node === node)) return []
-    const names = abridged([...new Set(places.map(placeText))], 3)
+    const names = abridged([...new Set(places.map((place) => placeText(place)))], 3)
     const seen = `the project "${name}" does not use ${names} on ${node}, although its Compose file names that`
     return withNames(finding('project-name-taken', { node, subject: name, seen }), projectOf(project))
   })

@@ -21,7 +21,12 @@ export async function withClusterNetworks(
   const [notes, refusals, networks] = [[...analysis.notes], [...analysis.refusals], new Set<string>()]
   for (const { name, shown, where, fixedAddresses } of external) {
     const note = (message: string, remedy: string): number =>
-      notes.push({ where, message: `the external network ${shown} ${message}`, remedy })
+      notes.push({
+        where,
+        message: `the external network ${shown} ${message}`,
+        remedy,
+        kind: 'external-network',
+      })
     const having = [...hosts].flatMap(([node, { local }]) => (local.includes(name) ? node : []))
     if (known.has(name) || (having.length === 0 && silent.length === 0)) {
       networks.add(name)
@@ -75,6 +80,7 @@ function unfitHostNotes(hosts: ReadonlyMap<string, { readonly problem: string | 
           where: '',
           message: `networks cannot span ${node}, so a copy would fail there: ${problem}`,
           remedy: '',
+          kind: 'unfit-host',
         }
       : [],
   )

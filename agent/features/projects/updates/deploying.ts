@@ -10,6 +10,7 @@ import type { PlanRemarks } from '../deploy/adoption.ts'
 import type { DeployChange } from '../deploy/effects.ts'
 import { knownItems } from '../deploy/image-volumes.ts'
 import type { DeployInquiry } from '../deploy/inquiry.ts'
+import { notesOf } from '../deploy/notes.ts'
 
 /** Applies `--auto-update` or its negation to the record of a deploy. @throws ProjectError `PRJ_REFUSED` */
 export function withAutoUpdate(
@@ -44,20 +45,26 @@ export function updateRemarks(
   const backup = `\`constellation projects backup ${name} --to TARGET\``
   const remedy = `add --standby; or deploy without --auto-update, run ${backup}, and deploy with it`
   const notes = [
-    isUnprotected && !isAdded && `${message}, so there is none until you run ${backup}`,
-    isOn &&
-      imageCheck() === 'off' &&
-      'projects.image_check is off, so only `projects outdated --check` leads to an update',
-    wasOn && !isOn && 'the project is no longer updated automatically',
-    ...Object.entries(wasOn ? version.images : {}).map(
-      ([image, { digest = '' }]) =>
-        isSkippedDigest(groups, image, digest) &&
-        `this image of "${image}" has failed or was rolled back before`,
+    ...notesOf(
+      'auto-update-idle',
+      isUnprotected && !isAdded && `${message}, so there is none until you run ${backup}`,
+      isOn &&
+        imageCheck() === 'off' &&
+        'projects.image_check is off, so only `projects outdated --check` leads to an update',
+    ),
+    ...notesOf('auto-update-ends', wasOn && !isOn && 'the project is no longer updated automatically'),
+    ...notesOf(
+      'failed-image',
+      ...Object.entries(wasOn ? version.images : {}).map(
+        ([image, { digest = '' }]) =>
+          isSkippedDigest(groups, image, digest) &&
+          `this image of "${image}" has failed or was rolled back before`,
+      ),
     ),
   ]
   return {
     refusals: isUnprotected && isAdded ? [{ where: null, message, remedy }] : [],
-    notes: notes.flatMap((note) => (note ? { where: null, message: note } : [])),
+    notes,
   }
 }
 

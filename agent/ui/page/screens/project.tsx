@@ -1,5 +1,6 @@
 import { Fragment, type VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { shortName } from '../../../../providers/projects/model/data-keys.ts'
 import { dataName } from '../../../../providers/projects/model/version.ts'
 import type { ProjectDetail, ProjectList } from '../../../features/projects/api/answers.ts'
 import { url } from '../data/api.ts'
@@ -127,7 +128,10 @@ function Sources({ project: { follows, mounts = [] } }: Props): VNode | null {
 function Data({ project }: Props): VNode {
   const facts = project.data.map(
     ({ key, scope, places }) =>
-      [dataName(key), joined([scope, ...places.map(({ node, place }) => `${place} on ${node}`)])] as const,
+      [
+        dataName(key),
+        joined([scope, ...places.map(({ node, place }) => `${shortName(place)} on ${node}`)]),
+      ] as const,
   )
   return (
     <Section

@@ -161,7 +161,8 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
 
 /** Offers no command for the deletion, because the user must first look at what only these places have. */
 function excludedText(project: string, node: string, places: DataLocations): string {
-  return `the old data stay on ${node}, and may hold the only copy of excluded files: ${abridged(Object.values(places).map(placeText), 5)}; \`constellation projects data ${project}\` lists them`
+  const names = Object.entries(places).map(([key, place]) => placeText(place, key))
+  return `the old data stay on ${node}, and may hold the only copy of excluded files: ${abridged(names, 5)}; \`constellation projects data ${project}\` lists them`
 }
 
 function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): PoolMoveAttempt {

@@ -1,5 +1,5 @@
 import { compareText } from '../../../../runtime/text.ts'
-import { areOverlapping } from '../../model/data-keys.ts'
+import { areOverlapping, itemText } from '../../model/data-keys.ts'
 import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { isRemoved } from '../../model/record.ts'
@@ -142,7 +142,7 @@ function whyNeeded(
     if (asked.length > 0) return `${asked.join(', ')} did not confirm that the newer data exist`
     return newer.length === 0
       ? 'no host has newer data'
-      : `no host has newer data of ${JSON.stringify(lacked)}`
+      : `no host has newer data of ${lacked?.startsWith('anonymous:') ? itemText(lacked) : JSON.stringify(lacked)}`
   }
   const isExcluding = inventories.some(({ exclusions }) =>
     exclusions.some(({ id, nodes }) => id === replacedBy || nodes.includes(node)),

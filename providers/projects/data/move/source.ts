@@ -121,7 +121,7 @@ export class MoveSource {
     const part = parts.find(({ key }) => key === request.key)
     if (part === undefined) throw refusal('the move has no such data')
     if ('volume' in part.place && !(await storage.has(part.place, signal)))
-      throw refusal(`${placeText(part.place)} has gone from ${this.#host.node}`)
+      throw refusal(`${placeText(part.place, part.key)} has gone from ${this.#host.node}`)
     if (request.kind === 'digest') return storage.read(part.place, topOf(part), signal, digestOf)
     return storage.read(part.place, topOf(part), signal, async (tar) => {
       for await (const chunk of tar) await wire.write(FRAMES.data, chunk)

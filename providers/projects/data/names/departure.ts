@@ -47,19 +47,25 @@ export async function vacate(
   const passing = users.find((user) => isAboutToGo(host, user))
   if (passing !== undefined)
     throw new ProjectError('PRJ_BUSY', `${host.node} has not removed ${userText(passing)} yet`)
-  await aloneWith(host, Object.values(names).map(placeText).sort(), async () => {
-    const planned = await planSwaps(host, project, { id, names, marks }, signal)
-    const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
-    const used = new Set(users.map(({ place }) => place))
-    const ceded = [...used].filter((place) => !swaps.some(({ name }) => holds(name, place)))
-    const renaming = {
-      id,
-      swaps,
-      ...(ceded.length > 0 && { ceded }),
-      ...(movedTo !== undefined && { movedTo }),
-    }
-    await rename(host, project, renaming, marks, signal)
-  })
+  await aloneWith(
+    host,
+    Object.values(names)
+      .map((place) => placeText(place))
+      .sort(),
+    async () => {
+      const planned = await planSwaps(host, project, { id, names, marks }, signal)
+      const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
+      const used = new Set(users.map(({ place }) => place))
+      const ceded = [...used].filter((place) => !swaps.some(({ name }) => holds(name, place)))
+      const renaming = {
+        id,
+        swaps,
+        ...(ceded.length > 0 && { ceded }),
+        ...(movedTo !== undefined && { movedTo }),
+      }
+      await rename(host, project, renaming, marks, signal)
+    },
+  )
 }
 
 /** Tells whether the project has left data under a name, which are kept beside it now. */

@@ -5,6 +5,7 @@ import { restartsWithOtherGroup } from '../../model/groups.ts'
 import { LABELS } from '../../model/project.ts'
 import type { Version } from '../../model/version.ts'
 import { digestOf, type PlacedFiles } from '../folders.ts'
+import { LINKED } from '../update/stop-first.ts'
 import type { Model, ModelNetwork, ModelService } from './model.ts'
 import { type DataMount, type MountSources, mountsOf } from './plan-mounts.ts'
 
@@ -46,8 +47,8 @@ export interface ServicePlan {
   readonly joins: readonly string[]
   readonly isJob: boolean
   readonly isRouted: boolean
-  /** The Compose files show that two containers of the service cannot run at once. */
-  readonly stopsFirst: boolean
+  /** Why the Compose files do not let two containers of the service run at once; null if they do. */
+  readonly stopsFirst: string | null
   /** Such as `8080/tcp`. */
   readonly ports: readonly string[]
 }
@@ -153,7 +154,7 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
     joins,
     isJob: shape.isJob,
     isRouted: shape.isRouted,
-    stopsFirst: shape.stopsFirst !== null || shape.isJob || isJoined || joins.length > 0,
+    stopsFirst: shape.stopsFirst ?? (isJoined || joins.length > 0 ? LINKED : null),
     ports: shape.ports,
   }
 }

@@ -8,7 +8,7 @@ import { NotYet } from '../../model/errors.ts'
 import { LABELS } from '../../model/project.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
-import { restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
+import { isInTrouble, restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
 import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
 import { FOLLOWER_STEADY_MS } from './steady-time.ts'
@@ -60,6 +60,7 @@ export async function prove(
     if (context.awaited.delete(name)) trial.tell(`"${name}" is ready`)
     return proof
   } finally {
+    context.troubled.delete(name)
     context.awaited.delete(name)
   }
 }
@@ -90,8 +91,11 @@ async function awaitVerdict(
     if (verdict.kind === 'serving' && service.isRouted) onListening?.()
     const limitMs = context.limitMsOf(container)
     const isLate = nowMs - beganMs > limitMs
-    if (nowMs - beganMs >= QUIET_MS && verdict.kind !== 'serving' && !context.awaited.has(service.name)) {
+    const isSlow = nowMs - beganMs >= QUIET_MS && verdict.kind !== 'serving'
+    const isTroubled = isInTrouble(verdict, { restarts: attempts, waitedMs: nowMs - beganMs, limitMs })
+    if (isSlow && !(isTroubled ? context.troubled : context.awaited).has(service.name)) {
       context.awaited.add(service.name)
+      if (isTroubled) context.troubled.add(service.name)
       tell(
         `waiting up to ${formatGoDuration(limitMs)} for "${service.name}": ${context.versions.redact(verdict.text)}`,
       )

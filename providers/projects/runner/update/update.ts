@@ -7,13 +7,13 @@ import type { DataItem } from '../../model/version.ts'
 import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { CopyContext } from '../copy-context.ts'
-import { stopsFirst } from '../decisions.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { dropPlain } from './cleanup.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
 import { awaitEarlyJobs, awaitOtherGroups } from './other-hosts.ts'
 import { Replacement, type UpdateProgress } from './replacement.ts'
+import { whyStopsFirst } from './stop-first.ts'
 import { awaitKept } from './trial.ts'
 
 /** A version that is ready to run here. */
@@ -351,9 +351,10 @@ export class CopyUpdate {
 
   #stopsFirst(service: ServicePlan, { data }: OpenedVersion): boolean {
     const { isGuarded, project, saved } = this.#context
-    // The lease of a project with a standby keeps two hosts apart, not two containers of one host.
-    const isOnce = !isPooled(project) && (isGuarded || saved.now.isFenced)
-    return stopsFirst(service, data, isOnce || project.placement.isOnce)
+    return (
+      service.isJob ||
+      whyStopsFirst(service, { project, data, isGuarded: isGuarded || saved.now.isFenced }) !== null
+    )
   }
 
   /**

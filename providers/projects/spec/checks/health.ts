@@ -35,16 +35,29 @@ export function checkTimesOf({ services }: LoadedProject): readonly CheckTimes[]
 
 /** Notes for the plan about the checks that do not fit the time limit of a deploy. */
 export function notesOnChecks(checks: readonly CheckTimes[], healthyWithinMs: number): readonly Remark[] {
-  return checks.flatMap((check) => {
+  return checks.flatMap((check): Remark | [] => {
     const { service, where, intervalMs, startPeriodMs } = check
     const limitMs = healthLimitMs(healthyWithinMs, check)
+    const subject = `"${service}"`
     if (startPeriodMs > limitMs) {
       const message = `"${service}" has a start_period of ${formatGoDuration(startPeriodMs)}, but only ${formatGoDuration(limitMs)} to get healthy`
-      return { where, message, remedy: 'if it needs longer, raise --healthy-within' }
+      return {
+        where,
+        message,
+        remedy: 'if it needs longer, raise --healthy-within',
+        kind: 'start-period',
+        subject,
+      }
     }
     if (limitMs === healthyWithinMs) return []
     const message = `Docker may first check "${service}" after its interval of ${formatGoDuration(intervalMs)}, so it gets ${formatGoDuration(limitMs)} in place of --healthy-within, and no requests until that check`
-    return { where, message, remedy: 'a shorter interval makes deploys faster' }
+    return {
+      where,
+      message,
+      remedy: 'a shorter interval makes deploys faster',
+      kind: 'health-interval',
+      subject,
+    }
   })
 }
 

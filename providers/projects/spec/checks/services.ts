@@ -73,6 +73,7 @@ export function checkServices(
       idle[0][1].where,
       `left out for their profiles: ${names}`,
       'COMPOSE_PROFILES in .env chooses profiles',
+      { kind: 'idle-profile' },
     )
   }
 }
@@ -109,7 +110,8 @@ function checkWishes(
   }
   for (const [key, instead] of IGNORED) {
     const found = fieldOf(tree, ...key.split('.'))
-    if (found !== undefined) remarks.note(found.where, `${key} has no effect: ${instead}`)
+    if (found !== undefined)
+      remarks.note(found.where, `${key} has no effect: ${instead}`, '', { kind: 'ignored-key' })
   }
   const mode = fieldOf(tree, 'deploy', 'mode')
   if (mode !== undefined && scalarText(mode) !== 'replicated')
@@ -161,6 +163,7 @@ function checkOthers(service: LoadedService, { project, services }: LoadedProjec
       each.where,
       `${quoted(each)} must run on each host of the project`,
       'choose such hosts with --on',
+      { kind: 'foreign-container', subject: quoted(each) },
     )
 }
 
@@ -175,6 +178,7 @@ function noteClusterNames({ name, tree }: LoadedService, remarks: Remarks): void
     found.where,
     `"${name}" uses a name below .constellation, which containers cannot resolve by default`,
     'set dns.listen to port 53 of the Docker bridge on each host, and name that address under "dns:" here or in daemon.json; names below .any also need "constellation setup --bridge"',
+    { kind: 'cluster-name', subject: `"${name}"` },
   )
 }
 
@@ -182,5 +186,8 @@ function noteRestarts(services: readonly LoadedService[], remarks: Remarks): voi
   const [first] = services.flatMap(
     ({ tree }) => fieldOf(tree, 'deploy', 'restart_policy') ?? fieldOf(tree, 'restart') ?? [],
   )
-  if (first !== undefined) remarks.note(first.where, 'the agent, not Docker, follows the restart policies')
+  if (first !== undefined)
+    remarks.note(first.where, 'the agent, not Docker, follows the restart policies', '', {
+      kind: 'restart-policy',
+    })
 }

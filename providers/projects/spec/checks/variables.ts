@@ -45,6 +45,7 @@ export function checkVariables({ project, services, unset }: LoadedProject, rema
       where,
       `"${service.name}" gets no value for ${abridged(empty, NAMES_SHOWN_MAX)}`,
       `if it needs one, ${SET_IT}`,
+      { kind: 'empty-variable', subject: `"${service.name}" for ${abridged(empty, NAMES_SHOWN_MAX)}` },
     )
   }
 }
@@ -67,7 +68,9 @@ function notePwd(used: readonly Tree[], remarks: Remarks): void {
   for (const tree of used) {
     if (tree.kind !== 'scalar' || !/\$\{?PWD\b/.test(tree.written?.replaceAll('$$', '') ?? '')) continue
     if (tree.scope === undefined)
-      remarks.note(tree.where, 'PWD is ".": the folder of the project differs on each host')
+      remarks.note(tree.where, 'PWD is ".": the folder of the project differs on each host', '', {
+        kind: 'working-directory',
+      })
     else if (posix.normalize(tree.scope.folder) !== '.')
       remarks.refuse(
         tree.where,

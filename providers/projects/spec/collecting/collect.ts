@@ -132,6 +132,7 @@ function notesOnModes(gathering: FileGatherer, granted: SecretOrigins['files']):
       where,
       `"${first.path}" has mode ${first.mode.toString(8)} here, but can be read by every user in its container${others}`,
       'for a private key, list it under the "secrets:" of the service with "mode: 0600" and the "uid" that reads it',
+      { kind: 'private-file', subject: `"${first.path}"` },
     )
   }
   return remarks.notes

@@ -56,7 +56,7 @@ async function setUp(t: Test) {
       .SecretID,
   }
   const deploy = (...flags: string[]) =>
-    runInProcess(['deploy', folder, '--name=shop', '-d', ...flags], { env })
+    runInProcess(['deploy', folder, '--name=shop', '-d', '--verbose', ...flags], { env })
   return { ...server, orders, folder, env, deploy }
 }
 

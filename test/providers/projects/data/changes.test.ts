@@ -47,7 +47,7 @@ t.test('anonymous volumes belong to the name of their service', async (t) => {
     /^no: the volume "db" would take the place/,
   )
   t.match(await plan([{ db: [], web: [] }], [{ web: [] }], ofImage), [
-    /^the volume of "db" .* no longer used/,
+    /^the unnamed volume at .* of service "db" is no longer used/,
   ])
 })
 

@@ -3,12 +3,13 @@ import type { ProjectContainer } from '../../../../providers/projects/runner/con
 import {
   comingBack,
   inTheWay,
+  isInTrouble,
   restarts,
-  stopsFirst,
   verdictOn,
 } from '../../../../providers/projects/runner/decisions.ts'
 import type { RestartPolicy } from '../../../../providers/projects/runner/plan/plan.ts'
 import type { TrackedContainer } from '../../../../providers/projects/runner/saved-state.ts'
+import { whyStopsFirst } from '../../../../providers/projects/runner/update/stop-first.ts'
 import { safety } from '../../../safety.ts'
 
 const BLANK = { isUp: true, exitCode: 0, health: null, ports: [], bindings: [], mounts: [], joins: [] }
@@ -65,11 +66,22 @@ t.test('restarts follow the policy', async (t) => {
 
 t.test('a VOLUME of its image makes a service stop first', async (t) => {
   const stops = (key: string, scope: 'local' | 'disposable', isOnce = false) =>
-    stopsFirst({ name: 'db', stopsFirst: false }, [{ key, scope, services: [] }], isOnce)
+    whyStopsFirst(
+      { name: 'db', stopsFirst: null },
+      { project: { placement: { isOnce }, versions: [] }, data: [{ key, scope }], isGuarded: false },
+    )
   t.ok(stops('anonymous:db:/data', 'local'), safety('two containers never write to one volume'))
   t.notOk(stops('anonymous:db:/data', 'disposable'))
   t.notOk(stops('anonymous:db2:/data', 'local'))
   t.ok(stops('anonymous:db2:/data', 'local', true), safety('a single project never runs twice'))
+})
+
+t.test('a container that takes a minute is not in trouble, unless it fails or nears its limit', async (t) => {
+  const minute = { restarts: 0, waitedMs: 60_000, limitMs: 120_000 }
+  t.notOk(isInTrouble({ kind: 'starting' }, minute))
+  t.ok(isInTrouble({ kind: 'starting' }, { ...minute, waitedMs: 90_000 }))
+  t.ok(isInTrouble({ kind: 'starting' }, { ...minute, restarts: 1 }))
+  for (const kind of ['ended', 'unhealthy']) t.ok(isInTrouble({ kind }, minute), kind)
 })
 
 t.test('containers of other services make way', async (t) => {

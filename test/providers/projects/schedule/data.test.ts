@@ -37,7 +37,7 @@ t.test('several copies with local data need named hosts', async (t) => {
   const model = new Model().deploy(content('image-volume'), { placement: TWO }).pass(20)
   t.match(model.summary, {
     state: 'failed',
-    text: 'its own unnamed volume at /var/db of "web". Use --copies 1',
+    text: 'its own unnamed volume at /var/db of service "web". Use --copies 1',
   })
   t.same(
     model.hosts.map(({ starts }) => starts),

@@ -96,6 +96,19 @@ const Refusal = Type.Object({
 })
 export type Refusal = Static<typeof Refusal>
 
+const PlanNote = Type.Object({
+  where: nullable(Type.String()),
+  message: Type.String(),
+  kind: Type.Optional(text('Such as restart-policy. The short plan has one line for each kind')),
+  subject: Type.Optional(text('What sets it apart from other notes of its kind')),
+  brief: Type.Optional(text('A shorter message')),
+  isRepeated: Type.Optional(flag('The plan of the previous deploy had this note too')),
+})
+export type PlanNote = Static<typeof PlanNote>
+
+const PlanRisk = Type.Object({ kind: Type.Enum(['downtime', 'data']), text: Type.String() })
+export type PlanRisk = Static<typeof PlanRisk>
+
 const Domains = (description: string) =>
   Type.Array(Type.String({ maxLength: 1024, description }), { maxItems: 100 })
 const DomainsRequest = Type.Partial(
@@ -167,6 +180,12 @@ export const DeployRequest = Type.Object(
             "Folders that are bound writable and have files on the caller's side. Each is refused unless a host has it",
         },
       ),
+    ),
+    notes: Type.Optional(
+      Type.Array(PlanNote, {
+        maxItems: 100,
+        description: 'Notes for the plan about what only the caller sees, such as the modes of files',
+      }),
     ),
     folder: Type.Optional(
       Type.String({
@@ -243,6 +262,10 @@ export const DeployPlan = Type.Object({
       name: Type.String(),
       action: Type.Enum(['start', 'unchanged', 'side-by-side', 'stop-first', 'run', 'remove']),
       text: text('What happens to it and why, in one line'),
+      change: Type.Optional(text('What is new about it, in a few words; absent if nothing is')),
+      stopsIf: Type.Optional(
+        text('The condition, known only to its host, under which it stops first after all'),
+      ),
       downMs: nullable(Type.Integer({ description: 'How long the last update that stopped first took' })),
     }),
   ),
@@ -254,6 +277,12 @@ export const DeployPlan = Type.Object({
       key: Type.String(),
       scope: Type.Enum(['local', 'shared', 'disposable']),
       text: text('Where it is or will be, and whether it ties the project to that host'),
+      change: Type.Optional(text('What this deploy does with it, in a few words; absent if it stays')),
+    }),
+  ),
+  risks: Type.Optional(
+    Type.Array(PlanRisk, {
+      description: 'What a change of the standby interrupts, and what it does to data',
     }),
   ),
   survival: Type.Optional(SurvivalPlan),
@@ -286,7 +315,7 @@ export const DeployPlan = Type.Object({
       Type.Object({ name: Type.String(), use: Type.Enum(['follows', 'mounts']), text: Type.String() }),
     ),
   ),
-  notes: Type.Array(Type.Object({ where: nullable(Type.String()), message: Type.String() })),
+  notes: Type.Array(PlanNote),
   refusals: Type.Array(Refusal, {
     description: 'With any, nothing is deployed, and the rest may be incomplete',
   }),

@@ -2,9 +2,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../../../runtime/json.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
+import { section } from '../../../../cli/table.ts'
 import type { DeployAnswer, DeployPlan, DeployRequest } from '../../api/deploy/answers.ts'
 import { type AskingOptions, warnAndConfirm } from '../changes.ts'
-import { planLines } from './plan.ts'
+import { noteLines } from './note-lines.ts'
 
 const ATTEMPTS_MAX = 10
 
@@ -34,14 +35,18 @@ export async function confirmPlan(
   first: DeployPlan,
   put: (fields: Pick<DeployRequest, 'dryRun' | 'confirmation' | 'acceptLosses'>) => Promise<DeployAnswer>,
   tell: (lines: readonly string[]) => void,
+  linesOf: (plan: DeployPlan) => readonly string[],
 ): Promise<DeployAnswer> {
   let plan = first
   for (let attempt = 1; ; attempt++) {
     try {
-      const { project } = await put({
+      const { project, plan: done } = await put({
         ...(plan.confirmation && { confirmation: plan.confirmation }),
         ...(plan.losses && { acceptLosses: true }),
       })
+      // The agent counts these notes as shown, even those that have come up since the dry run.
+      const late = done.notes.filter(({ message }) => !plan.notes.some((each) => each.message === message))
+      tell(section('Notes', noteLines(late)))
       return { plan, project }
     } catch (error) {
       const isOutdated = error instanceof CliError && fieldsOf(error.cause).code === 'PRJ_PLAN_CHANGED'
@@ -53,7 +58,7 @@ export async function confirmPlan(
         plan.adopts.join() === first.adopts.join() &&
         isDeepStrictEqual(plan.losses, first.losses)
       if (!isAlike || plan.confirmation === null) throw error
-      tell(['The cluster has changed meanwhile, so this is the new plan:', ...planLines(plan), ''])
+      tell(['The cluster has changed meanwhile, so this is the new plan:', ...linesOf(plan), ''])
     }
   }
 }

@@ -99,6 +99,7 @@ export function deployCommand(io: CliIo): Command {
     .addOption(negationOf(SETTINGS.autoUpdate))
     .option('-y, --yes', 'do not ask if a setting in the file deletes data or snapshots')
     .option('--dry-run', 'show the plan, and change nothing')
+    .option('--verbose', 'show the whole plan, every step, and the logs of containers that start slowly')
     .option(...DETACH_OPTION)
     .option(...JSON_OPTION)
     .action(async (path: string | undefined, options: DeployOptions) =>

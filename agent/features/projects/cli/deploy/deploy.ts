@@ -4,6 +4,7 @@ import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../../providers/projects/spec/collecting/collect.ts'
 import { OWN_DISK } from '../../../../../providers/projects/spec/collecting/disk.ts'
 import { offered, withoutUser } from '../../../../../providers/projects/spec/environment.ts'
+import { planNoteOf } from '../../../../../providers/projects/spec/remark.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
@@ -29,6 +30,7 @@ import { thenStandby } from '../watching/standby-goal.ts'
 import { type ProjectWatchOptions, watchChange } from '../watching/watch.ts'
 import { confirmLosses, confirmPlan } from './confirm-plan.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
+import { shortPlanLines } from './short-plan.ts'
 
 export interface DeployOptions
   extends ImageBuildOptions,
@@ -37,6 +39,7 @@ export interface DeployOptions
     ProjectWatchOptions {
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
+  readonly verbose?: boolean
   readonly build?: boolean
   readonly name?: string
   readonly on?: ByService<HostSelector>
@@ -89,7 +92,14 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
     request = { ...request, domains: { ...request.domains, unpublish: true } }
     answered = (await put({ ...request, dryRun: true })).plan
   }
-  const plan = { ...answered, notes: [...answered.notes, ...notes] }
+  // Only the agent knows which notes are new. One before 0.8.0, whose plans have no risks, would refuse a request with notes.
+  if (notes.length > 0 && answered.risks !== undefined && 'bundle' in request) {
+    request = { ...request, notes }
+    answered = (await put({ ...request, dryRun: true })).plan
+  }
+  const unsent = 'notes' in request ? [] : notes
+  const plan = { ...answered, notes: [...answered.notes, ...unsent] }
+  const linesOf = options.verbose === true ? planLines : shortPlanLines
   const isLast = options.dryRun === true || plan.refusals.length > 0
   if (options.json === true && isLast) io.writeJson({ plan, project: null })
   if (plan.refusals.length > 0) {
@@ -97,7 +107,7 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
     throw new CliError('CLI_FAILED', refusedText(plan))
   }
   const tell = (lines: readonly string[]): void => (options.json === true ? undefined : io.print(lines))
-  tell([...planLines(plan), ...sentAlong(whole, from !== undefined), ''])
+  tell([...linesOf(plan), ...sentAlong(whole, from !== undefined), ''])
   if (isLast)
     return tell([
       plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
@@ -107,13 +117,21 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
     answered,
     (fields) => put({ ...request, ...fields }),
     tell,
+    linesOf,
   )
   if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
   if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
   const goal = goalOf(confirmed, project, (request.standby ?? options.standbyOn) !== undefined)
-  await watchChange(io, api, project, goal, options, {
-    plan: { ...confirmed, notes: [...confirmed.notes, ...notes] },
-  })
+  await watchChange(
+    io,
+    api,
+    project,
+    goal,
+    { ...options, detail: options.verbose === true ? 'logs' : 'waits' },
+    {
+      plan: { ...confirmed, notes: [...confirmed.notes, ...unsent] },
+    },
+  )
 }
 
 async function requestOf(
@@ -192,7 +210,7 @@ async function requestOf(
     options,
     builds,
     request,
-    notes: notes.map(({ where, message, remedy }) => ({ where, message: `${message}; ${remedy}` })),
+    notes: notes.map(planNoteOf),
   }
 }
 

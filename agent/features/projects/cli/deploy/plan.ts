@@ -3,12 +3,13 @@ import { dataName } from '../../../../../providers/projects/model/version.ts'
 import { formatGoDuration } from '../../../../../runtime/duration.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import { section } from '../../../../cli/table.ts'
-import type { DeployPlan, Refusal } from '../../api/deploy/answers.ts'
+import type { DeployPlan, Refusal, SettingChange } from '../../api/deploy/answers.ts'
 import { placementText, shortDigests } from '../words.ts'
+import { placed } from './note-lines.ts'
 
 type GroupPlan = NonNullable<DeployPlan['groups']>[number]
 
-/** What a deploy is going to do, for people. */
+/** Describes all that a plan has, for `deploy --verbose`. */
 export function planLines(plan: DeployPlan): readonly string[] {
   const { project, from, version } = plan
   const change = from === null || from === version ? '' : `, in the place of ${from}`
@@ -20,6 +21,8 @@ export function planLines(plan: DeployPlan): readonly string[] {
       'Domains',
       (plan.domains ?? []).map(({ url, service, port }) => [url, `leads to ${service}:${port}`]),
     ),
+    ...section('Settings', (plan.settings ?? []).map(settingText)),
+    ...section('Loses', (plan.losses ?? []).map(placed)),
     ...section('Update', strategyText(plan.strategy)),
     ...section(
       'Services',
@@ -47,13 +50,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
     ),
     ...section('Updates', plan.autoUpdate ? [`newer images are rolled out at ${plan.autoUpdate}`] : []),
     ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
-    ...section(
-      'Sources',
-      (plan.sources ?? []).map(({ name, use, text }) => [
-        name,
-        use === 'follows' ? `is followed, from ${text}` : text,
-      ]),
-    ),
+    ...section('Sources', sourceRows(plan.sources)),
     ...section('Adopts', plan.adopts.length === 0 ? [] : [`what it has on ${plan.adopts.join(', ')}`]),
     ...section('Notes', plan.notes.map(placed)),
   ]
@@ -69,14 +66,16 @@ export function refusedText({ project, refusals }: Pick<DeployPlan, 'project' | 
   return `"${project}" is refused for ${refusals.length === 1 ? 'this reason' : 'these reasons'}; nothing has changed`
 }
 
-function groupRows(group: GroupPlan): readonly string[][] {
+/** Returns a row with the hosts of a group, and one for each reason why its services stay together. */
+export function groupRows(group: GroupPlan): readonly string[][] {
   return rowsOf(group, [
     `${group.hosts.join(', ') || 'no host yet'} (${placementText(group.placement)})`,
     ...group.reasons,
   ])
 }
 
-function ofEachGroup(
+/** Returns the lines of a whole project, or those of each group beside its services. */
+export function ofEachGroup(
   plan: DeployPlan,
   linesOf: (part: GroupPlan | DeployPlan) => readonly string[],
 ): readonly (string | string[])[] {
@@ -87,8 +86,14 @@ function rowsOf({ services }: GroupPlan, lines: readonly string[]): readonly str
   return lines.map((line, index) => [index === 0 ? services.join(', ') : '', line])
 }
 
-function placed({ where, message }: Pick<Refusal, 'where' | 'message'>): string {
-  return where ? `${where}: ${message}` : message
+/** Describes a changed setting in the words of the file, such as `copies: 3 (was 2)`. */
+export function settingText({ key, service, from, to }: SettingChange): string {
+  return `${key}${service ? ` of ${service}` : ''}: ${to ?? 'removed'}${from === null ? '' : ` (was ${from})`}`
+}
+
+/** Returns a row for each source that a project follows or mounts. */
+export function sourceRows(sources: DeployPlan['sources'] = []): readonly string[][] {
+  return sources.map(({ name, use, text }) => [name, use === 'follows' ? `is followed, from ${text}` : text])
 }
 
 function healthText({ healthyWithinMs, services }: DeployPlan): readonly string[] {
@@ -98,7 +103,8 @@ function healthText({ healthyWithinMs, services }: DeployPlan): readonly string[
   ]
 }
 
-function strategyText(strategy: Strategy): readonly string[] {
+/** Describes how the new version receives its requests. A rolling update needs no line. */
+export function strategyText(strategy: Strategy): readonly string[] {
   if (strategy.kind === 'canary' && strategy.steps)
     return [
       `${[strategy.percent, ...strategy.steps.later].join('%, then ')}% of the requests go to the new version, for at least ${formatGoDuration(strategy.steps.stepMs)} a step`,

@@ -7,19 +7,29 @@ import { shortDigests } from '../words.ts'
 export const COUNTING_MS = 5_000
 /** A status that every host passes through at each step is news only after this long. */
 const PASSING_MS = 10_000
+/** With the detail `waits`, a step is news after this long. By then a host has reported that it waits for a container. */
+const WAIT_MS = 7_000
+/** As `COUNTING_MS`, with the detail `waits`. */
+const SLOW_COUNTING_MS = 20_000
 
-type HostText = Pick<RecordDetail['copies'][number], 'node' | 'text' | 'isPassing'>
+/** How much progress is shown: what hosts wait for, each of their steps, or also the logs of containers that merely start slowly. */
+export type WatchDetail = 'waits' | 'steps' | 'logs'
+
+type Copy = RecordDetail['copies'][number]
+type HostText = Pick<Copy, 'node' | 'text'> & Partial<Pick<Copy, 'isPassing' | 'state' | 'awaited'>>
 
 /** Turns the states of a project into lines about what has changed. */
 export class ProgressPrinter {
   /** The last line, by node and group; that of the step is under ''. */
   readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
-  /** Since when each node has been passing. */
-  readonly #passingSinceMs = new Map<string, number>()
+  /** The step that each node is at, and since when. */
+  readonly #steps = new Map<string, { readonly step: string; readonly sinceMs: number }>()
+  readonly #isShort: boolean
   #width = 0
 
   /** What is at rest in `first` is no news. */
-  constructor(first: ProjectDetail) {
+  constructor(first: ProjectDetail, detail: WatchDetail = 'steps') {
+    this.#isShort = detail === 'waits'
     for (const { node, group = '', state, text } of first.copies)
       if (state === 'ready') this.#told.set(`${node} ${group}`, { text, atMs: Number.NEGATIVE_INFINITY })
   }
@@ -30,12 +40,13 @@ export class ProgressPrinter {
     const labelWidth = Math.max(...groups.map(({ label }) => label.length))
     this.#width = Math.max(this.#width, ...project.copies.map(({ node }) => node.length))
     return [
-      ...(this.#isNews('', step, nowMs) ? [step] : []),
+      ...(this.#isNews('', step, nowMs) ? [shortDigests(step)] : []),
       ...groups.flatMap((group) =>
         hostTexts(group)
-          .filter(({ node, text, isPassing }) =>
-            this.#isNews(`${node} ${group.label}`, text, nowMs, isPassing),
-          )
+          .filter((host) => {
+            const about = `${host.node} ${group.label}`
+            return this.#hasLasted(about, host, nowMs) && this.#isNews(about, host.text, nowMs)
+          })
           .map(
             ({ node, text }) =>
               `  ${node.padEnd(this.#width)}  ${group.label.padEnd(labelWidth && labelWidth + 2)}${shortDigests(text)}`,
@@ -44,16 +55,28 @@ export class ProgressPrinter {
     ]
   }
 
-  #isNews(about: string, text: string, nowMs: number, isPassing = false): boolean {
+  /** Tells whether a host has had its status long enough to show it. */
+  #hasLasted(about: string, { text, state, awaited, isPassing }: HostText, nowMs: number): boolean {
+    const step = isPassing ? '' : withoutNumbers(text)
+    if (this.#steps.get(about)?.step !== step) this.#steps.delete(about)
+    const lastedMs = nowMs - this.#steps.getOrInsert(about, { step, sinceMs: nowMs }).sinceMs
+    if (isPassing) return lastedMs >= PASSING_MS
+    return !this.#isShort || state !== 'working' || awaited !== undefined || lastedMs >= WAIT_MS
+  }
+
+  #isNews(about: string, text: string, nowMs: number): boolean {
     const last = this.#told.get(about)
-    if (!isPassing) this.#passingSinceMs.delete(about)
-    else if (nowMs - this.#passingSinceMs.getOrInsert(about, nowMs) < PASSING_MS) return false
     if (text === '' || text === last?.text) return false
-    const isCounting = last !== undefined && text.replace(/[\d.]+/g, '') === last.text.replace(/[\d.]+/g, '')
-    if (isCounting && about !== '' && nowMs - last.atMs < COUNTING_MS) return false
+    const isCounting = last !== undefined && withoutNumbers(text) === withoutNumbers(last.text)
+    if (isCounting && about !== '' && nowMs - last.atMs < (this.#isShort ? SLOW_COUNTING_MS : COUNTING_MS))
+      return false
     this.#told.set(about, { text, atMs: nowMs })
     return true
   }
+}
+
+function withoutNumbers(text: string): string {
+  return text.replace(/[\d.]+/g, '')
 }
 
 function hostTexts({ copies, move, standby }: RecordDetail): readonly HostText[] {

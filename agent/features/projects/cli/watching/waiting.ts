@@ -2,6 +2,7 @@ import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
 import { readLogs } from '../logs.ts'
 import { plainText } from '../words.ts'
+import type { WatchDetail } from './progress.ts'
 
 const PAST_LINES = 10
 /** Of one service on one host. More would push the progress off the screen. */
@@ -9,15 +10,17 @@ const LINES_MAX = 60
 /** An agent serves only so many logs at once. */
 const STREAMS_MAX = 4
 
-/** While hosts wait for new containers to get healthy, it shows what those print, and how to go back at once. */
+/** While hosts wait for new containers to get healthy, it shows how to go back at once, and the logs of those in trouble. */
 export class WaitingLogs {
   readonly #api: ApiClient
   readonly #tell: (lines: readonly string[]) => void
+  readonly #shown: 'awaited' | 'troubled'
   /** By host and service. */
   readonly #streams = new Map<string, AbortController>()
   #hasToldTheWayBack = false
 
-  constructor(api: ApiClient, tell: (lines: readonly string[]) => void) {
+  constructor(api: ApiClient, tell: (lines: readonly string[]) => void, detail: WatchDetail) {
+    this.#shown = detail === 'logs' ? 'awaited' : 'troubled'
     this.#api = api
     this.#tell = tell
   }
@@ -28,8 +31,8 @@ export class WaitingLogs {
     const rollout = project?.rollout?.step === 'updating' ? project.rollout : null
     const copies = rollout === null ? [] : (project?.copies ?? [])
     const waits = new Map<string, Record<'node' | 'service', string>>(
-      copies.flatMap(({ node, awaited = [] }) =>
-        awaited.map((service) => [`${node} ${service}`, { node, service }] as const),
+      copies.flatMap(({ node, [this.#shown]: services = [] }) =>
+        services.map((service) => [`${node} ${service}`, { node, service }] as const),
       ),
     )
     for (const [key, stream] of this.#streams) {
@@ -37,7 +40,7 @@ export class WaitingLogs {
       stream.abort()
       this.#streams.delete(key)
     }
-    if (rollout === null || waits.size === 0) return
+    if (rollout === null || !copies.some(({ awaited }) => awaited?.length)) return
     if (!this.#hasToldTheWayBack) {
       const way = rollout.from === null ? 'To give up' : `To go back to version ${rollout.from}`
       this.#tell([`${way} at once, run: constellation projects rollback ${name}`])

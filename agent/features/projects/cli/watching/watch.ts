@@ -9,12 +9,13 @@ import type { ProjectDetail, ProjectList } from '../../api/answers.ts'
 import { call, PROJECTS_PATH, pathOf, refusalOf, upgradeDetail } from '../calls.ts'
 import { endLines, lastLinesOf, type WatchResult } from './ending.ts'
 import type { ChangeVerdict, WatchGoal } from './goals.ts'
-import { ProgressPrinter } from './progress.ts'
+import { ProgressPrinter, type WatchDetail } from './progress.ts'
 import { withRoutesTried } from './routes.ts'
 import { WaitingLogs } from './waiting.ts'
 
 export interface ProjectWatchOptions extends ClientOptions {
   readonly detach?: boolean
+  readonly detail?: WatchDetail
 }
 
 /** In milliseconds. */
@@ -67,12 +68,12 @@ export async function watchAndTell(
   api: ApiClient,
   project: ProjectDetail,
   goal: WatchGoal,
-  options: ClientOptions,
+  options: ProjectWatchOptions,
   signal: AbortSignal,
 ): Promise<WatchResult> {
   const beganMs = performance.now()
   const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
-  const watched = await watch(api, project, goal, tell, signal)
+  const watched = await watch(api, project, goal, tell, signal, PATIENCE, options.detail)
   const exitCode = EXIT_CODES[watched.result]
   if (io.exitCode !== 1) io.exitCode = exitCode || io.exitCode
   const lines = endLines(watched, project, performance.now() - beganMs)
@@ -93,12 +94,13 @@ export async function watch(
   tell: (lines: readonly string[]) => void,
   signal: AbortSignal,
   patience: WatchTimeouts = PATIENCE,
+  detail: WatchDetail = 'steps',
 ): Promise<WatchResult> {
-  const logs = new WaitingLogs(api, tell)
+  const logs = new WaitingLogs(api, tell, detail)
   using _ = { [Symbol.dispose]: () => logs.follow(null) }
   const { pollMs, awayMs, doubtMs } = patience
   const { name } = first.summary
-  const progress = new ProgressPrinter(first)
+  const progress = new ProgressPrinter(first, detail)
   let project: ProjectDetail | null = first
   let answer: ProjectDetail | null | string = first
   const beganMs = performance.now()

@@ -141,6 +141,7 @@ function joined(
     ...(losses.length > 0 && { losses }),
     images: all((plan) => plan.images),
     data: all((plan) => plan.data),
+    risks: all((plan) => plan.risks ?? []),
     adopts: all((plan) => plan.adopts),
     notes: all((plan) => plan.notes),
     ...(groups.length > 0 && { groups }),
@@ -161,7 +162,9 @@ function withRegrouping(plan: DeployPlan, records: readonly Project[]): DeployPl
   const services = plan.services.map((each) =>
     each.action !== 'remove' && stopping.some(({ name, isJob }) => name === each.name && !isJob)
       ? {
-          ...each,
+          name: each.name,
+          downMs: each.downMs,
+          change: 'the groups change, so all copies stop at once',
           action: 'stop-first' as const,
           text: 'the groups change; it stops first, on all its hosts at once',
         }
@@ -170,7 +173,13 @@ function withRegrouping(plan: DeployPlan, records: readonly Project[]): DeployPl
   const notes =
     strategy.kind === plan.strategy.kind
       ? []
-      : [{ where: null, message: `--${plan.strategy.kind} has no effect while the groups change` }]
+      : [
+          {
+            where: null,
+            message: `--${plan.strategy.kind} has no effect while the groups change`,
+            kind: 'idle-strategy',
+          },
+        ]
   return { ...plan, strategy, services, notes: [...plan.notes, ...notes] }
 }
 

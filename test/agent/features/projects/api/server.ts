@@ -67,22 +67,26 @@ export async function projectServer(t: Test, more: Parameters<typeof openServer>
     await store.refresh({})
   }
   const record = (name = 'shop') => store.projects.values.get(name) as Project
+  /** Ends the rollout as if all had gone well. */
+  const settle = async (more: Partial<Project> = {}, name = 'shop'): Promise<void> => {
+    const cluster = context.clusterOf()
+    const done = {
+      ...record(name),
+      current: record(name).versions.at(-1)?.number ?? null,
+      rollout: null,
+      ...more,
+    }
+    await write(store.prefixes.projects + name, assign(place(done, cluster), cluster))
+  }
   return {
-    ...{ ...server, consensus, context, world, root, put, record, write },
+    ...{ ...server, consensus, context, world, root, put, record, write, settle },
     plan: async (...args: Parameters<typeof requestOf>): Promise<DeployPlan> =>
       (await put({ ...requestOf(...args), dryRun: true })).json().plan,
     /** Deploys, and ends the rollout as if all had gone well. */
     async run(request: DeployRequest, more: Partial<Project> = {}, name = 'shop'): Promise<void> {
       const { statusCode, body } = await put(request, name)
       if (statusCode !== 200) throw new Error(body)
-      const cluster = context.clusterOf()
-      const done = {
-        ...record(name),
-        current: record(name).versions.at(-1)?.number ?? null,
-        rollout: null,
-        ...more,
-      }
-      await write(store.prefixes.projects + name, assign(place(done, cluster), cluster))
+      await settle(more, name)
     },
     change: (more: Partial<Project>) => write(`${store.prefixes.projects}shop`, { ...record(), ...more }),
     report(node: string, more: Partial<CopyReport> = {}) {

@@ -71,7 +71,7 @@ t.test('deploy shows the plan, carries out that plan, and tells the progress and
     copies: [copy('n1', 'working', 'starts web'), copy('n2', 'ready', 'runs version 1')],
   })
   const { code, out, err, writes } = await run(
-    'deploy FOLDER --copies 2',
+    'deploy FOLDER --copies 2 --verbose',
     deploying(updating, { ...ended('done', 'version 2 runs on n1, n2'), copies: [] }),
   )
   t.same([code, err], [0, ''])

@@ -121,8 +121,55 @@ t.test('a change is done only when its routes answer', async (t) => {
   t.equal((await after([new Reply(0)], 20)).result, 'open', 'the agent has gone')
 })
 
-t.test('a long wait shows the log of the new container, and the way back', async (t) => {
-  const waiting = rolling('updating', { copies: [copy('n1', 'working', 'waiting', { awaited: ['web'] })] })
+t.test('the log of a container that starts normally is read only with --verbose', async (t) => {
+  const slow = rolling('updating', { copies: [copy('n1', 'working', 'waiting', { awaited: ['web'] })] })
+  for (const [detail, reads] of [
+    ['waits', 0],
+    ['steps', 0],
+    ['logs', 1],
+  ] as const) {
+    const { address, seen } = await scriptedAgent(t, {
+      'GET projects/shop': [...Array(10).fill(slow), ended('done', 'runs')],
+    })
+    await watch(
+      new ApiClient(address, 'test'),
+      slow,
+      goalAfter(slow),
+      () => {},
+      new AbortController().signal,
+      PATIENCE,
+      detail,
+    )
+    t.equal(seen.filter(({ line }) => line.includes('/logs')).length, reads, detail)
+  }
+})
+
+t.test(
+  'the progress of a deploy has the waits and failures of a host, but not its quick steps',
+  async (t) => {
+    const printer = new ProgressPrinter(shop(), 'waits')
+    const states = [
+      [0, 'working', 'pulling: 1 MB'],
+      [7, 'working', 'pulling: 9 MB'],
+      [14, 'working', 'pulling: 20 MB'],
+      [15, 'working', 'starting "web"'],
+      [20, 'working', 'starting "web"'],
+      [21, 'working', 'waiting for "web"', { awaited: ['web'] }],
+      [22, 'failed', '"web" is unhealthy'],
+    ] as const
+    t.same(
+      states.flatMap(([seconds, ...status]) =>
+        printer.news(rolling('updating', { copies: [copy('n1', ...status)] }), seconds * 1000),
+      ),
+      ['Updating to version 2', '  n1  pulling: 9 MB', '  n1  waiting for "web"', '  n1  "web" is unhealthy'],
+    )
+  },
+)
+
+t.test('a container in trouble shows its log, and the way back', async (t) => {
+  const waiting = rolling('updating', {
+    copies: [copy('n1', 'working', 'waiting', { awaited: ['web', 'db'], troubled: ['web'] })],
+  })
   const line = {
     time: '',
     node: 'n1',

@@ -200,7 +200,7 @@ t.test(
     )
     await run(requestOf(cache('redis:7')), { homes })
     t.match(refused(await plan(cache('redis:8'))), [/no longer declares a VOLUME at "\/data".*add "\/data"/])
-    t.match(refused(await plan(cache('redis:moved'))), [/"\/db" would take the place of/])
+    t.match(refused(await plan(cache('redis:moved'))), [/\/db of service "cache" would take the place of/])
     t.match(await plan(cache('redis:8', ', volumes: [/data]')), {
       refusals: [],
       data: [{ text: /^stays on n1/ }],

@@ -15,18 +15,18 @@ const FOUND = { pool: 'shop.main.old', node: 'n3', epoch: 4, base: null, newestA
 t.test('the plan says whether a project survives its host, and at what cost', async (t) => {
   const { deploy, plan, world } = await site(t)
   t.equal((await plan(WEB)).survival, undefined)
-  t.match((await deploy('--dry-run')).out, /Survives: no; if n1 dies.*--standby/)
+  t.match((await deploy('--dry-run --verbose')).out, /Survives: no; if n1 dies.*--standby/)
   t.match((await plan(`${WITH_DB}x-constellation: { disposable: [db] }\n`)).survival, {
     takeover: 'auto',
     node: null,
   })
   t.match(
-    (await deploy('--dry-run --standby')).out,
+    (await deploy('--dry-run --verbose --standby')).out,
     /yes; if n1 dies, n2 takes over.*last seconds.*both hosts.*slower.*no quorum/s,
   )
   world.survivesVoterLoss = false
   t.match(
-    (await deploy('--dry-run --standby')).out,
+    (await deploy('--dry-run --verbose --standby')).out,
     /by hand; .*can need `raft recover` first.*third agent.*keeps running without a quorum/s,
   )
   t.same(world.levels, [])
@@ -87,7 +87,7 @@ t.test('a project without a record continues with its pool', async (t) => {
   world.survey = { pool: FOUND, silent: ['n2'] }
   t.match(await deploy('-d --on n3'), { code: 1, err: /n2 did not answer, and may have newer data/ })
   world.survey = { pool: { ...FOUND, base: 'a' } }
-  t.match((await deploy('--dry-run')).out, /only the standby's copy/)
+  t.match((await deploy('--dry-run --verbose')).out, /only the standby's copy/)
   world.survey = { pool: FOUND, outdated: AT_N1.homes }
   t.match(await deploy('-d --on n1'), { code: 1, err: /are on n3/ })
   t.match(await deploy('-d'), { code: 0, out: /continues with the data and snapshots in its pool on n3/ })
@@ -146,11 +146,11 @@ t.test(
     const first = file('db', 'volumes: { db: , queue: }\nx-constellation: { disposable: [queue] }')
     await run(requestOf(first, { standby: { on: 'n2', takeover: 'manual' } }), AT_N1)
     const next = file('pg', 'volumes: { pg: { name: shop_db }, queue: }')
-    const { out, code } = await deploy('--dry-run', next)
+    const { out, code } = await deploy('--dry-run --verbose', next)
     t.equal(code, 0)
     t.match(out, /"queue" is now local; it stops first/)
     t.match(out, /keeps the data that it has on n1, which are\s+copied into the pool/)
     t.notMatch(out, /begins empty|web .*keeps running|not used/)
-    t.match((await deploy('--dry-run --keep-old', next)).err, /leave out --keep-old/)
+    t.match((await deploy('--dry-run --verbose --keep-old', next)).err, /leave out --keep-old/)
   },
 )

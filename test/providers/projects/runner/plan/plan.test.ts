@@ -119,8 +119,8 @@ t.test('data are mounted from their places', async (t) => {
 t.test('a service joins the container that the agent names', async (t) => {
   const whole = plan({ services: { a: { network_mode: 'service:z', volumes_from: ['z:ro'] }, z: {} } })
   t.has(whole.services, [
-    { name: 'z', stopsFirst: true },
-    { name: 'a', stopsFirst: true, rank: 1 },
+    { name: 'z', stopsFirst: /linked/ },
+    { name: 'a', stopsFirst: /linked/, rank: 1 },
   ])
   const around = { ...AROUND, joined: new Map([['z', 'abc']]) }
   const { services } = creationOf(whole, whole.services[1] as ServicePlan, around, {

@@ -1,0 +1,24 @@
+import { showingOf } from '../../../../../providers/projects/spec/note-kinds.ts'
+import { listed } from '../../../../../runtime/words.ts'
+import type { PlanNote } from '../../api/deploy/answers.ts'
+
+/** Puts the file and the line before a message that has them. */
+export function placed({ where, message }: Pick<PlanNote, 'where' | 'message'>): string {
+  return where ? `${where}: ${message}` : message
+}
+
+/** Returns one line for each kind of the notes that are new. Notes about data are never merged, so that none of them loses a word. */
+export function noteLines(notes: readonly PlanNote[]): readonly string[] {
+  const fresh = notes.filter(({ isRepeated }) => !isRepeated)
+  const kinds = Map.groupBy(fresh, (note) => (showingOf(note) === 'data' ? note : (note.kind ?? note)))
+  return [...kinds.values()].map((alike) => merged(alike as [PlanNote, ...PlanNote[]]))
+}
+
+function merged([first, ...others]: readonly [PlanNote, ...PlanNote[]]): string {
+  const inFull = [first, ...others.filter(({ subject }) => subject === undefined)]
+  const texts = new Set(inFull.map(({ brief, message }) => brief ?? message))
+  const subjects = new Set(others.flatMap(({ subject }) => subject ?? []))
+  subjects.delete(first.subject ?? '')
+  const rest = subjects.size === 0 ? '' : ` (likewise ${listed([...subjects])})`
+  return placed({ where: first.where, message: [...texts].join('; ') + rest })
+}

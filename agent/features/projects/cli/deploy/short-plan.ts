@@ -1,0 +1,117 @@
+import { itemText, splitKey } from '../../../../../providers/projects/model/data-keys.ts'
+import { showingOf } from '../../../../../providers/projects/spec/note-kinds.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import { section } from '../../../../cli/table.ts'
+import type { DeployPlan, PlanRisk } from '../../api/deploy/answers.ts'
+import { shortDigests } from '../words.ts'
+import { noteLines, placed } from './note-lines.ts'
+import { groupRows, ofEachGroup, planLines, settingText, sourceRows, strategyText } from './plan.ts'
+
+type ServicePlan = DeployPlan['services'][number]
+
+/** With its label, a line then fits 100 columns. */
+const LIST_COLUMNS = 90
+
+/** Describes what a deploy changes, then what is at risk, and then the notes that are new. */
+export function shortPlanLines(plan: DeployPlan): readonly string[] {
+  // The plan of an agent before 0.8.0 does not say which of its lines matter.
+  if (plan.risks === undefined) return planLines(plan)
+  const { from, services, settings = [], domains = [], sources = [] } = plan
+  const newDomains = from === null || settings.some(({ key }) => key === 'domains') ? domains : []
+  const otherSettings = settings.filter(({ key }) => key !== 'domains' || newDomains.length === 0)
+  const mayRegroup = from === null || settings.some(({ service }) => service !== undefined)
+  return [
+    ...section('Project', [headline(plan)]),
+    ...section(
+      'Groups',
+      plan.groups?.flatMap((group) => groupRows(group).slice(0, mayRegroup ? undefined : 1)) ?? [],
+    ),
+    ...section(
+      'Changes',
+      byService(services, ({ change }) => change),
+    ),
+    ...section('Settings', filled(otherSettings.map(settingText), ';')),
+    ...section(
+      'Domains',
+      newDomains.map(({ url, service, port }) => `${url} leads to ${service}:${port}`),
+    ),
+    ...section('Sources', sourceRows(sources.filter(({ use }) => use === 'follows' || from === null))),
+    ...section('Update', strategyText(plan.strategy)),
+    ...section('Downtime', downtimeLines(plan)),
+    ...section('Loses', (plan.losses ?? []).map(placed)),
+    ...section('Data', dataLines(plan)),
+    ...section('Backup', [...new Set((plan.groups ?? [plan]).flatMap(({ backup }) => backup ?? []))]),
+    ...section(
+      'Survives',
+      ofEachGroup(plan, ({ survival }) => (survival?.isRepeated ? [] : (survival?.brief ?? []))),
+    ),
+    ...section('Notes', noteLines(plan.notes.filter((note) => showingOf(note) !== 'data'))),
+  ].map(shortDigests)
+}
+
+function headline({ project, from, version, hosts, groups }: DeployPlan): string {
+  const where = groups || hosts.length === 0 ? '' : ` on ${hosts.join(', ')}`
+  return `${project}, version ${version}${where}${from === null || from === version ? '' : `, in the place of ${from}`}`
+}
+
+function downtimeLines(plan: DeployPlan): readonly string[] {
+  const stopping = ({ name, action, change, downMs, stopsIf }: ServicePlan): string | undefined => {
+    if (stopsIf !== undefined) return `only if ${stopsIf}`
+    // A service that stops without a change of its own is covered by a risk of the whole project.
+    if (action !== 'stop-first' || change === undefined) return undefined
+    const { hosts } = plan.groups?.find(({ services }) => services.includes(name)) ?? plan
+    const last = downMs === null ? '' : ` (last time ${lasting(downMs)})`
+    return `${hosts.length > 1 ? 'on each host, ' : ''}from the stop of the old container until the new one is ready${last}`
+  }
+  const lines = [...byService(plan.services, stopping), ...risksOf(plan, 'downtime')]
+  return lines.length === 0 && plan.services.some(({ action }) => action === 'side-by-side')
+    ? ['none; each new container gets healthy before the old one stops']
+    : lines
+}
+
+function dataLines(plan: DeployPlan): readonly string[] {
+  const notes = plan.notes.filter((note) => showingOf(note) === 'data')
+  const changed = plan.data.filter(({ change }) => change !== undefined)
+  return [
+    ...risksOf(plan, 'data'),
+    ...noteLines(notes),
+    ...[...Map.groupBy(changed, ({ change }) => change)].flatMap(([change, items]) =>
+      filled(
+        items.map(({ key }, index) => `${index === 0 ? `${change}: ` : ''}${asWritten(key)}`),
+        ',',
+      ),
+    ),
+  ]
+}
+
+/** Names a data item as the Compose file does, if it has a name there. */
+function asWritten(key: string): string {
+  const { kind, rest } = splitKey(key)
+  if (kind === 'anonymous') return itemText(key)
+  return kind === 'folder' && !rest.startsWith('.') ? `./${rest}` : rest
+}
+
+function risksOf({ risks = [] }: DeployPlan, wanted: PlanRisk['kind']): readonly string[] {
+  return risks.flatMap(({ kind, text }) => (kind === wanted ? text : []))
+}
+
+/** Returns one line for all services that have the same text. */
+function byService(
+  services: readonly ServicePlan[],
+  textOf: (service: ServicePlan) => string | undefined,
+): readonly string[] {
+  return [...Map.groupBy(services, textOf)].flatMap(([text, alike]) =>
+    text === undefined ? [] : `${alike.map(({ name }) => name).join(', ')}: ${text}`,
+  )
+}
+
+/** Fills lines with the items of a list, and breaks them only between two items. */
+function filled(items: readonly string[], separator: string): readonly string[] {
+  const lines: string[] = []
+  for (const [index, item] of items.entries()) {
+    const text = index < items.length - 1 ? item + separator : item
+    const fits = index > 0 && `${lines.at(-1)} ${text}`.length <= LIST_COLUMNS
+    lines.push(fits ? `${lines.pop()} ${text}` : text)
+  }
+  return lines
+}

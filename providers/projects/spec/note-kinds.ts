@@ -1,0 +1,75 @@
+/**
+ * The kinds of the notes of a plan, and when the short plan shows them:
+ *
+ * - `once`: the note describes the files or the cluster, so it is shown when it is new or has changed.
+ * - `always`: the note describes what this deploy does or fails to do.
+ * - `data`: as `always`, and the note is shown among the risks to data.
+ */
+export const NOTE_KINDS = {
+  'address-pools': 'always',
+  'auto-update-ends': 'always',
+  'auto-update-idle': 'once',
+  'bound-address': 'once',
+  'cluster-name': 'once',
+  'data-change': 'data',
+  'docker-socket': 'once',
+  'domain-ends': 'always',
+  'domain-taken': 'once',
+  'empty-variable': 'once',
+  'external-network': 'once',
+  'failed-image': 'always',
+  'failure-action': 'once',
+  'file-server': 'once',
+  'following-ends': 'always',
+  'foreign-container': 'once',
+  'found-data': 'data',
+  'health-interval': 'once',
+  'host-network': 'once',
+  'idle-profile': 'once',
+  'idle-schedule': 'once',
+  'idle-strategy': 'always',
+  'ignored-key': 'once',
+  'ipv4-only': 'once',
+  'missing-copies': 'always',
+  'network-mode': 'once',
+  'no-https': 'once',
+  'no-traefik': 'once',
+  'older-member': 'once',
+  'once-restarts': 'once',
+  'plain-compose': 'always',
+  'plain-http': 'once',
+  'private-file': 'once',
+  'published-port': 'once',
+  'republished-port': 'always',
+  'restart-policy': 'once',
+  'restored-copy': 'once',
+  'shipped-file': 'once',
+  'short-of-memory': 'once',
+  'source-bind': 'once',
+  'standby-without-data': 'once',
+  'start-period': 'once',
+  'stops-first': 'once',
+  'traefik-port': 'once',
+  'unfit-host': 'always',
+  'unpublished-port': 'once',
+  'unseen-image': 'once',
+  'unused-folder': 'data',
+  'was-stopped': 'always',
+  'working-directory': 'once',
+} as const
+
+export type NoteKind = keyof typeof NOTE_KINDS
+
+/** The fields by which a plan merges a note with others of its kind. */
+export interface NoteTopic {
+  readonly kind: NoteKind
+  /** What sets this note apart from others of its kind, such as a service in quotes. Notes without a subject are joined in full. */
+  readonly subject?: string
+  /** The text for the short plan, if the message and the remedy say more than most users need. */
+  readonly brief?: string
+}
+
+/** Tells when the short plan shows a note. A kind that this release does not know is never hidden. */
+export function showingOf({ kind = '' }: { readonly kind?: string }): (typeof NOTE_KINDS)[NoteKind] {
+  return Object.hasOwn(NOTE_KINDS, kind) ? NOTE_KINDS[kind as NoteKind] : 'always'
+}
