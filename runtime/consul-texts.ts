@@ -7,6 +7,12 @@ export const PERMISSION_DENIED = 'Permission denied'
 /** Names a caller without a token in a denial. */
 export const ANONYMOUS_TOKEN = 'anonymous token'
 
+/** Names a caller with a token in a denial, before its accessor. */
+export const NAMED_TOKEN = 'token with AccessorID'
+
+/** Part of the denial of a request that only root may make in a cluster without access control. */
+export const NEEDS_SOCKET = "it needs the agent's unix socket"
+
 /** Stands between the caller and the missing permission in a denial. */
 export const LACKS_PERMISSION = 'lacks permission'
 

@@ -26,6 +26,11 @@ export class CodedError<Code extends string> extends Error {
   }
 }
 
+/** Returns the problem and the remedy of an error, to pass both on. An error without a remedy has its message as the problem. */
+export function adviceOf(error: Error): ErrorAdvice {
+  return (error instanceof CodedError && error.advice) || { problem: error.message, remedy: '' }
+}
+
 /** The message of whatever was thrown. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown)

@@ -2,24 +2,26 @@ import { type IncomingMessage, type RequestOptions, request as requestHttp } fro
 import { request as requestHttps } from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
-import { isAnonymousDenied } from '../../runtime/consul-texts.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { readUpTo } from '../../runtime/read.ts'
 import { isLoopback, isWildcard, parseTarget } from '../config/host-port.ts'
-import { SSH_USER_HEADER } from '../process/service-socket.ts'
+import { isServiceSocketDenied, SSH_USER_HEADER } from '../process/service-socket.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError, NotAnAgentError } from './errors.ts'
+import {
+  type AgentApproach,
+  absentAgentRemedy,
+  NAMED_AGENT_REMEDY,
+  ONLY_LOOPBACK,
+  REMOTE_REMEDY,
+  refusalRemedy,
+  SUDO_REMEDY,
+} from './remedies.ts'
 import type { AgentConnection, AgentTransport } from './remote/agent-transport.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
 const UNREACHABLE: readonly unknown[] = ['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']
 const FILTERED_HEADER = 'x-consul-results-filtered-by-acls'
-/** What to do when the agent of another host cannot be reached. */
-export const REMOTE_HINT =
-  'By default an agent listens only on loopback. Use --ssh USER@HOST in place of the address, or enable access control and set `tls.auto` and `tls.listen` there'
-/** What to do about a refusal for lack of a token. */
-export const TOKEN_HINT =
-  "give a token with --token-file or CONSTELLATION_HTTP_TOKEN, or use sudo on the agent's host"
 
 /** An answer of the agent. */
 export interface ApiResponse {
@@ -66,6 +68,8 @@ export class ApiClient {
   #hasConnected = false
   /** The secret of the token that every request carries. */
   secret: string | null = null
+  /** Whether the address is the default for this host, because no option or variable has chosen one. */
+  isDefault = false
   /** Called when the agent may have left something out of a list. */
   onFiltered: (() => void) | null = null
 
@@ -104,6 +108,14 @@ export class ApiClient {
   /** Whether the address may be that of another host. */
   get isRemote(): boolean {
     return !isLoopback(this.host) && !isWildcard(this.host)
+  }
+
+  /** How this client reaches the agent, which decides what helps after a refusal. */
+  get approach(): AgentApproach {
+    return {
+      lacksSudo: this.isDefault && isServiceSocketDenied(),
+      isOnSocket: this.isOverSsh || this.address.startsWith('unix:'),
+    }
   }
 
   /** Whether it speaks HTTPS. */
@@ -228,10 +240,10 @@ export class ApiClient {
   /** The error for an answer with an error status: `CLI_DENIED` if it was 403, else `CLI_FAILED`. */
   refusal(response: Pick<ApiResponse, 'status' | 'body'>): CliError {
     const words = errorText(response.body)
-    const hint = isAnonymousDenied(words) ? `; ${TOKEN_HINT}` : ''
     return new CliError(
       response.status === 403 ? 'CLI_DENIED' : 'CLI_FAILED',
-      `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}${hint}`,
+      `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}`,
+      { remedy: refusalRemedy(words, this.approach) },
     )
   }
 
@@ -242,28 +254,35 @@ export class ApiClient {
     return parsed
   }
 
+  #absenceRemedy(): string {
+    if (!this.isDefault) return NAMED_AGENT_REMEDY
+    // The agent may run with another HTTP address.
+    return this.approach.lacksSudo ? SUDO_REMEDY : absentAgentRemedy()
+  }
+
   #explain(error: Error, timeoutMs: number, { method = 'GET', signal }: ApiRequest): CliError {
     const { code, name, message } = error as NodeJS.ErrnoException
     const options = { cause: error }
     const doubt = method === 'GET' ? '' : '; a write may still have been done'
     if (signal?.aborted === true) return new CliError('CLI_ABORTED', 'stopped', options)
     if (code === 'EACCES' && this.address.startsWith('unix:')) {
-      return new CliError(
-        'CLI_FAILED',
-        `only root and the user of the agent may open ${this.address}`,
-        options,
-      )
+      return new CliError('CLI_FAILED', `only root and the user of the agent may open ${this.address}`, {
+        ...options,
+        remedy: SUDO_REMEDY,
+      })
     }
     const isTimeout = name === 'TimeoutError' || code === 'ABORT_ERR'
     const isBlocked = !this.#hasConnected && (isTimeout || UNREACHABLE.includes(code))
     if (this.isRemote && (code === 'ECONNREFUSED' || isBlocked))
-      return new CliError('CLI_FAILED', `no agent answers at ${this.address}. ${REMOTE_HINT}`, options)
+      return new CliError('CLI_FAILED', `no agent answers at ${this.address}. ${ONLY_LOOPBACK}`, {
+        ...options,
+        remedy: REMOTE_REMEDY,
+      })
     if (code === 'ECONNREFUSED' || code === 'ENOENT') {
-      return new CliError(
-        'CLI_FAILED',
-        `no agent answers at ${this.address}; start one with \`constellation agent\` or name it with --http-addr or --ssh`,
-        options,
-      )
+      return new CliError('CLI_FAILED', `no agent answers at ${this.address}`, {
+        ...options,
+        remedy: this.#absenceRemedy(),
+      })
     }
     if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
       return new CliError('CLI_FAILED', `the host of ${this.address} is not known`, options)

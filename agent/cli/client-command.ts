@@ -78,7 +78,9 @@ async function clientFor(options: ClientOptions, io: CliIo): Promise<ApiClient> 
   const tls = clientTls(options, io.env, named !== undefined && variable !== 'CONSUL_HTTP_ADDR')
   const address =
     named ?? (!tls.isDefault && canOpenServiceSocket() ? `unix://${SERVICE_SOCKET}` : DEFAULT_ADDRESS)
-  return new ApiClient(address, variable ?? '--http-addr', tls)
+  const api = new ApiClient(address, variable ?? '--http-addr', tls)
+  api.isDefault = named === undefined && !tls.isDefault
+  return api
 }
 
 /**

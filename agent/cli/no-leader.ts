@@ -3,6 +3,7 @@ import type { ApiResponse } from './api-client.ts'
 import type { ClientOptions } from './client-command.ts'
 import { CliError } from './errors.ts'
 import type { CliIo } from './io.ts'
+import { QUORUM_REMEDY } from './remedies.ts'
 import { STALE_NOTE } from './table.ts'
 
 /** Whether the agent has refused a request because the cluster has no leader. Several error codes share that text. */
@@ -14,7 +15,8 @@ export function saysNoLeader({ body }: Pick<ApiResponse, 'body'>): boolean {
 export function noLeaderForChange(listCommand: string): CliError {
   return new CliError(
     'CLI_FAILED',
-    `the cluster has no leader, so it takes no changes; "constellation status" says which hosts it lacks. Then see with "constellation ${listCommand}" whether this one was still made`,
+    `the cluster has no leader, so it takes no changes. Once it has one, see with "constellation ${listCommand}" whether this change was still made`,
+    { remedy: QUORUM_REMEDY },
   )
 }
 

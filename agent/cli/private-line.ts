@@ -15,7 +15,8 @@ export async function connectPrivately(options: ClientOptions, io: CliIo, what: 
   if (api.isEncrypted || isLoopback(api.host) || isOwnAddress(api.host)) return api
   throw new CliError(
     'CLI_FAILED',
-    `${what} must not cross the network in clear text, and ${api.address} is no address of this host; run this on the agent's host, or use its HTTPS with --ca-file, or --ssh`,
+    `${what} must not cross the network in clear text, and ${api.address} is no address of this host`,
+    { remedy: `run this on the agent's host, or use its HTTPS with --ca-file, or --ssh` },
   )
 }
 

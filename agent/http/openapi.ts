@@ -16,7 +16,14 @@ const COMMON_ERRORS: Readonly<Record<Dialect, RouteDescription['responses']>> = 
   ops: {},
 }
 /** The body of an error below /api. */
-const Failure = Type.Object({ error: Type.Object({ code: Type.String(), message: Type.String() }) })
+const Failure = Type.Object({
+  error: Type.Object({
+    code: Type.String(),
+    message: Type.String(),
+    problem: Type.Optional(Type.String({ description: 'With `remedy`: the message without it' })),
+    remedy: Type.Optional(Type.String({ description: 'The part of the message that says what to do' })),
+  }),
+})
 
 /** The OpenAPI document of these routes. A server that never listens collects them, so the real one need not hold their answers. */
 export async function describeRoutes(routes: readonly RouteDescription[], version: string): Promise<object> {

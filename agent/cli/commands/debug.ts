@@ -55,7 +55,9 @@ async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Prom
   const file =
     options.output ?? `constellation-debug-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.tar.gz`
   const refuse = ({ message }: { readonly message: string }): never => {
-    throw new CliError('CLI_FAILED', `cannot write ${file}: ${message}; name another file with --output`)
+    throw new CliError('CLI_FAILED', `cannot write ${file}: ${message}`, {
+      remedy: 'name another file with --output',
+    })
   }
   await access(dirname(file), constants.W_OK).catch(refuse)
   if (await exists(file).catch(refuse)) refuse({ message: 'it exists' })

@@ -43,10 +43,9 @@ function prepareCommand(io: CliIo): Command {
       )
       // Ignoring --uses or --ttl would admit more hosts than the operator believes.
       if (flag !== undefined)
-        throw new CliError(
-          'CLI_USAGE',
-          `prepare takes no ${flag.long}; give --uses and --ttl to "init --invitation"`,
-        )
+        throw new CliError('CLI_USAGE', `prepare takes no ${flag.long}`, {
+          remedy: 'give --uses and --ttl to "init --invitation"',
+        })
       const { founderAddress } = await import('../../cluster/joining/host/address.ts')
       const { formatToken, prepareToken } = await import('../../cluster/joining/token.ts')
       io.print(formatToken(prepareToken(founderAddress(address))))

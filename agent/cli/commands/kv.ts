@@ -119,13 +119,7 @@ function listCommand(io: CliIo): Command {
 
 /** Sends a write, and returns its answer. @throws CliError */
 async function change(api: ApiClient, key: string, request: ApiRequest): Promise<unknown> {
-  const response = await api.send(await keyPath(key), request)
-  if (response.status === 200) return api.parse(response.body)
-  const { saysNoLeader } = await import('../no-leader.ts')
-  const refusal = api.refusal(response)
-  if (response.status !== 500 || !saysNoLeader(response)) throw refusal
-  const remedy = '"constellation status" says which hosts the cluster lacks; start them, and try again'
-  throw new CliError('CLI_FAILED', `${refusal.message}. ${remedy}`)
+  return api.expectJson(await keyPath(key), request)
 }
 
 async function keyPath(key: string): Promise<string> {

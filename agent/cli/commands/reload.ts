@@ -28,10 +28,9 @@ async function reload(io: CliIo, options: ClientOptions): Promise<void> {
     return
   }
   if (response.status === 404) {
-    throw new CliError(
-      'CLI_FAILED',
-      `the agent at ${api.address} runs an older release; use \`systemctl reload constellation\``,
-    )
+    throw new CliError('CLI_FAILED', `the agent at ${api.address} runs an older release`, {
+      remedy: 'use `systemctl reload constellation`',
+    })
   }
   if (response.status !== 200) throw api.refusal(response)
   const { changed, needsRestart, warnings, problems } = api.parse(response.body) as Reloaded

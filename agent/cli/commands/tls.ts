@@ -34,10 +34,9 @@ export function tlsCommand(io: CliIo): Command {
     .option('--force', 'accept that clients cannot connect until they have the new root')
     .action(async (options: ClientOptions & { readonly force?: boolean }) => {
       if (options.force !== true) {
-        throw new CliError(
-          'CLI_USAGE',
-          'clients cannot connect until they have the new root; add --force to go on',
-        )
+        throw new CliError('CLI_USAGE', 'clients cannot connect until they have the new root', {
+          remedy: 'add --force to go on',
+        })
       }
       printBody(io, await (await connect(options, io)).expect('/api/v1/tls/rotate', { method: 'PUT' }))
     })

@@ -1,3 +1,4 @@
+import { adviceOf } from '../../../runtime/errors.ts'
 import { finding, isFinding, ok } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
 import type { ApiClient } from '../api-client.ts'
@@ -18,7 +19,7 @@ export async function askAgent(client: ApiClient): Promise<Examination> {
     const severity = isOlder && ready.status === 200 ? 'warn' : 'fail'
     const why = isOlder
       ? 'the agent is of an older release, without findings'
-      : client.refusal(answer).message
+      : adviceOf(client.refusal(answer)).problem
     const seen =
       ready.status === 200
         ? why

@@ -7,10 +7,11 @@ import { type Finding, finding, ok, type Summary, skipped } from '../../findings
 import type { Examination } from '../../findings/findings.ts'
 import { dialable } from '../../findings/probes/addresses.ts'
 import { VERSION } from '../../version.ts'
-import { type ApiClient, REMOTE_HINT } from '../api-client.ts'
+import type { ApiClient } from '../api-client.ts'
 import { type ClientOptions, connect, DEFAULT_ADDRESS, namesAgent } from '../client-command.ts'
 import { CliError, NotAnAgentError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
+import { ONLY_LOOPBACK, REMOTE_REMEDY } from '../remedies.ts'
 import { askAgent, isAbsent, withCallerView } from './ask-agent.ts'
 import { type InstallationReport, readInstallation } from './installation.ts'
 import { exitCodeOf, linesOf, rowsOf, verdict } from './lines.ts'
@@ -83,7 +84,7 @@ async function withoutAgent(
   const what = isAbsent(error)
     ? {
         seen: `no agent answers at ${client.address}`,
-        ...(host === null && client.isRemote && { remedy: `${REMOTE_HINT}.` }),
+        ...(host === null && client.isRemote && { remedy: `${ONLY_LOOPBACK}, so ${REMOTE_REMEDY}.` }),
       }
     : {
         seen: error.message,

@@ -31,14 +31,9 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
   const examination = await askAgent(client).catch(async (error: Error) => {
     if (!isAbsent(error) || client.isRemote) throw error
     const cause = namesAgent(options, io) ? [] : await lackingAddresses(io)
-    if (cause.length > 0) {
-      io.note(cause)
-      throw new CliError('CLI_FAILED', `no agent answers at ${client.address}`)
-    }
-    throw new CliError(
-      'CLI_FAILED',
-      `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. The first host begins with \`sudo constellation init\`, each further one with \`join\`. From another machine, add --ssh USER@HOST`,
-    )
+    if (cause.length === 0) throw error
+    io.note(cause)
+    throw new CliError('CLI_FAILED', `no agent answers at ${client.address}`)
   })
   const { node, findings } = namesAgent(options, io) ? examination : await withCallerView(examination, io)
   const [self, hosts, services] = await Promise.all([

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { adviceOf } from '../../../runtime/errors.ts'
 import { CliError, type CliErrorCode } from '../errors.ts'
 import { LOCK_FLAGS, type LockApi, type LockEntry, type LockReading } from './lock-api.ts'
 
@@ -71,7 +72,7 @@ export async function waitForLock(options: WaitOptions): Promise<Acquired | null
       }
     } catch (error) {
       if (!isOutage(error) || tryOnce) throw error
-      if (!outage) note(`${error.message}; trying again`)
+      if (!outage) note(`${adviceOf(error).problem}; trying again`)
       outage = true
       waitOn = { index: 0 }
       await pause(OUTAGE_PAUSE_MS, signal)

@@ -43,7 +43,9 @@ export function readContexts(env: CliIo['env']): Contexts {
 export async function writeContexts(env: CliIo['env'], { current, hosts }: Contexts): Promise<void> {
   const file = fileOf(env)
   if (file === null)
-    throw new CliError('CLI_FAILED', 'there is no folder for contexts; set HOME, or use CONSTELLATION_SSH')
+    throw new CliError('CLI_FAILED', 'there is no folder for contexts', {
+      remedy: 'set HOME, or use CONSTELLATION_SSH',
+    })
   const { replaceFile } = await import('../../../runtime/atomic-file.ts')
   const contexts = Object.fromEntries(hosts.entries().map(([name, ssh]) => [name, { ssh }]))
   await replaceFile(file, `${JSON.stringify({ current, contexts }, null, 2)}\n`, { makeFolder: true })

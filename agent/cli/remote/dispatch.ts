@@ -42,10 +42,9 @@ async function route(
   if (scopeOf(command, false) === 'local') {
     // A group such as `projects` passes its words on to a subcommand, which comes here too.
     if (isExplicit && command.commands.length === 0)
-      throw new CliError(
-        'CLI_USAGE',
-        `"${path}" runs on this machine and asks no cluster; leave out --ssh and --context`,
-      )
+      throw new CliError('CLI_USAGE', `"${path}" runs on this machine and asks no cluster`, {
+        remedy: 'leave out --ssh and --context',
+      })
     if (path === 'dev' && destinationOf({}, io) !== null)
       io.note(
         `warning: your commands go to another cluster through ssh; give them --context ${LOCAL_CONTEXT} to reach this one`,

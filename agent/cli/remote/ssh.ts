@@ -31,7 +31,9 @@ export async function sshArguments(
     timeout: 10_000,
   }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
-      throw new CliError('CLI_FAILED', 'there is no program "ssh" on the PATH; install the OpenSSH client')
+      throw new CliError('CLI_FAILED', 'there is no program "ssh" on the PATH', {
+        remedy: 'install the OpenSSH client',
+      })
     // The login will say what is wrong.
     return { stdout: '' }
   })

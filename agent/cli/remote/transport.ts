@@ -117,7 +117,17 @@ export class SshTransport implements AgentTransport {
     }
     // An agent without a quorum can still tell what is wrong.
     if (fallback !== undefined) return this.#use(fallback.found, fallback.skipped)
-    throw new CliError('CLI_FAILED', `no agent answers through ssh. ${failures.join('; ')}`)
+    throw new CliError('CLI_FAILED', `no agent answers through ssh. ${failures.join('; ')}`, {
+      remedy: this.#remedy(),
+    })
+  }
+
+  /** A login that is still open shows that ssh and sudo work, so that the agent is at fault. */
+  #remedy(): string {
+    const reached = this.#logins.values().find(({ login }) => !login.isClosed)
+    return reached === undefined
+      ? 'check that ssh logs in, and that the user may run `sudo constellation` there without a password'
+      : `run \`constellation doctor --ssh ${formatSshHost(reached.host)}\` to see why the agent does not answer`
   }
 
   /** @param skipped says for each earlier host why it is not used */

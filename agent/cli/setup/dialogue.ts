@@ -41,7 +41,9 @@ export async function confirmsByName(io: CliIo, name: string, warning: readonly 
   using dialogue = Dialogue.on(io)
   if (dialogue === null) {
     io.note(warning)
-    throw new CliError('CLI_USAGE', 'nothing has changed; add --yes to go ahead without a terminal')
+    throw new CliError('CLI_USAGE', 'nothing has changed', {
+      remedy: 'add --yes to go ahead without a terminal',
+    })
   }
   return (await dialogue.ask([...warning, `Type "${name}" to go ahead.`])) === name
 }

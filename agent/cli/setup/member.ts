@@ -19,14 +19,15 @@ export async function setUpMember(
     throw refusal(
       `setup needs the systemd unit of the package, which runs ${USUAL_FILE}. Without it, edit the configuration by hand; "constellation traefik config" prints the files for a Traefik`,
     )
-  if (process.getuid?.() !== 0) throw refusal('setup needs root: run it with sudo')
+  if (process.getuid?.() !== 0) throw refusal('setup needs root', 'run this with sudo')
   const isRunning = (await unit.property('ActiveState')) === 'active'
   if (
     !isRunning &&
     (!existsSync(installation.keyFile) || (await inspect(installation.config.dataDir)).cluster === null)
   )
     throw refusal(
-      'this host belongs to no cluster yet: give these flags to "constellation init" or "constellation join"',
+      'this host belongs to no cluster yet',
+      'give these flags to "constellation init" or "constellation join"',
     )
   const isBare = Object.keys(wishes.choices).length === 0
   const choices = isBare ? await presentChoices(setup, features) : wishes.choices

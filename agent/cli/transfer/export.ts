@@ -1,10 +1,11 @@
 import { clusterKeyOf, textToKey } from '../../../consensus/client.ts'
 import { call } from '../access/calls.ts'
 import type { ApiClient } from '../api-client.ts'
-import { encodeKey, TOKEN_HINT } from '../api-client.ts'
+import { encodeKey } from '../api-client.ts'
 import { type AnswerFields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { numberText, parseExact } from '../exact-json.ts'
+import { anonymousRemedy } from '../remedies.ts'
 import type { TransferEntry } from './entries.ts'
 
 /** Long enough for a large store over a slow connection. */
@@ -66,7 +67,9 @@ async function readTree(api: ApiClient, prefix: string): Promise<readonly Answer
 async function requireWholeTree(api: ApiClient, prefix: string): Promise<void> {
   const { read } = await call(api, `/api/v1/access/check?prefix&name=${encodeURIComponent(prefix)}`)
   if (record(read).allowed !== true)
-    throw new CliError('CLI_DENIED', `you may not read all of these keys; ${TOKEN_HINT}`)
+    throw new CliError('CLI_DENIED', 'you may not read all of these keys', {
+      remedy: anonymousRemedy(api.approach),
+    })
 }
 
 /** True if the key of this row really is the text that the API shows, and not other bytes shown like it. */

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { adviceOf } from '../../../runtime/errors.ts'
 import { pause } from '../../../runtime/wait.ts'
 import { type ApiClient, readAll } from '../api-client.ts'
 import { CliError } from '../errors.ts'
@@ -51,7 +52,7 @@ export async function follow(
     } catch (error) {
       if (signal.aborted) return
       if (!(error instanceof CliError) || error.code === 'CLI_STREAM_REFUSED' || !begun) throw error
-      if (!outage) listener.note(`${error.message}; trying again`)
+      if (!outage) listener.note(`${adviceOf(error).problem}; trying again`)
       outage = true
     }
     await pause(pauseMs * (0.75 + Math.random() / 4), signal)

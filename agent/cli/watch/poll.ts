@@ -1,4 +1,5 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { adviceOf } from '../../../runtime/errors.ts'
 import { pause } from '../../../runtime/wait.ts'
 import type { ApiClient, ApiResponse } from '../api-client.ts'
 import { CliError, NotAnAgentError } from '../errors.ts'
@@ -54,7 +55,7 @@ export async function poll(
     } catch (error) {
       if (signal.aborted) return
       if (!(error instanceof CliError) || refused || !begun) throw error
-      if (!outage) listener.note(`${error.message}; trying again`)
+      if (!outage) listener.note(`${adviceOf(error).problem}; trying again`)
       outage = true
       // The indexes may start again with the agent.
       index = ''

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Static, TSchema } from 'typebox'
-import type { CodedError } from '../../../runtime/errors.ts'
+import { adviceOf, type CodedError } from '../../../runtime/errors.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { bodyBytes, bodyObject } from './body.ts'
 import { badRequest, HttpError } from './errors.ts'
@@ -53,7 +53,8 @@ export function withErrorStatus<Code extends string>(
       return await handler(request, reply)
     } catch (error) {
       if (!(error instanceof kind)) throw error
-      throw new HttpError<Code>(error.code, statuses[error.code], error.message)
+      const { problem, remedy } = adviceOf(error)
+      throw new HttpError<Code>(error.code, statuses[error.code], problem, remedy)
     }
   }
 }

@@ -1,6 +1,7 @@
 import { ConsensusError, type ConsensusErrorCode, NO_LEADER_TEXT } from '../../../consensus/errors.ts'
 import { CatalogError, type CatalogErrorCode } from '../../../discovery/catalog/errors.ts'
 import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/errors.ts'
+import type { ErrorAdvice } from '../../../runtime/errors.ts'
 import { SettingsError } from '../../cluster/settings/errors.ts'
 import { RestoreRefusal } from '../../cluster/snapshot/errors.ts'
 import { AccessError } from '../../security/access/errors.ts'
@@ -12,6 +13,8 @@ export interface ErrorAnswer {
   readonly text: string
   /** Stable code, for the JSON dialect and the log. */
   readonly code: string
+  /** The parts of the text, for the JSON dialect. */
+  readonly advice?: ErrorAdvice
 }
 
 /**
@@ -64,7 +67,13 @@ const KEYRING_STATUS: Readonly<Record<KeyringErrorCode, number>> = {
  * log and not to the client.
  */
 export function answerFor(error: unknown): ErrorAnswer {
-  if (error instanceof HttpError) return { status: error.statusCode, text: error.message, code: error.code }
+  if (error instanceof HttpError)
+    return {
+      status: error.statusCode,
+      text: error.message,
+      code: error.code,
+      ...(error.advice && { advice: error.advice }),
+    }
   if (error instanceof ConsensusError) {
     const conflict = error.code === 'CST_REFUSED' || error.code === 'CST_MEMBERSHIP_CHANGE_IN_PROGRESS'
     const status = conflict ? 409 : 500

@@ -22,8 +22,8 @@ export class HttpError<Code extends string = HttpErrorCode> extends CodedError<C
   override name = 'HttpError'
   readonly statusCode: number
 
-  constructor(code: NoInfer<Code>, statusCode: number, message: string) {
-    super(code, message)
+  constructor(code: NoInfer<Code>, statusCode: number, message: string, remedy?: string) {
+    super(code, message, { remedy })
     this.statusCode = statusCode
   }
 }
@@ -45,8 +45,8 @@ export function badRequest(message: string): HttpError {
 }
 
 /** 404 with this text. */
-export function notFound(message: string): HttpError {
-  return new HttpError('HTTP_NOT_FOUND', 404, message)
+export function notFound(message: string, remedy?: string): HttpError {
+  return new HttpError('HTTP_NOT_FOUND', 404, message, remedy)
 }
 
 /** 500 with this text. Consul also answers so to an invalid write. */

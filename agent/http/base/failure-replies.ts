@@ -31,5 +31,7 @@ export function sendFailure(request: FastifyRequest, reply: FastifyReply, answer
   return reply
     .code(answer.status)
     .header('content-type', 'application/json')
-    .send(Buffer.from(JSON.stringify({ error: { code: answer.code, message: answer.text } })))
+    .send(
+      Buffer.from(JSON.stringify({ error: { code: answer.code, message: answer.text, ...answer.advice } })),
+    )
 }

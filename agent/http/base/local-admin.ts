@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import { PERMISSION_DENIED } from '../../../runtime/consul-texts.ts'
+import { NEEDS_SOCKET, PERMISSION_DENIED } from '../../../runtime/consul-texts.ts'
 import { SERVICE_SOCKET, SSH_USER_HEADER } from '../../process/service-socket.ts'
 import type { Right } from '../../security/access/caller.ts'
 import { HttpError } from './errors.ts'
@@ -67,7 +67,7 @@ function refusal(request: FastifyRequest, why: string): HttpError | null {
   return new HttpError(
     'HTTP_FORBIDDEN',
     403,
-    `${PERMISSION_DENIED}: ${why}, so without access control it needs the agent's unix socket. Run the command with sudo on a host ` +
+    `${PERMISSION_DENIED}: ${why}, so without access control ${NEEDS_SOCKET}. Run the command with sudo on a host ` +
       `of the cluster and name no address, or use tokens: \`sudo constellation access enable\`. An agent that has no ${SERVICE_SOCKET} ` +
       'needs the setting http.socket, and the command --http-addr unix://PATH',
   )

@@ -4,6 +4,7 @@ import {
   ACL_NOT_FOUND,
   ANONYMOUS_TOKEN,
   LACKS_PERMISSION,
+  NAMED_TOKEN,
   PERMISSION_DENIED,
 } from '../../../runtime/consul-texts.ts'
 import type { AccessControl } from '../../security/access/access-control.ts'
@@ -160,8 +161,7 @@ export function demand(request: FastifyRequest, needs: readonly Need[]): void {
 /** 403 with Consul's text. */
 export function denied(caller: Caller, [right, resource]: Need): HttpError {
   const { kind, name } = caller
-  const who =
-    kind === 'token' ? `token with AccessorID '${name}'` : kind === 'anonymous' ? ANONYMOUS_TOKEN : name
+  const who = kind === 'token' ? `${NAMED_TOKEN} '${name}'` : kind === 'anonymous' ? ANONYMOUS_TOKEN : name
   const lacking = alsoNeeded(right, resource ?? '').find((other) => !caller.may(other)) ?? right
   let where = caller.maySome(right) ? ` on every ${right.split(':')[0]}` : ''
   if (resource !== undefined)

@@ -67,7 +67,9 @@ function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Clust
   // Every deploy may change the placement. `superseded` applies the stricter rule for a new version.
   requireAllowed('scale', base)
   if (base.partOf === undefined && isolationOf(base) !== deploy.content.shape.isolation)
-    throw new ProjectError('PRJ_BUSY', `"${base.name}" was restored or removed meanwhile; deploy again`)
+    throw new ProjectError('PRJ_BUSY', `"${base.name}" was restored or removed meanwhile`, {
+      remedy: 'deploy again',
+    })
   requirePrivatePaths(base.name, deploy.content.shape, base.homes[0]?.places)
   const placement = changedPlacement(base.placement, flagsOf(base, deploy))
   requireKnownHosts(placement, base.placement, cluster)
@@ -128,7 +130,8 @@ export function rolledBack(
   const missing = version.shape.secrets.find((secret) => !cluster.secrets.has(secret))
   if (missing !== undefined)
     throw refused(
-      `version ${version.number} needs a secret that is gone; run \`constellation secrets set ${missing}\``,
+      `version ${version.number} needs a secret that is gone`,
+      `run \`constellation secrets set ${missing}\``,
     )
   requireLentKept(project, version.shape, cluster)
   const content = { ...contentOf(version), secrets: presentSecrets(version, cluster) }

@@ -65,7 +65,7 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   }
   const source = project.assignments.find(({ node }) => node === from)
   if (from !== to && hostsOf(project).includes(to))
-    throw refused(`${to} has a copy of "${name}" already; choose another host`)
+    throw refused(`${to} has a copy of "${name}" already`, 'choose another host')
   if (from === to && data === undefined) throw refused(`"${name}" is on ${to} already`)
   requireFit(project, next, cluster)
   if (data !== undefined) {
@@ -144,7 +144,7 @@ function sourceOf(project: Project, { from, to, data }: MoveOrder): string {
   const source = from ?? (hosts.length === 1 ? hosts[0] : data !== undefined ? to : undefined)
   if (source !== undefined && hosts.includes(source)) return source
   if (hosts.length === 0)
-    throw refused(`"${project.name}" has no copy; choose its hosts with \`constellation deploy --on\``)
+    throw refused(`"${project.name}" has no copy`, 'choose its hosts with `constellation deploy --on`')
   throw refused(`"${project.name}" is on ${hosts.join(', ')}; say with --from which of these to move`)
 }
 
@@ -183,7 +183,7 @@ function withoutCopying(
   const isAbsent = isLost(cluster, from)
   if (!isAbsent && !lacksData(project, source, cluster)) {
     if (statusOf(cluster, from) !== 'up')
-      throw refused(`${from} may be back in a moment; try again in half a minute`)
+      throw refused(`${from} may be back in a moment`, 'try again in half a minute')
     // A host that lacks data is told again and again to try, and reports nothing about them meanwhile.
     const isLooking =
       source !== undefined && (currentReport(project, source, cluster)?.state ?? 'working') === 'working'

@@ -20,8 +20,8 @@ export const DEFAULT_PLACEMENT: Placement = {
 }
 
 /** Returns the error for a request that cannot be honoured. */
-export function refused(message: string): ProjectError {
-  return new ProjectError('PRJ_REFUSED', message)
+export function refused(message: string, remedy?: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', message, { remedy })
 }
 
 /** Applies the flags of a command to a placement. @throws ProjectError `PRJ_REFUSED` if the resulting fields contradict each other */

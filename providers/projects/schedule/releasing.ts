@@ -34,7 +34,8 @@ export function hostOfRelease(groups: readonly Project[], preferred: string, clu
   const elsewhere = withData.find(({ homes: [home] }) => home?.node !== homes[0])
   if (elsewhere !== undefined)
     throw refused(
-      `"${name}" has data on ${homes.join(', ')}, and plain Compose uses one host; first run \`constellation projects move ${addressOf(elsewhere)} ${homes[0]}\``,
+      `"${name}" has data on ${homes.join(', ')}, and plain Compose uses one host`,
+      `first run \`constellation projects move ${addressOf(elsewhere)} ${homes[0]}\``,
     )
   const hosts = groups.flatMap((each) => copiesOf(each).map(({ node }) => node)).sort()
   const withFolder = hosts.filter((node) => node in folders)
@@ -59,7 +60,9 @@ export function released(
   cluster: Cluster,
 ): readonly Project[] {
   if (hostOfRelease(groups, order.node, cluster) !== order.node)
-    throw new ProjectError('PRJ_BUSY', 'the project has moved meanwhile, so nothing was released; try again')
+    throw new ProjectError('PRJ_BUSY', 'the project has moved meanwhile, so nothing was released', {
+      remedy: 'try again',
+    })
   return groups.map((record) => {
     const next = { ...record, release: { ...order, poolHosts: poolHostsOf(record, cluster) } }
     if (!isPooled(next)) return advanceRelease(withoutStandby(next), cluster)
@@ -93,7 +96,8 @@ function requireReleasable(record: Project, isGroup: boolean, cluster: Cluster):
   requireAllowed('operation', record)
   if (record.current === null)
     throw refused(
-      `no version of "${name}" has got healthy, so there is nothing to hand back; run \`constellation projects remove ${name}\``,
+      `no version of "${name}" has got healthy, so there is nothing to hand back`,
+      `run \`constellation projects remove ${name}\``,
     )
   if (liveVersions(record).some(({ shape }) => shape.isolation))
     throw refused(

@@ -433,7 +433,7 @@ t.test('kv get: bytes as they are, and a missing key fails', async (t) => {
   t.strictSame(await runInProcess(['kv', 'get', 'down', ...at]), {
     code: 1,
     out: '',
-    err: `constellation: the agent at ${agent.address} answered 500: No cluster leader\n`,
+    err: `constellation: start the hosts that \`constellation status\` shows as missing\n  the agent at ${agent.address} answered 500: No cluster leader\n`,
   })
 })
 
@@ -447,7 +447,7 @@ t.test('kv put and delete say what to do without a leader', async (t) => {
   ])
     t.match(await runInProcess(['kv', ...words, '--http-addr', address]), {
       code: 1,
-      err: /No cluster leader.*"constellation status".*try again/,
+      err: /^constellation: start the hosts that `constellation status`.*\n.*No cluster leader/,
     })
 })
 
@@ -507,7 +507,7 @@ t.test('an agent that does not answer, or is none', async (t) => {
   t.strictSame(await runInProcess(['members', '--http-addr', closed.address]), {
     code: 1,
     out: '',
-    err: `constellation: no agent answers at ${closed.address}; start one with \`constellation agent\` or name it with --http-addr or --ssh\n`,
+    err: `constellation: start that agent, or correct its address\n  no agent answers at ${closed.address}\n`,
   })
   const other = await stubAgent({
     'GET /api/v1/nodes': { body: '<html>' },

@@ -140,12 +140,13 @@ t.test('status explains its terms, but not in JSON', async (t) => {
 t.test('an agent on another host that refuses the connection may listen on loopback', async (t) => {
   const { agent } = await installedHost(t)
   await agent.close()
-  t.match((await inProcess('status', '--http-addr', agent.address)).err, /constellation init/)
+  t.match((await inProcess('status', '--http-addr', agent.address)).err, /start that agent/)
   // Only the wording depends on this name. The connection still goes to the closed port on loopback.
   t.intercept(ApiClient.prototype, 'host', { value: 'n1.example' })
   for (const command of ['status', 'doctor', 'members']) {
     const { out, err } = await inProcess(command, '--http-addr', agent.address)
-    t.match(out + err, /no agent answers.*only on loopback.*--ssh.*tls\.listen/s, command)
+    t.match(out + err, /no agent answers.*only on loopback/s, command)
+    t.match(out + err, /--ssh.*tls\.listen/s, command)
     t.notMatch(out + err, /constellation (init|agent)/, command)
   }
 })

@@ -11,7 +11,8 @@ export async function checkWritable(folder: string): Promise<void> {
   while (!existsSync(path)) path = dirname(path)
   await access(path, constants.W_OK | constants.X_OK).catch((error: unknown) => {
     throw refusal(
-      `cannot write in ${folder}: ${fileReason(error)}. Run this with sudo, or name places of your own with --config and --data-dir`,
+      `cannot write in ${folder}: ${fileReason(error)}`,
+      `${(error as NodeJS.ErrnoException).code === 'EACCES' ? 'run this with sudo, or ' : ''}name places of your own with --config and --data-dir`,
     )
   })
 }

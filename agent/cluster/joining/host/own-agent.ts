@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { access } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { installed } from '../../../../discovery/keyring/ring.ts'
@@ -28,10 +29,9 @@ export async function askOwnAgent<Given extends OperatorRequest>(
     if (result !== null) return result
   } catch (error) {
     if (!(error instanceof MeshError)) throw error
-    throw new JoinError(
-      'JON_LATER',
-      `cannot ask the agent of this host (${error.message}): start or restart it`,
-    )
+    throw new JoinError('JON_LATER', `cannot ask the agent of this host (${error.message})`, {
+      remedy: 'start or restart the agent',
+    })
   }
   throw refusal(
     `the agent at ${address} has another key than ${installation.keyFile}: name its configuration with --config`,
@@ -61,7 +61,14 @@ export async function keysOf({ config, keyFile }: Installation): Promise<readonl
   const ring = existsSync(file.path) ? await file.load() : null
   if (ring !== null) return installed(ring).map(({ key }) => key)
   if (existsSync(keyFile)) return [await readClusterKey(keyFile)]
+  const isDenied = await access(keyFile).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === 'EACCES',
+  )
   throw refusal(
-    `this needs the cluster key, and ${keyFile} cannot be read. Run it with sudo on a member, or name the configuration of the agent with --config; "constellation init" creates a cluster`,
+    `this needs the cluster key, and ${keyFile} ${isDenied ? 'cannot be read' : 'does not exist'}`,
+    isDenied
+      ? 'run this with sudo'
+      : 'run `sudo constellation init` first, or name the configuration of the agent with --config',
   )
 }

@@ -233,10 +233,9 @@ function ofWholeProject(command: GroupsCommand): GroupsCommand {
     const { name, partOf } = project
     if (partOf === undefined || !cluster.projects.some((each) => each.name === partOf))
       return command(project, cluster)
-    throw new ProjectError(
-      'PRJ_REFUSED',
-      `"${name}" is a group, and this command is for the whole project; name "${partOf}"`,
-    )
+    throw new ProjectError('PRJ_REFUSED', `"${name}" is a group, and this command is for the whole project`, {
+      remedy: `name "${partOf}"`,
+    })
   }
 }
 
@@ -285,10 +284,9 @@ function requireRunnable({ store, sources }: ProjectsContext, old: Project, next
     ([, revision]) => store.secretValue(revision) === null,
   )?.[0]
   if (locked !== undefined)
-    throw new ProjectError(
-      'PRJ_REFUSED',
-      `no key of this cluster opens the secret "${locked}"; run \`constellation secrets set ${locked}\``,
-    )
+    throw new ProjectError('PRJ_REFUSED', `no key of this cluster opens the secret "${locked}"`, {
+      remedy: `run \`constellation secrets set ${locked}\``,
+    })
   refuseIf(claimsModule().takenDomains(next.name, version.shape, store.projects.values.values())[0] ?? null)
   const gone = mountedBy([version]).find((name) => sources.get(name) === undefined)
   if (gone !== undefined)

@@ -54,7 +54,8 @@ export function addFollowRoutes(routes: Routes, context: ProjectsContext): void 
       if (!haveSameSources(collected, options))
         throw new ProjectError(
           'PRJ_BUSY',
-          'the source has changed since the build began, so nothing was deployed; deploy again',
+          'the source has changed since the build began, so nothing was deployed',
+          { remedy: 'deploy again' },
         )
       return deploy(context, reply, name, { ...collected, ...options }, from)
     }),

@@ -106,12 +106,14 @@ export function projectAt({ store }: ProjectsContext, name: string, mayBeStale =
     [...store.projects.values.values()].map((each) => each.partOf ?? each.name),
   )
   const what = PROJECT_NAME.test(name) ? `project "${name}"` : 'such project'
-  throw new ProjectError(
-    'PRJ_NOT_FOUND',
-    mayBeStale
-      ? `this node knows no ${what}, but it has no leader and may have missed it`
-      : `there is no ${what}; ${meant ? `did you mean "${meant}"?` : '`constellation projects` lists them'}`,
-  )
+  if (mayBeStale)
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `this node knows no ${what}, but it has no leader and may have missed it`,
+    )
+  throw new ProjectError('PRJ_NOT_FOUND', `there is no ${what}`, {
+    remedy: meant ? `did you mean "${meant}"?` : 'run `constellation projects` to see the names',
+  })
 }
 
 /** The answer about one project. @param changed other groups of it, as the same command has left them */

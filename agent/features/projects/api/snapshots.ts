@@ -83,7 +83,8 @@ export function chooseSnapshot(
   const instead = earlier ? `, or restore an earlier one with --backup ${earlier.name}` : ''
   throw new ProjectError(
     'PRJ_REFUSED',
-    `the snapshot ${id} is on ${node}, and the project is on ${listing.holder}; first run \`constellation projects move ${name} ${node}\`${instead}`,
+    `the snapshot ${id} is on ${node}, and the project is on ${listing.holder}`,
+    { remedy: `first run \`constellation projects move ${name} ${node}\`${instead}` },
   )
 }
 
@@ -95,7 +96,7 @@ export async function deleteSnapshot(
   signal: AbortSignal,
 ): Promise<void> {
   if (project.move?.snapshot === id)
-    throw new ProjectError('PRJ_BUSY', 'that snapshot is being restored; try again afterwards')
+    throw new ProjectError('PRJ_BUSY', 'that snapshot is being restored', { remedy: 'try again afterwards' })
   const nodes = hostsWith(project.name, await listSnapshots(context, project, signal), id)
   // If one host refuses, the snapshot must stay on all.
   for (const isDryRun of [true, false])

@@ -67,10 +67,9 @@ export async function rollbackWithData(
     )
     // The snapshots of all groups are from before the same version, so one of them confirms all.
     if (snapshot !== undefined && !next.some(({ move }) => move?.snapshot === snapshot))
-      throw new ProjectError(
-        'PRJ_BUSY',
-        'the project has changed meanwhile, so nothing was rolled back; try again',
-      )
+      throw new ProjectError('PRJ_BUSY', 'the project has changed meanwhile, so nothing was rolled back', {
+        remedy: 'try again',
+      })
     return next
   }
 }

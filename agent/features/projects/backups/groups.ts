@@ -127,7 +127,7 @@ function renamed(split: SplitShape, project: string): SplitShape {
       (each) => PROJECT_NAME.test(each),
     )
     if (name === undefined)
-      throw refused('the names of the groups would be too long; give --as a shorter name')
+      throw refused('the names of the groups would be too long', 'give --as a shorter name')
     return { ...group, name }
   })
   return { ...split, project, groups }

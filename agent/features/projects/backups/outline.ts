@@ -66,7 +66,8 @@ function outlineOfGroup(
   const method = methodOf({ ...project, wanted: 'running' }, policy)
   if (method !== 'dump' && change.dumps && choices.dumps.length > 0)
     throw refused(
-      `"${project.name}" ${method === 'snapshot' ? 'is read from a snapshot of its standby' : 'has no local data'}, and needs no dump; leave out --dump`,
+      `"${project.name}" ${method === 'snapshot' ? 'is read from a snapshot of its standby' : 'has no local data'}, and needs no dump`,
+      'leave out --dump',
     )
   const keys = presentKeysOf(project)
   const dumps = method === 'dump' && change.remove === undefined ? choices.dumps : []

@@ -152,16 +152,16 @@ function changedPolicy(
   if (name === CLUSTER_POLICY && (change.verifyEveryMs || change.dumps?.length || change.excludes?.length))
     throw refused('only the backups of projects have verifications, dumps and exclusions')
   if (access && name !== CLUSTER_POLICY && (project === undefined || isRemoved(project)))
-    throw new ProjectError(
-      'PRJ_NOT_FOUND',
-      `there is no project "${name}"; \`constellation projects\` lists them`,
-    )
+    throw new ProjectError('PRJ_NOT_FOUND', `there is no project "${name}"`, {
+      remedy: 'run `constellation projects` to see the names',
+    })
   if (access && project?.current === null && project.rollout === null && project.move === null)
     throw refused(`no version of "${name}" has got healthy, so there is nothing to back up; deploy it first`)
   const groups = savedGroupsOf(name, store.projects.values.values())
   if (access && groups.some((each) => each.homes.length === 1 && access.address === dataHolderOf(each)))
     throw refused(
-      `${access.address} has the data of "${name}", and would take its backups along; choose another host`,
+      `${access.address} has the data of "${name}", and would take its backups along`,
+      'choose another host',
     )
   const policy = access ? withTarget(store, name, access, { nowMs, isEmpty }) : requirePolicy(old, name)
   if (policy.targets.length > TARGETS_MAX)

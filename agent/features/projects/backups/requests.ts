@@ -70,7 +70,8 @@ export function requirePolicy(policy: BackupPolicy | undefined, name: string): B
   if (policy?.targets.length) return policy
   throw new ProjectError(
     'PRJ_NOT_FOUND',
-    `${name === CLUSTER_POLICY ? 'the cluster' : `"${name}"`} has no target for backups; add one with --to`,
+    `${name === CLUSTER_POLICY ? 'the cluster' : `"${name}"`} has no target for backups`,
+    { remedy: 'add a target with --to' },
   )
 }
 
@@ -94,6 +95,8 @@ async function markRequested(
   if (
     !(await record.update(({ value }) => withRequests(value ?? NEW_QUEUE, keysIn(value ?? NEW_QUEUE)), call))
   )
-    throw new ProjectError('PRJ_BUSY', `others keep changing the backups of "${name}"; try again`)
+    throw new ProjectError('PRJ_BUSY', `others keep changing the backups of "${name}"`, {
+      remedy: 'try again',
+    })
   await store.refresh(call)
 }

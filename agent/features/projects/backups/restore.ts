@@ -267,14 +267,14 @@ function recordFor({ store }: BackupsContext, name: string, order: BackupRestore
   if (!PROJECT_NAME.test(name))
     throw refused('the name of a project has up to 63 small letters, digits, - and _')
   if (store.projects.unreadable.has(name))
-    throw refused(`this release cannot read the record of "${name}"; upgrade this node`)
+    throw refused(`this release cannot read the record of "${name}"`, 'upgrade this node')
   if (old === null && store.projects.values.size >= PROJECTS_MAX)
     throw refused(`the cluster holds at most ${PROJECTS_MAX} projects; remove one first`)
   if (order.as !== undefined && old?.versions.some(({ shape }) => shape.isolation !== 'copy'))
-    throw refused(`there is a project "${name}" already; give --as another name`)
+    throw refused(`there is a project "${name}" already`, 'give --as another name')
   // The schedule of a removed project would save the copy as the newest backup of that project.
   if (order.as !== undefined && old === null && store.backups.values.get(name)?.targets.length)
-    throw refused(`a removed project "${name}" still has backups; give --as another name`)
+    throw refused(`a removed project "${name}" still has backups`, 'give --as another name')
   return old
 }
 

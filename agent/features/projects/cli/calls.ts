@@ -33,11 +33,19 @@ export function refusalOf(
   response: Pick<ApiResponse, 'status' | 'body'>,
   listCommand = 'projects',
 ): CliError {
-  const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
+  const {
+    code,
+    message,
+    problem = message,
+    remedy = '',
+  } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
   if (response.status === 500 && saysNoLeader(response)) return noLeaderForChange(listCommand)
   if (typeof message !== 'string' || ![400, 404, 409, 422].includes(response.status))
     return api.refusal(response)
-  return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message, { cause: { code } })
+  return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', String(problem), {
+    cause: { code },
+    remedy: String(remedy),
+  })
 }
 
 /** As `refusalOf`, for `exec`, `run` and `restart`, which a host carries out without a change of the record. */
@@ -45,15 +53,13 @@ export function hostRefusalOf(api: ApiClient, response: Pick<ApiResponse, 'statu
   const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
   if (code === 'PRJ_FAILED') return new CliError('CLI_FAILED', String(message))
   if (response.status === 404 && code !== 'PRJ_NOT_FOUND')
-    return new CliError(
-      'CLI_FAILED',
-      `the agent at ${api.address} is too old for this command; upgrade and restart it`,
-    )
+    return new CliError('CLI_FAILED', `the agent at ${api.address} is too old for this command`, {
+      remedy: 'upgrade and restart the agent',
+    })
   if (saysNoLeader(response))
-    return new CliError(
-      'CLI_BUSY',
-      'the cluster has no leader to confirm your token, so nothing was done; use sudo without a token on a host of the cluster',
-    )
+    return new CliError('CLI_BUSY', 'the cluster has no leader to confirm your token, so nothing was done', {
+      remedy: 'use sudo without a token on a host of the cluster',
+    })
   return refusalOf(api, response)
 }
 

@@ -55,10 +55,9 @@ function groupWithService({ groups, services, summary }: ProjectDetail, service:
     )
   const group = groups?.find((each) => each.services.some(({ name }) => name === service))
   if (group !== undefined) return group.summary.name
-  throw new CliError(
-    'CLI_FAILED',
-    `all services of "${summary.name}" run together; leave out "/${service}", or deploy with --on ${service}=HOST or --copies ${service}=N`,
-  )
+  throw new CliError('CLI_FAILED', `all services of "${summary.name}" run together`, {
+    remedy: `leave out "/${service}", or deploy with --on ${service}=HOST or --copies ${service}=N`,
+  })
 }
 
 function hasData({ data }: GroupDetail): boolean {

@@ -68,10 +68,10 @@ function withoutHosts({ projectHosts, clusterOf }: ProjectsContext): Refusal {
     return `${name} is set to run projects, but ${why}`
   })
   if (reasons.length > 0) {
-    const remedy = '`constellation doctor` says more; deploy again when that is mended'
+    const remedy = 'mend what `constellation doctor` reports, and deploy again'
     return { where: null, message: abridged(reasons, NAMED_MAX), remedy }
   }
-  const remedy = 'run `sudo constellation setup --projects` on each host that should'
+  const remedy = 'run `sudo constellation setup --projects` on each host that should run projects'
   return { where: null, message: 'no host runs projects', remedy }
 }
 

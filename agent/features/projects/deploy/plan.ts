@@ -11,6 +11,7 @@ import { DEFAULT_PLACEMENT } from '../../../../providers/projects/schedule/place
 import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { notesOnChecks } from '../../../../providers/projects/spec/checks/health.ts'
 import { planNoteOf } from '../../../../providers/projects/spec/remark.ts'
+import { adviceOf } from '../../../../runtime/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
 import { backupGapOf } from '../findings/rules/backups.ts'
@@ -161,8 +162,9 @@ function changeOf(
       hosts,
     }
   } catch (error) {
-    if (error instanceof ProjectError) return refusal(error.message)
-    throw error
+    if (!(error instanceof ProjectError)) throw error
+    const { problem, remedy } = adviceOf(error)
+    return refusal(problem, remedy)
   }
 }
 

@@ -86,7 +86,7 @@ function asked(
   const query = queryOf(name, request.query, Date.now())
   const records = logs.records(name)
   if (records.length === 0)
-    throw notFound(`there is no project "${name}"; \`constellation projects\` lists them`)
+    throw notFound(`there is no project "${name}"`, 'run `constellation projects` to see the names')
   const services = new Set(
     records
       .flatMap(({ versions }) => versions)

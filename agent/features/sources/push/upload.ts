@@ -6,6 +6,7 @@ import { Garbage } from '../../../../runtime/garbage.ts'
 import type { ApiClient, ApiRequest } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import { saysNoLeader } from '../../../cli/no-leader.ts'
+import { QUORUM_REMEDY } from '../../../cli/remedies.ts'
 import { pathOf, refusalOf } from '../cli/calls.ts'
 import type { PushAnswer, PushPlan, PushTerms } from './answers.ts'
 import { contentOf } from './content.ts'
@@ -16,8 +17,7 @@ import type { FileToPush } from './walk.ts'
 /** The agent may have to sync gigabytes, or to ask other hosts, before it answers. */
 const PATIENCE_MS = 300_000
 const DAY_MS = 86_400_000
-const NO_LEADER =
-  'the cluster has no leader, so it takes no push; "constellation status" says which hosts it lacks'
+const NO_LEADER = 'the cluster has no leader, so it takes no push'
 
 /** What to push where. */
 export interface Upload {
@@ -150,7 +150,7 @@ async function ask<Answer>(api: ApiClient, path: string, request: ApiRequest): P
   if (response.status === 200) return (response.body.length === 0 ? null : api.parse(response.body)) as Answer
   // Only the commit can leave a doubt.
   if (request.method !== 'POST' && response.status === 500 && saysNoLeader(response))
-    throw new CliError('CLI_FAILED', NO_LEADER)
+    throw new CliError('CLI_FAILED', NO_LEADER, { remedy: QUORUM_REMEDY })
   const refusal = refusalOf(api, response)
   throw response.status === 404 && request.method ? new Incomplete('CLI_FAILED', refusal.message) : refusal
 }

@@ -22,7 +22,7 @@ export function updateCommand(io: CliIo): Command {
     .option('--force', 'go on although no other host can take the visitors, and do not wait for resolvers')
     .option('--dry-run', 'check, and print what would change')
     .action(async (options: UpdateOptions) => {
-      if (process.getuid?.() !== 0) throw refusal('traefik update needs root: run it with sudo')
+      if (process.getuid?.() !== 0) throw refusal('traefik update needs root', 'run this with sudo')
       const { setUpMember } = await import('../../../cli/setup/member.ts')
       const { planUpdate } = await import('./steps.ts')
       const update: FeatureSetup = {

@@ -40,7 +40,7 @@ export function takenOver(project: Project, id: string, cluster: Cluster): Proje
   const order = { id, kind: 'forced-takeover', to: node } as const
   if (isLost(cluster, holder)) return withPoolMove(project, { ...order, step: 'copying' }, cluster)
   if (statusOf(cluster, holder) !== 'up')
-    throw refused(`${holder} may be back in a moment; try again in half a minute`)
+    throw refused(`${holder} may be back in a moment`, 'try again in half a minute')
   const isBroken =
     poolReportOf(project, holder, cluster)?.problem != null ||
     copiesOf(project).some((copy) => troubleOf(project, copy, cluster)?.state === 'no-data')

@@ -102,7 +102,8 @@ export function requirePoolable(project: Project): void {
     const { kind, rest } = splitKey(key)
     if (scope === 'shared' && key in pooled)
       throw refused(
-        `${itemText(key)} is in the pool of the standby, and cannot become shared there; deploy with --no-standby first`,
+        `${itemText(key)} is in the pool of the standby, and cannot become shared there`,
+        'deploy with --no-standby first',
       )
     if (scope !== 'local') continue
     if (isPooled(project)) requireCarriable(project, key)
@@ -133,7 +134,8 @@ function requireCarriable(project: Project, key: string): void {
     )
   if (rollout !== null && rollout.strategy.kind !== 'rolling')
     throw refused(
-      `${itemText(key)} is copied into the pool while its services are stopped, so two versions cannot run side by side; leave out --${rollout.strategy.kind}`,
+      `${itemText(key)} is copied into the pool while its services are stopped, so two versions cannot run side by side`,
+      `leave out --${rollout.strategy.kind}`,
     )
 }
 
@@ -155,7 +157,8 @@ function mayHaveWritten({ current, homes, versions, rollout }: Project): boolean
 function requireOneCopy({ placement, rollout }: Project): void {
   if ((rollout?.placementAfter ?? placement).copies.max > 1)
     throw refused(
-      'a project with a standby runs as one copy; use --copies 1, and name the second host with --standby-on',
+      'a project with a standby runs as one copy',
+      'use --copies 1, and name the second host with --standby-on',
     )
 }
 

@@ -30,8 +30,8 @@ export interface ProjectDisk {
 
 /** The error for files that cannot be shipped. */
 export function refusal(where: string, message: string, remedy: string): ProjectError {
-  const remark = { where: printable(where), message: printable(message), remedy }
-  return new ProjectError('PRJ_REFUSED', remarkLine(remark))
+  const remark = { where: printable(where), message: printable(message), remedy: '' }
+  return new ProjectError('PRJ_REFUSED', remarkLine(remark), { remedy })
 }
 
 /** The caller's machine. */
@@ -74,7 +74,11 @@ function attempt<T>(file: string, where: string, read: () => T): T {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'EACCES')
-      throw refusal(where, `you may not read "${file}"`, 'change its rights, or use sudo')
+      throw refusal(
+        where,
+        `you may not read "${file}"`,
+        'run this with sudo, or change the rights of the file',
+      )
     if (code === 'ELOOP') throw refusal(where, `the link "${file}" leads in a circle`, 'remove it')
     throw refusal(where, `cannot read "${file}": ${messageOf(error)}`, '')
   }

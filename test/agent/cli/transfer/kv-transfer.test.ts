@@ -236,7 +236,7 @@ t.test('an import that stops half way says how many keys are written', async (t)
   t.match(
     err,
     new RegExp(
-      `^constellation: k50: the agent at .* answered 500: No cluster leader; ${written} of 100 keys are written\\. The same command again`,
+      `^constellation: k50: the agent at .* answered 500: No cluster leader; start the hosts .*; ${written} of 100 keys are written\\. The same command again`,
       'm',
     ),
   )

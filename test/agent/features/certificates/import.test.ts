@@ -173,7 +173,7 @@ t.test('many go in several transactions, and a second run takes what is left', a
   t.match(await run(['import', '-'], { input }), {
     code: 1,
     out: /\n50 added\n$/,
-    err: /No cluster leader; run the command again/,
+    err: /No cluster leader; start the hosts .*; run the command again/,
   })
   let elections = 2
   secrets.refresh = async () => {

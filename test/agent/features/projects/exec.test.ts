@@ -115,7 +115,7 @@ t.test('the command line, and what goes wrong on the way', async (t) => {
     ['cp shop a b', 64, /must be SERVICE:\/PATH/],
     ['cp shop a web:/data --at 1h', 64, /are about the source/],
     ['cp shop /no/such/file web:/data', 1, /cannot read "\/no\/such\/file"/],
-    ['exec shpo web sh', 1, /did you mean "shop"/],
+    ['exec shpo web sh', 1, /^constellation: did you mean "shop"\?\n {2}there is no project "shpo"\n$/],
     ['exec shop db sh', 1, /no service "db"; it has "web"/],
   ] as const)
     t.match(await cli(line), { code, err }, line)

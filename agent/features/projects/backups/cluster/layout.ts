@@ -39,7 +39,7 @@ export async function readClusterManifest(
   signal: AbortSignal,
 ): Promise<ClusterManifest> {
   const unknown = (): Error =>
-    refused('this release cannot read that backup of the cluster; upgrade this node')
+    refused('this release cannot read that backup of the cluster', 'upgrade this node')
   const bytes = await readUpTo(
     repository.read(snapshot, CLUSTER_FILES.manifest, signal),
     MANIFEST_BYTES_MAX,

@@ -47,10 +47,9 @@ export async function buildImages(io: CliIo, deploy: BuildingDeploy): Promise<Re
   const { definitions, contexts } = builds
   const { buildOn, rebuild, from } = options
   if (buildOn === LOCAL && from !== undefined)
-    throw new CliError(
-      'CLI_USAGE',
-      'the hosts build the revisions of a source; give --build-on a host, or use --build',
-    )
+    throw new CliError('CLI_USAGE', 'the hosts build the revisions of a source', {
+      remedy: 'give --build-on a host, or use --build',
+    })
   if (definitions.size === 0) io.note('warning: no service has "build:", so nothing is built')
   const wishes = await buildWishesOf(builds, {
     on: buildOn === LOCAL ? undefined : buildOn,
@@ -99,5 +98,5 @@ async function platformsHere(
   if (buildOn !== LOCAL || lacking === undefined) return platforms
   const why =
     platforms.length === 0 ? 'no Docker answers on this machine' : `your Docker cannot build for ${lacking}`
-  throw new CliError('CLI_FAILED', `${why}; leave out --build-on to build on a host`)
+  throw new CliError('CLI_FAILED', `${why}`, { remedy: 'leave out --build-on to build on a host' })
 }

@@ -58,7 +58,9 @@ export function planLines(plan: DeployPlan): readonly string[] {
 
 /** Each refusal with its remedy below it. */
 export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
-  return refusals.flatMap((refusal) => [placed(refusal), ...(refusal.remedy ? [`  ${refusal.remedy}`] : [])])
+  return refusals.flatMap((refusal) =>
+    refusal.remedy ? [refusal.remedy, `  ${placed(refusal)}`] : [placed(refusal)],
+  )
 }
 
 /** The last line after refusals. */

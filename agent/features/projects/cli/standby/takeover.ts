@@ -42,7 +42,8 @@ export async function runWithoutQuorum(io: CliIo, address: string, options: Aski
   const name = await resolveGroup(io, options, address, 'with-standby')
   const api = await connect(options, io)
   const { standby, mayBeStale } = await call<ProjectDetail>(api, pathOf(name))
-  if (!mayBeStale) throw new CliError('CLI_FAILED', 'this node has a quorum; leave out --without-quorum')
+  if (!mayBeStale)
+    throw new CliError('CLI_FAILED', 'this node has a quorum', { remedy: 'leave out --without-quorum' })
   if (standby === undefined)
     throw new CliError('CLI_FAILED', `"${name}" has no standby; bring the other hosts back`)
   const { holder, node } = standby

@@ -108,6 +108,6 @@ t.test('what cannot work is refused', async (t) => {
   await t.rejects(set({ to: N3, excludes: ['/data'] }), /names no data/)
   await t.rejects(set({ to: N3, dumps }), /no service "web"/)
   await t.rejects(set({ to: N3, dumps }, 'blog'), /needs no dump/)
-  await t.rejects(request('shop', 'backup', undefined, {}), /add one with --to/)
+  await t.rejects(request('shop', 'backup', undefined, {}), /add a target with --to/)
   t.equal(store.backups.values.size, 0)
 })

@@ -184,7 +184,7 @@ t.test('refusals come with their line and remedy, and nothing is deployed', asyn
     'PUT projects/shop': [{ plan: { ...PLAN, refusals }, project: null }],
   })
   t.same([code, writes.length], [1, 1])
-  t.match(err, /^compose.yaml:3: "web\\u001b\[2J" is built\n {2}name an image\n.*nothing has changed\n$/)
+  t.match(err, /^name an image\n {2}compose.yaml:3: "web\\u001b\[2J" is built\n.*nothing has changed\n$/)
   t.match(
     await run('projects promote shop', {
       'POST projects/shop/promote': [refusal(409, 'PRJ_BUSY', 'wait for that')],
@@ -268,6 +268,7 @@ t.test('data are given up only with --yes, or by who types the name', async (t) 
   ]) {
     const piped = await run(line, script, 'shop\n')
     t.same([piped.code, piped.writes], [64, []], safety(`${line} without a terminal changes nothing`))
+    t.match(piped.err, /^constellation: add --yes .*\n {2}nothing has changed$/m)
     t.match(piped.err, /n1 {2}shop_db\n.*--yes/)
     t.match(await typing(line, script, 'yes\n'), { code: 1, writes: [] }, safety('nor does another answer'))
     t.equal((await typing(line, script, 'shop\n')).writes.length, 1)
@@ -378,7 +379,7 @@ t.test('Tab offers the names of projects and secrets', async (t) => {
   }
   const offered = async (typed: string) =>
     (await run('__complete', script, `constellation ${typed}`)).out.match(/^\w+(?=\t)/gm)
-  t.same(await offered('projects s'), ['scale', 'snapshots', 'stop', 'start', 'shop'])
+  t.same(await offered('projects s'), ['snapshots', 'stop', 'start', 'scale', 'shop'])
   t.same(await offered('projects logs '), ['shop'])
   t.same(await offered('secrets remove '), ['pw'])
 })
