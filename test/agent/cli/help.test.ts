@@ -8,6 +8,7 @@ import { manPages } from '../../../agent/cli/man-pages.ts'
 import { commandPath } from '../../../agent/cli/remote/scopes.ts'
 import { FEATURES } from '../../../agent/features/all.ts'
 import { buildProgram, commandTablesOf } from '../../../agent/run-cli.ts'
+import { DEPLOY_SETTINGS } from '../../../providers/projects/spec/settings/table.ts'
 import { inProcess } from './run.ts'
 
 const CONNECTION = '--ssh --context --http-addr --ca-file --client-cert --client-key --token-file'.split(' ')
@@ -124,3 +125,17 @@ t.test('the verbs of projects take one line each, in groups', async (t) => {
   t.notMatch(out, /^ {3}|^Commands:/m)
   t.match(out, /^Data and backups:\n {2}backup /m)
 })
+
+t.test(
+  'deploy lists the settings that the file can hold apart from the options for one deploy',
+  async (t) => {
+    const paragraphs = (await inProcess('deploy', '--help')).out.split('\n\n')
+    const under = (heading: string): string => paragraphs.find((text) => text.startsWith(heading)) ?? ''
+    const lasting = under('Settings that stay in force')
+    for (const { flag } of Object.values(DEPLOY_SETTINGS))
+      if (flag) t.ok(flagsIn(lasting).includes(flag.split(' ')[0]), flag)
+    t.match(lasting, '  --[no-]once ')
+    t.match(lasting, '  --no-standby ', 'a negation that deletes something keeps its line')
+    t.match(under('For this deploy only'), /--canary.*--dry-run/s)
+  },
+)

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import { DEPLOY_SETTINGS as SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
 import { duration, nonEmpty, repeated } from '../../../../cli/argument-values.ts'
 import { clientCommand } from '../../../../cli/client-command.ts'
+import { onlyInFullHelp } from '../../../../cli/help/marks.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { canaryShares } from '../../canary/options.ts'
 import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../about.ts'
@@ -13,19 +14,14 @@ import type { DeployOptions } from './deploy.ts'
 export function deployCommand(io: CliIo): Command {
   return clientCommand(
     'deploy',
-    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. Options for domains, hosts, copies, standby and health stay in force for later deploys. ${EXIT_CODES}`,
+    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. ${EXIT_CODES}`,
     [
-      'sudo constellation deploy ./shop --copies 2',
-      'sudo constellation deploy ./app --domain app.example.com --unpublish',
-      'sudo constellation deploy ./shop --build',
+      'sudo constellation deploy ./app --domain app.example.com',
+      'sudo constellation deploy ./app --dry-run',
       'sudo constellation deploy ./gitea --standby',
-      'sudo constellation deploy ./miniflux --on db=n1 --copies miniflux=3',
-      'sudo constellation deploy ./shop --dry-run',
-      'sudo constellation deploy ./shop --canary 10',
-      'sudo constellation deploy ./shop --canary 10,50 --step 5m',
-      'sudo constellation deploy ./worker --on meta.zone=attic --copies 2..5 --cpu 70',
-      'sudo constellation deploy -f compose.yaml -f compose.prod.yaml --name shop',
-      'sudo constellation deploy --from infra stacks/shop --copies 2',
+      'sudo constellation deploy ./shop --build --canary 10',
+      'sudo constellation deploy ./shop --on db=n1 --copies web=3',
+      'sudo constellation deploy --from infra stacks/shop',
     ],
   )
     .argument(
@@ -33,6 +29,7 @@ export function deployCommand(io: CliIo): Command {
       'the folder of the project, or its Compose file (default: the current folder, or the top of the source)',
       nonEmpty,
     )
+    .optionsGroup('Files and images:')
     .option(
       '--from <source>',
       'take the files from this source of `constellation files`, now and at each of its revisions',
@@ -56,16 +53,17 @@ export function deployCommand(io: CliIo): Command {
       ).implies({ build: true }),
     )
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
+    .optionsGroup('Settings that stay in force (x-constellation in the file can hold them):')
     .addOption(optionOf(SETTINGS.domains, repeated))
     .option('--remove-domain <domain>', 'stop routing this host name, or all; repeatable', repeated)
     .addOption(optionOf(SETTINGS.unpublish))
-    .addOption(negationOf(SETTINGS.unpublish))
+    .addOption(onlyInFullHelp(negationOf(SETTINGS.unpublish)))
     .addOption(optionOf(SETTINGS.on, byService(parserOf(SETTINGS.on))))
     .addOption(optionOf(SETTINGS.copies, byService(parserOf(SETTINGS.copies))))
     .option('--ungroup', 'forget which services earlier deploys have placed')
     .addOption(optionOf(SETTINGS.cpu))
     .addOption(optionOf(SETTINGS.once))
-    .addOption(negationOf(SETTINGS.once))
+    .addOption(onlyInFullHelp(negationOf(SETTINGS.once)))
     .addOption(optionOf(SETTINGS.standby))
     .addOption(negationOf(SETTINGS.standby))
     .option(
@@ -76,7 +74,11 @@ export function deployCommand(io: CliIo): Command {
     .addOption(optionOf(SETTINGS.standbyInclude))
     .addOption(optionOf(SETTINGS.takeover))
     .addOption(optionOf(SETTINGS.failback))
-    .addOption(negationOf(SETTINGS.failback))
+    .addOption(onlyInFullHelp(negationOf(SETTINGS.failback)))
+    .addOption(optionOf(SETTINGS.healthyWithin))
+    .addOption(optionOf(SETTINGS.autoUpdate, nonEmpty))
+    .addOption(negationOf(SETTINGS.autoUpdate))
+    .optionsGroup('For this deploy only:')
     .addOption(
       new Option(
         '--canary <percent>',
@@ -94,9 +96,6 @@ export function deployCommand(io: CliIo): Command {
       '--keep-old',
       'switch all requests at once, and keep the old version running until `projects promote`',
     )
-    .addOption(optionOf(SETTINGS.healthyWithin))
-    .addOption(optionOf(SETTINGS.autoUpdate, nonEmpty))
-    .addOption(negationOf(SETTINGS.autoUpdate))
     .option('-y, --yes', 'do not ask if a setting in the file deletes data or snapshots')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--verbose', 'show the whole plan, every step, and the logs of containers that start slowly')
