@@ -92,7 +92,7 @@ t.test('later deploys return to the same host, and keep the image that runs', as
   t.match((await deploy('--dry-run', '--build')).out, /own +as built before/)
   t.match((await deploy('--dry-run', '--rebuild')).out, /own +to be built/)
   world.held = []
-  t.match(await deploy(), { code: 1, err: /no host that answers still has it\s+Deploy with --build/ })
+  t.match(await deploy(), { code: 1, err: /Deploy with --build\.\n.*no host that answers still has it/ })
   t.match((await deploy('--dry-run', '--build')).out, /own +to be built/)
 })
 
@@ -109,7 +109,7 @@ t.test('a split project keeps the image of each group', async (t) => {
 t.test('nothing is built for a deploy that is refused, and nothing unbuilt is deployed', async (t) => {
   const { deploy, world, orders, put, app, folder } = await setUp(t)
   t.match(await deploy(), { code: 1, err: /Or deploy with --build/ })
-  t.match(await deploy('--build-on=n9'), { code: 1, err: /"n9" is no host.*n1, n2/s })
+  t.match(await deploy('--build-on=n9'), { code: 1, err: /n1, n2.*"n9" is no host/s })
   t.match(await put(requestOf(COMPOSE, { builds: { own: { source: '0'.repeat(64) } } })), {
     statusCode: 400,
     body: /still to be built/,

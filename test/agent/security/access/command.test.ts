@@ -26,7 +26,10 @@ t.test('from an open cluster to a closed one and back', async (t) => {
     [200, 403],
   )
 
-  t.match(await run('kv put app/a 1'), { code: 1, err: /anonymous token lacks .*CONSTELLATION_HTTP_TOKEN/ })
+  t.match(await run('kv put app/a 1'), {
+    code: 1,
+    err: /CONSTELLATION_HTTP_TOKEN.*\n.*anonymous token lacks /,
+  })
   for (const env of [
     { CONSUL_HTTP_TOKEN: secret },
     { CONSUL_HTTP_TOKEN_FILE: file, CONSUL_HTTP_TOKEN: 'wrong' },

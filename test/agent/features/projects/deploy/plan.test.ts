@@ -103,7 +103,7 @@ t.test('what the cluster cannot do is refused', async (t) => {
   t.match(refused(await plan(WEB)), [/no host runs projects; run `sudo constellation setup --projects`/])
   world.projectHosts = ['n1']
   t.match(refused(await plan(WEB)), [
-    /: n1 is set to run projects, but its engine or its Compose does not answer; `constellation doctor`/,
+    /: n1 is set to run projects, but its engine or its Compose does not answer; mend what `constellation doctor`/,
   ])
   world.nodes = [host('n1', { status: 'lost', platform: null, isAlive: false })]
   t.match(refused(await plan(WEB)), [/: n1 is set to run projects, but is away; /])
