@@ -16,7 +16,7 @@ const LIST_COLUMNS = 90
 export function shortPlanLines(plan: DeployPlan): readonly string[] {
   // The plan of an agent before 0.8.0 does not say which of its lines matter.
   if (plan.risks === undefined) return planLines(plan)
-  const { from, services, settings = [], domains = [], sources = [] } = plan
+  const { from, settings = [], domains = [], sources = [] } = plan
   const newDomains = from === null || settings.some(({ key }) => key === 'domains') ? domains : []
   const otherSettings = settings.filter(({ key }) => key !== 'domains' || newDomains.length === 0)
   const mayRegroup = from === null || settings.some(({ service }) => service !== undefined)
@@ -26,10 +26,7 @@ export function shortPlanLines(plan: DeployPlan): readonly string[] {
       'Groups',
       plan.groups?.flatMap((group) => groupRows(group).slice(0, mayRegroup ? undefined : 1)) ?? [],
     ),
-    ...section(
-      'Changes',
-      byService(services, ({ change }) => change),
-    ),
+    ...section('Changes', changeLines(plan)),
     ...section('Settings', filled(otherSettings.map(settingText), ';')),
     ...section(
       'Domains',
@@ -52,6 +49,13 @@ export function shortPlanLines(plan: DeployPlan): readonly string[] {
 function headline({ project, from, version, hosts, groups }: DeployPlan): string {
   const where = groups || hosts.length === 0 ? '' : ` on ${hosts.join(', ')}`
   return `${project}, version ${version}${where}${from === null || from === version ? '' : `, in the place of ${from}`}`
+}
+
+function changeLines({ from, version, services, settings = [] }: DeployPlan): readonly string[] {
+  const lines = byService(services, ({ change }) => change)
+  const keepsAll = services.every(({ action }) => action === 'unchanged' || action === 'run')
+  const isOnlyStored = from !== null && from !== version && lines.length + settings.length === 0 && keepsAll
+  return isOnlyStored ? ['no container and no setting; only the files are stored'] : lines
 }
 
 function downtimeLines(plan: DeployPlan): readonly string[] {

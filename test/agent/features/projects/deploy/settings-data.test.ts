@@ -80,6 +80,14 @@ t.test('the standby goes back to the host of its line only when that host is fit
   t.match((await plan(PAIR.replace('n2', 'n9'))).refusals, [{ message: 'n9 cannot be the standby' }])
 })
 
+t.test('the plan says that a key with the present settings changes nothing', async (t) => {
+  const { protect, deploy } = await site(t)
+  await protect()
+  const planOf = async (lines: string) => (await deploy('--dry-run', withKey(WITH_DB, lines))).out
+  t.match(await planOf('standby: n2, takeover: manual'), /Changes: +no container and no setting/)
+  t.notMatch(await planOf('standby: n2'), /no setting/)
+})
+
 t.test('a line moves no data, and move says that it lasts', async (t) => {
   const { cli, plan } = await running(t, withKey(WITH_DB, 'on: n1'))
   t.match((await plan(withKey(WITH_DB, 'on: n3'))).refusals, [
