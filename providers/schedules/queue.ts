@@ -7,12 +7,7 @@
  * A run whose agent has restarted or whose host is lost counts as failed.
  */
 import { backoffMs } from '../../runtime/backoff.ts'
-
-/** The times `anchorMs + n * everyMs`, in milliseconds since 1970. */
-export interface TaskSchedule {
-  readonly everyMs: number
-  readonly anchorMs: number
-}
+import { scheduledAfter, type TaskSchedule } from './interval.ts'
 
 export interface QueuedTask {
   /** Unique in its queue. */
@@ -85,7 +80,7 @@ export function taskStateOf({ tasks }: QueueState, key: string): TaskState {
 
 /** Returns the first scheduled time that no successful run has covered; null without a schedule. */
 export function owedSinceMs({ schedule, sinceMs }: QueuedTask, { lastOk }: TaskState): number | null {
-  return schedule && (lastOk === null ? sinceMs : timeAfter(schedule, lastOk.startedMs))
+  return schedule && (lastOk === null ? sinceMs : scheduledAfter(schedule, lastOk.startedMs))
 }
 
 /** Returns for how long a task has lacked a successful run, if that is too long; otherwise null. A first attempt gets time to end. */
@@ -105,7 +100,7 @@ export function nextRunMs(task: QueuedTask, state: TaskState, nowMs: number): nu
   if (schedule === null) return null
   if (last === null || last.endedMs > nowMs + SKEW_MS_MAX || hasNewInput(task, last)) return nowMs
   // The times that pass during a long run are skipped. Otherwise such a task would run without a break.
-  const scheduledMs = timeAfter(schedule, Math.max(last.startedMs, last.endedMs))
+  const scheduledMs = scheduledAfter(schedule, Math.max(last.startedMs, last.endedMs))
   if (last.isOk) return scheduledMs
   return Math.min(
     scheduledMs,
@@ -154,10 +149,6 @@ export function withResults(
     const last = resultOf(key)
     return last.isOk ? { last, lastOk: last, failures: 0 } : { last, failures: failures + 1 }
   })
-}
-
-function timeAfter({ everyMs, anchorMs }: TaskSchedule, ms: number): number {
-  return anchorMs + (Math.floor((ms - anchorMs) / everyMs) + 1) * everyMs
 }
 
 function withTasks(

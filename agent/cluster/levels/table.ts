@@ -34,6 +34,8 @@ export const LEVEL = {
    * host would run an empty command, and leave out what an exception names.
    */
   backupProofs: 7,
+  /** It keeps the time of a backup on the clock of a zone. An older host would be an hour off for half of the year. */
+  backupZones: 7,
   /** It builds the revisions that a project follows. An older scheduler would look their images up in a registry. */
   followedBuilds: 7,
   /**

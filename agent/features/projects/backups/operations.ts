@@ -1,3 +1,4 @@
+import type { ZonedTime } from '../../../../providers/schedules/interval.ts'
 import type { CallOptions } from '../../../../consensus/client.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import type {
@@ -30,6 +31,8 @@ export interface PolicyChange {
   readonly verifyEveryMs?: number | null | undefined
   readonly keep?: Retention | undefined
   readonly anchorMs?: number | undefined
+  /** Takes the place of `anchorMs`. */
+  readonly at?: ZonedTime | undefined
   readonly dumps?: readonly DatabaseDump[] | undefined
   readonly excludes?: readonly string[] | undefined
   readonly dryRun?: boolean | undefined

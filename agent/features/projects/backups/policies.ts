@@ -1,3 +1,5 @@
+import { todayAt } from '../../../../providers/schedules/interval.ts'
+import { timeZoneNamed } from '../../../../providers/schedules/cron.ts'
 import { randomBytes, randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
@@ -70,6 +72,7 @@ export async function configure(
   if (!change.dryRun) {
     if (named?.target.password === '') throw refused('the first target of a cluster needs a password')
     await context.levels.require(seals || hasExceptions ? LEVEL.backupProofs : LEVEL.backups, call)
+    if (change.at) await context.levels.require(LEVEL.backupZones, call)
   }
   const decide = (): WriteDecision<PolicyOutline> => {
     const target = named && { ...named.target, hostKey: probe?.hostKey ?? null }
@@ -167,8 +170,18 @@ function changedPolicy(
   if (policy.targets.length > TARGETS_MAX)
     throw refused(`a project has at most ${TARGETS_MAX} targets; drop one with --remove`)
   const removed = change.remove === undefined ? undefined : targetIn(policy, change.remove)
-  const changed = (target: BackupTarget): BackupTarget => {
-    if (access && access.address !== target.address) return target
+  const changed = (target: BackupTarget): BackupTarget =>
+    access && access.address !== target.address ? target : withSchedules(target, change, nowMs)
+  return {
+    ...withTime(policy, change, nowMs),
+    dumps: change.dumps?.map((dump) => withPresentMounts(dump, groups)) ?? policy.dumps,
+    excludes: change.excludes ?? policy.excludes,
+    targets: policy.targets.filter((each) => each !== removed).map(changed),
+  }
+}
+
+/** Returns a target with the intervals and the retention that a change names. */
+export function withSchedules(target: BackupTarget, change: PolicyChange, nowMs: number): BackupTarget {
     const { everyMs = target.everyMs, verifyEveryMs = target.verifyEveryMs, keep = target.keep } = change
     // Giving the verifications anew also makes them forget whether the application has once got healthy.
     const isSame = everyMs === target.everyMs && change.verifyEveryMs === undefined
@@ -178,14 +191,13 @@ function changedPolicy(
       ? { ...next, declinesVerification: true }
       : without(next, 'declinesVerification')
   }
-  const { anchorMs = policy.anchorMs, excludes = policy.excludes } = change
-  return {
-    ...policy,
-    anchorMs,
-    dumps: change.dumps?.map((dump) => withPresentMounts(dump, groups)) ?? policy.dumps,
-    excludes,
-    targets: policy.targets.filter((each) => each !== removed).map(changed),
-  }
+
+/** Returns a policy with the time of day that a change names. @throws ProjectError `PRJ_REFUSED` for an unknown zone */
+export function withTime(policy: BackupPolicy, { at, anchorMs }: PolicyChange, nowMs: number): BackupPolicy {
+  if (at === undefined) return anchorMs === undefined ? policy : { ...without(policy, 'at'), anchorMs }
+  if (timeZoneNamed(at.timeZone) === null)
+    throw refused(`write a time zone such as Europe/Berlin; there is no ${JSON.stringify(at.timeZone)}`)
+  return { ...policy, at, anchorMs: todayAt(at, nowMs) }
 }
 
 /** A dump that fits no group is left as it is, for `outlineOf` to refuse. */

@@ -21,6 +21,7 @@
  * Files: `backups/save/` creates backups on a host, `backups/restore/` brings them back, and `runner/dumps/` runs the commands of databases.
  */
 
+import type { ZonedTime } from '../../../schedules/interval.ts'
 import type { Retention } from '../../../restic/snapshot.ts'
 
 /** How a target is reached. It holds no secret. */
@@ -45,6 +46,8 @@ export interface BackupTarget extends TargetAccess {
   readonly verifyEveryMs: number | null
   /** The user has turned verifications off, so `doctor` does not suggest them. */
   readonly declinesVerification?: true
+  /** The secret that a project's file names for the password. `password` is a copy of its value. */
+  readonly passwordSecret?: string
   /** When its schedules were last changed, in milliseconds since 1970. */
   readonly sinceMs: number
 }
@@ -91,6 +94,8 @@ export interface BackupPolicy {
   readonly password: string
   /** One of the scheduled times, in milliseconds since 1970. */
   readonly anchorMs: number
+  /** The time of day that the schedules keep when the clocks change. Without it, their intervals are fixed. */
+  readonly at?: ZonedTime
   /** Without any, a project that has no standby is stopped for the last pass. */
   readonly dumps: readonly DatabaseDump[]
   /** As the user has given them: `./FOLDER`, `/PATH`, `VOLUME`, `VOLUME/PATH`, or a name anywhere, each as a pattern of restic. */

@@ -13,6 +13,16 @@ const Moment = (description: string) =>
 const Interval = nullable(
   Type.Integer({ minimum: 60_000, maximum: 366 * 86_400_000, description: 'Null means only on request' }),
 )
+const At = Type.Optional(
+  Type.Object(
+    {
+      hour: Type.Integer({ minimum: 0, maximum: 23 }),
+      minute: Type.Integer({ minimum: 0, maximum: 59 }),
+      timeZone: given('Such as Europe/Berlin'),
+    },
+    { ...exactly, description: 'The time of day that the schedules keep when the clocks change' },
+  ),
+)
 const Periods = Type.Optional(Type.Integer({ minimum: 1, maximum: 9999 }))
 const Keep = Type.Object(
   { hourly: Periods, daily: Periods, weekly: Periods, monthly: Periods, yearly: Periods },
@@ -45,6 +55,7 @@ export const BackupPolicyRequest = Type.Object(
     verifyEveryMs: Type.Optional(Interval),
     keep: Type.Optional(Type.Object(Keep.properties, { ...exactly, minProperties: 1 })),
     anchorMs: Type.Optional(Moment('One of the scheduled times')),
+    at: At,
     dumps: Type.Optional(
       Type.Array(
         Type.Object(
@@ -155,6 +166,7 @@ export const BackupPlan = Type.Object({
   ...BackupStatus.properties,
   target: nullable(text('The address of `to`, as it is stored')),
   anchorMs: Moment('One of the scheduled times'),
+  at: At,
   needsPassword: flag('The cluster has no password for backups yet, so the change needs `to.password`'),
   method: nullable(Method),
   saved: Type.Array(text('The key of a data item')),

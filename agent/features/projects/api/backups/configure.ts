@@ -27,6 +27,7 @@ export async function configure(
     ...backupStatusOf(context, policy),
     target: body.to === undefined ? null : parseTarget(body.to.address).address,
     anchorMs: policy.anchorMs,
+    ...(policy.at && { at: policy.at }),
     needsPassword,
     method,
     saved: [...saved],

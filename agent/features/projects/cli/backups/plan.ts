@@ -79,7 +79,7 @@ function fromFlags(address: string, secret: string | undefined): string {
 
 function targetLines(
   target: BackupPlan['targets'][number],
-  { anchorMs, method, repositories = [] }: BackupPlan,
+  { anchorMs, at, method, repositories = [] }: BackupPlan,
 ): readonly string[] {
   const { address, secret, hostKey, everyMs, verifyEveryMs, keep } = target
   const location = repositories.find((each) => each.address === address)?.location
@@ -99,7 +99,7 @@ function targetLines(
       ),
     ),
     ...section('Schedule', [
-      scheduleText(everyMs, anchorMs, Date.now()),
+      scheduleText(everyMs, anchorMs, Date.now(), at),
       ...(method === null ? [] : [verified]),
     ]),
     ...section('Keeps', [`${retentionText(keep)} backups, and all of the last 24 hours`]),

@@ -1,6 +1,6 @@
+import { scheduledAfter, type ZonedTime } from '../../../../../providers/schedules/interval.ts'
 import type { Retention } from '../../../../../providers/restic/snapshot.ts'
 import { counted, listed } from '../../../../../runtime/words.ts'
-import { localTime } from '../../../../cli/table.ts'
 import type { BackupTaskStatus } from '../../api/backups/answers.ts'
 
 const DAY_MS = 86_400_000
@@ -19,24 +19,25 @@ export function intervalText(ms: number | null): string {
 }
 
 /** "every day at 03:00 (Europe/Berlin)", "every week on Sunday at 03:00 (UTC)", "every 5 hours, next on 2026-01-31 at 03:00 (UTC)". */
-export function scheduleText(everyMs: number | null, anchorMs: number, nowMs: number): string {
+export function scheduleText(everyMs: number | null, anchorMs: number, nowMs: number, at?: ZonedTime): string {
   if (everyMs === null) return intervalText(everyMs)
-  const nextMs = anchorMs + (Math.floor((nowMs - anchorMs) / everyMs) + 1) * everyMs
-  const [date, time] = [(ms: number) => iso(ms).slice(0, 10), (ms: number) => iso(ms).slice(11, 16)]
+  const next = new Date(scheduledAfter({ everyMs, anchorMs, at }, nowMs))
+  const zone = { timeZone: at?.timeZone }
+  // Swedish writes dates and times as ISO 8601 does.
+  const [date, time = ''] = next.toLocaleString('sv', zone).slice(0, 16).split(' ')
+  const first = Temporal.PlainTime.from(at ?? time)
   const timesPerDay = DAY_MS / everyMs
   const times = (): string[] =>
-    Array.from({ length: timesPerDay }, (_, at) => time(nextMs + at * everyMs)).sort()
+    Array.from({ length: timesPerDay }, (_, count) =>
+      first.add({ milliseconds: count * everyMs }).toString({ smallestUnit: 'minute' }),
+    ).sort()
   const when =
     everyMs === 7 * DAY_MS
-      ? ` on ${new Date(nextMs).toLocaleDateString('en', { weekday: 'long' })} at ${time(nextMs)}`
+      ? ` on ${next.toLocaleDateString('en', { ...zone, weekday: 'long' })} at ${time}`
       : Number.isInteger(timesPerDay) && timesPerDay <= TIMES_LISTED_MAX
         ? ` at ${listed(times())}`
-        : `, next on ${date(nextMs)} at ${time(nextMs)}`
-  return `${intervalText(everyMs)}${when} (${Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'local time'})`
-}
-
-function iso(ms: number): string {
-  return localTime(new Date(ms).toISOString())
+        : `, next on ${date} at ${time}`
+  return `${intervalText(everyMs)}${when} (${at?.timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'local time'})`
 }
 
 /** "7 daily, 4 weekly and 6 monthly". */
