@@ -49,6 +49,7 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     meanwhile:
       'The commands are stored unencrypted, and a change of the mounts causes no verification. A pattern with `!` is refused',
   },
+  backupZones: { feature: 'backup times with a zone', when: '`backup --at` with a zone' },
   followedBuilds: { feature: 'builds on each push', when: '`deploy --from SOURCE --build`' },
   declaredSettings: {
     feature: 'settings in the file',

@@ -1,3 +1,4 @@
+import { passwordOf } from '../../restic/password.ts'
 import type { RepositoryAccess } from '../../restic/repository.ts'
 import type { DatabaseDump, TargetAccess } from '../model/backups/policy.ts'
 import type { ProjectStore } from '../model/store.ts'
@@ -24,6 +25,14 @@ export function repositoryAccessOf(
   if (password === undefined)
     throw refused(`this cluster has no password for ${address}; name that target with --password-file`)
   return { address, name, password, credential, hostKey }
+}
+
+/** Returns the password that a secret holds; null if the secret is missing or locked, or as `passwordOf`. */
+export function passwordIn(
+  store: Pick<ProjectStore, 'secrets' | 'secretValue'>,
+  secret: string,
+): string | null {
+  return passwordOf(store.secretValue(store.secrets.values.get(secret)?.revision ?? '')?.toString() ?? '')
 }
 
 /** Returns a stored dump with its commands decrypted. @throws ProjectError `PRJ_REFUSED` if this node cannot read them */

@@ -61,7 +61,8 @@ export function backupTasksOf(
     group?: string,
   ): BackupTask => {
     const everyMs = kind === 'backup' ? target.everyMs : target.verifyEveryMs
-    const schedule = everyMs === null ? null : { everyMs, anchorMs: policy.anchorMs, ...(policy.at && { at: policy.at }) }
+    const schedule =
+      everyMs === null ? null : { everyMs, anchorMs: policy.anchorMs, ...(policy.at && { at: policy.at }) }
     const key = [kind, target.id, copy, ...(group ? [group] : [])].join('/')
     return {
       key,

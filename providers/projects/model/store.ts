@@ -276,6 +276,16 @@ export class ProjectStore {
     })
   }
 
+  /** The operation that makes a sealed value the present one of a secret. */
+  namingSecret(name: string, record: SecretRecord): KvOperation {
+    return {
+      verb: 'set',
+      key: this.prefixes.secrets + name,
+      value: Buffer.from(JSON.stringify(record)),
+      flags: 0n,
+    }
+  }
+
   /**
    * Commits records and operations in one transaction. Returns false if a record is no longer the old one, or an operation fails.
    * @throws ConsensusError as `read` and `propose`

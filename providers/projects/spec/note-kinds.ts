@@ -9,6 +9,8 @@ export const NOTE_KINDS = {
   'address-pools': 'always',
   'auto-update-ends': 'always',
   'auto-update-idle': 'once',
+  'backup-method': 'always',
+  'backup-risk': 'data',
   'bound-address': 'once',
   'cluster-name': 'once',
   'data-change': 'data',

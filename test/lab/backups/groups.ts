@@ -1,4 +1,5 @@
 import type { Group } from '../projects/groups.ts'
+import { FROM_FILE } from './from-file.ts'
 import { CLUSTER, GITEA, WIPE } from './gitea.ts'
 import { AGENT_KILLS, FIRST_RESTORE, TRANSFER_KILLS } from './kills.ts'
 import { SCHEDULE } from './schedule.ts'
@@ -30,6 +31,7 @@ export const BACKUP_GROUPS: readonly Group[] = [
   { name: 'backup-split', what: 'a project with two groups that have data', scenes: [SPLIT] },
   { name: 'backup-gitea', what: 'Gitea is backed up in each way, and loses its host', scenes: GITEA },
   { name: 'backup-wipe', what: 'Gitea comes back after the loss of all hosts', scenes: WIPE },
+  { name: 'backup-file', what: 'an exported folder brings a project back', scenes: [FROM_FILE] },
   {
     name: 'backup-cluster',
     what: 'the whole cluster comes back after the loss of all hosts',

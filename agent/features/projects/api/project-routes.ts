@@ -146,12 +146,14 @@ export async function deploy(
 ): Promise<DeployAnswer | DeployRefusal> {
   const { request } = reply
   // The readers of Compose files are of no use to an agent that never gets a deploy.
-  const [{ inquire }, { planOf }, { requireLevel }, { unlessLosing }] = await Promise.all([
-    import('../deploy/inquire.ts'),
-    import('../deploy/groups/plan.ts'),
-    import('../deploy/checks.ts'),
-    import('../deploy/settings/losses.ts'),
-  ])
+  const [{ inquire }, { planOf }, { requireLevel }, { unlessLosing }, { unlessWithoutPassword }] =
+    await Promise.all([
+      import('../deploy/inquire.ts'),
+      import('../deploy/groups/plan.ts'),
+      import('../deploy/checks.ts'),
+      import('../deploy/settings/losses.ts'),
+      import('../deploy/backups.ts'),
+    ])
   await refresh(context, leaderCall(reply))
   const inquiry = await inquire(context, name, body, { from, signal: clientSignal(reply) })
   // Registries and hosts may have taken long enough for the token to be revoked.
@@ -161,10 +163,11 @@ export async function deploy(
     request,
     sources.map((source) => ['files:read', source]),
   )
-  const mayLose = body.dryRun === true || (body.acceptLosses === true && body.confirmation !== undefined)
+  const mayLose = body.acceptLosses === true && body.confirmation !== undefined
   const planned = () => {
     const decision = planOf(context, inquiry, authorOf(request))
-    return mayLose ? decision : unlessLosing(decision, CONFIRM_LOSSES)
+    if (body.dryRun === true) return decision
+    return unlessWithoutPassword(mayLose ? decision : unlessLosing(decision, CONFIRM_LOSSES))
   }
   // A level keeps older agents out for good, so a deploy that is refused or changes nothing must not raise it.
   if (body.dryRun !== true && planned().project !== undefined)

@@ -5,6 +5,7 @@ import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import { SEALED, type SecretRecord } from '../../../../providers/projects/model/store.ts'
+import { passwordOf } from '../../../../providers/restic/password.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { authorOf, nameIn } from '../../../http/base/api-requests.ts'
 import { bodyBytes } from '../../../http/base/body.ts'
@@ -134,6 +135,7 @@ function setting(
   const oldValue = old && store.secretValue(old.revision)
   if (oldValue?.length === value.length && timingSafeEqual(oldValue, value))
     return { answer: { name, isChanged: false, rolls: [] } }
+  requireSamePassword(records, name, value)
   if (old === undefined && store.secrets.values.size >= SECRETS_MAX)
     throw new ProjectError(
       'PRJ_REFUSED',
@@ -155,11 +157,21 @@ function setting(
   )
   return {
     answer: { name, isChanged: true, rolls: rolls.map((project) => project.name) },
-    operations: [
-      store.storingSecret(record.revision, value),
-      { verb: 'set', key, value: Buffer.from(JSON.stringify(record)), flags: 0n },
-    ],
+    operations: [store.storingSecret(record.revision, value), store.namingSecret(name, record)],
   }
+}
+
+/** A repository keeps its password, so a user who has stored only the new value could not restore in another cluster. */
+function requireSamePassword({ store }: ProjectRecords, secret: string, value: Buffer): void {
+  for (const { name, targets } of store.backups.values.values())
+    for (const { address, password, passwordSecret } of targets) {
+      const present = passwordSecret === secret ? store.secretValue(password) : null
+      if (present !== null && present.toString() !== passwordOf(value.toString()))
+        throw new ProjectError(
+          'PRJ_REFUSED',
+          `add the new password with \`restic key add\` first, store it under another name, and write that as password_secret: "${secret}" opens the backups of "${name}" in ${address}, and another value would not`,
+        )
+    }
 }
 
 /** Never changes the value that a project uses, because its database would still expect the old one. */
@@ -226,9 +238,11 @@ function usersOf({ store }: ProjectRecords, secret: string): readonly Project[] 
     .sort(byName)
 }
 
-/** Returns the names of the backup policies with a target that logs in with this secret. */
+/** Returns the names of the backup policies with a target that has its keys or its password in this secret. */
 function policiesUsing({ store }: ProjectRecords, secret: string): string[] {
   return [...store.backups.values.values()]
-    .flatMap(({ name, targets }) => (targets.some((target) => target.secret === secret) ? name : []))
+    .flatMap(({ name, targets }) =>
+      targets.some((target) => [target.secret, target.passwordSecret].includes(secret)) ? name : [],
+    )
     .sort()
 }

@@ -1,4 +1,3 @@
-import type { ZonedTime } from '../../../../providers/schedules/interval.ts'
 import type { CallOptions } from '../../../../consensus/client.ts'
 import type { BackupTask } from '../../../../providers/projects/backups/tasks.ts'
 import type {
@@ -9,9 +8,11 @@ import type {
 import type { StoredBackup } from '../../../../providers/projects/model/backups/tags.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { Retention } from '../../../../providers/restic/snapshot.ts'
+import type { ZonedTime } from '../../../../providers/schedules/interval.ts'
 import type { RestoreCall } from '../../../cluster/snapshot/backups.ts'
 import type { Choices } from '../../../cluster/snapshot/decision.ts'
 import type { RestoreReport } from '../../../cluster/snapshot/plan.ts'
+import type { DeclaredBackupsOrder, DeclaredBackupsPlan } from './declared/order.ts'
 
 /** A target as a user names it. What is omitted is taken from a policy that has the same target. */
 export interface NamedTarget {
@@ -19,6 +20,8 @@ export interface NamedTarget {
   readonly secret?: string | undefined
   readonly hostKey?: string | undefined
   readonly password?: string | undefined
+  /** The name of a secret, whose value takes the place of `password`. */
+  readonly passwordSecret?: string | undefined
 }
 
 /** A change of a policy. Omitted fields keep their values. */
@@ -116,6 +119,8 @@ export interface RestoredCluster extends RestoreReport {
 export interface BackupOperations {
   /** Checks that a new target can be reached, and commits the change. A new or changed target gets a backup at once. */
   configure(name: string, change: PolicyChange, call: CallOptions): Promise<PolicyOutline>
+  /** Works out what the settings in a project's file do to its policy. It changes nothing, and answers refusals in the plan. */
+  planDeclared(order: DeclaredBackupsOrder, signal: AbortSignal): Promise<DeclaredBackupsPlan>
   /** Asks for a run now, for one target or for all. Returns the keys of the tasks. */
   request(
     name: string,

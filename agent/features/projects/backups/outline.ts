@@ -94,16 +94,23 @@ export function targetOutlineOf(
     return { address, location: locationOf(address, policy.name, hosts, [...new Set(writers)]) }
   })
   const gaps = [...hosts].flatMap(([node, host]) => resticGapOf(node, host) ?? [])
-  const short = [change.everyMs, change.verifyEveryMs].find((ms) => ms && ms < SHORT_MS)
   const notes = [
     ...gaps.slice(0, NOTED_HOSTS_MAX),
     gaps.length > NOTED_HOSTS_MAX &&
       `${gaps.length - NOTED_HOSTS_MAX} more hosts have no restic or an old one.`,
+    ...targetWarnings(change),
+  ]
+  return { repositories, notes: notes.flatMap((note) => note || []) }
+}
+
+/** Warns of intervals and targets that may not do what the user expects. */
+export function targetWarnings(change: PolicyChange): readonly string[] {
+  const short = [change.everyMs, change.verifyEveryMs].find((ms) => ms && ms < SHORT_MS)
+  return [
     short && `The interval is ${lasting(short)}, because m means minutes there. For a month, write 30d.`,
     /^s3:.*\.backblazeb2\.com\b/.test(change.to?.address ?? '') &&
       'Backblaze only hides deleted files. Set the lifecycle of the bucket to keep only the last version, or --keep frees no space.',
-  ]
-  return { repositories, notes: notes.flatMap((note) => note || []) }
+  ].flatMap((warning) => warning || [])
 }
 
 /** Names what a dump stands for where that is not a whole volume or folder. */

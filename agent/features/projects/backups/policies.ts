@@ -1,8 +1,4 @@
-import { todayAt } from '../../../../providers/schedules/interval.ts'
-import { timeZoneNamed } from '../../../../providers/schedules/cron.ts'
-import { randomBytes, randomUUID } from 'node:crypto'
-import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
-import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
+import type { CallOptions } from '../../../../consensus/client.ts'
 import { presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
 import { withMounts } from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
@@ -16,36 +12,20 @@ import {
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { dataHolderOf } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import { isRemoved, liveVersions, without } from '../../../../providers/projects/model/record.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
-import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
-import { byName } from '../../../../runtime/text.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { requireTargetApart } from '../account/refusals.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
 import { outlineOf, targetOutlineOf } from './outline.ts'
+import { storingPolicy, TARGETS_MAX, withSchedules, withTarget, withTime } from './policy-edits.ts'
 import { requestUnlessDue, requirePolicy, targetIn } from './requests.ts'
 import { resticHostsOf } from './restic-hosts.ts'
 import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
-import {
-  askRepository,
-  dataHostsOf,
-  type ResolvedTarget,
-  requirePeerUp,
-  resolveTarget,
-  sealingPassword,
-} from './targets.ts'
-
-const DAY_MS = 86_400_000
-const DEFAULTS = {
-  everyMs: DAY_MS,
-  keep: { daily: 7, weekly: 4, monthly: 6 },
-  verifyEveryMs: 30 * DAY_MS,
-} as const
-const TARGETS_MAX = 8
+import { dataHostsOf, probeTarget, resolveTarget, sealingPassword } from './targets.ts'
 
 /** As `BackupOperations.configure`. */
 export async function configure(
@@ -64,7 +44,7 @@ export async function configure(
     await requireTargetApart(context, name, target, call.signal ?? new AbortController().signal)
   }
   const [probe, hosts] = await Promise.all([
-    named && probeTarget(context, draft, named, call.signal),
+    named && probeTarget(context, name, named, writerOf(context, draft, named.target.address), call.signal),
     resticHostsOf(context, call.signal),
   ])
   const seals = needsSealing(context, draft.dumps)
@@ -95,52 +75,6 @@ export async function configure(
   const outline = await commit(context, null, decide, call)
   if (named && !change.dryRun) await requestUnlessDue(context, outline.policy, named.target.address, call)
   return outline
-}
-
-/**
- * Returns the policy with a target added or its access changed.
- * @param isEmpty the target has no repository, so it counts as new, which allows the next backup to create one
- */
-export function withTarget(
-  store: BackupsContext['store'],
-  name: string,
-  access: TargetAccess & Partial<BackupTarget>,
-  { nowMs, isEmpty }: { readonly nowMs: number; readonly isEmpty: boolean },
-): BackupPolicy {
-  // The first target may be a foreign repository, whose password must not replace that of the cluster.
-  const other = [...store.backups.values.values()]
-    .sort(byName)
-    .find(({ password }) => store.secretValue(password))
-  const policy = store.backups.values.get(name) ?? {
-    name,
-    targets: [],
-    password: (other ?? access).password,
-    anchorMs: nowMs,
-    dumps: [],
-    excludes: [],
-  }
-  const had = policy.targets.find(({ address }) => address === access.address)
-  const identity = had && !isEmpty ? had : { ...had, id: randomBytes(4).toString('hex'), sinceMs: nowMs }
-  const target = {
-    ...DEFAULTS,
-    ...(name === CLUSTER_POLICY && { verifyEveryMs: null }),
-    ...identity,
-    ...access,
-  }
-  return {
-    ...policy,
-    targets: had ? policy.targets.map((each) => (each === had ? target : each)) : [...policy.targets, target],
-  }
-}
-
-/** The operation that stores a policy. Commit it with `commit`, which orders the writes. */
-export function storingPolicy({ store }: BackupsContext, policy: BackupPolicy): KvOperation {
-  return {
-    verb: 'set',
-    key: store.prefixes.backups + policy.name,
-    value: Buffer.from(JSON.stringify(policy)),
-    flags: 0n,
-  }
 }
 
 function changedPolicy(
@@ -180,26 +114,6 @@ function changedPolicy(
   }
 }
 
-/** Returns a target with the intervals and the retention that a change names. */
-export function withSchedules(target: BackupTarget, change: PolicyChange, nowMs: number): BackupTarget {
-    const { everyMs = target.everyMs, verifyEveryMs = target.verifyEveryMs, keep = target.keep } = change
-    // Giving the verifications anew also makes them forget whether the application has once got healthy.
-    const isSame = everyMs === target.everyMs && change.verifyEveryMs === undefined
-    const next = { ...target, everyMs, verifyEveryMs, keep, sinceMs: isSame ? target.sinceMs : nowMs }
-    if (change.verifyEveryMs === undefined) return next
-    return verifyEveryMs === null
-      ? { ...next, declinesVerification: true }
-      : without(next, 'declinesVerification')
-  }
-
-/** Returns a policy with the time of day that a change names. @throws ProjectError `PRJ_REFUSED` for an unknown zone */
-export function withTime(policy: BackupPolicy, { at, anchorMs }: PolicyChange, nowMs: number): BackupPolicy {
-  if (at === undefined) return anchorMs === undefined ? policy : { ...without(policy, 'at'), anchorMs }
-  if (timeZoneNamed(at.timeZone) === null)
-    throw refused(`write a time zone such as Europe/Berlin; there is no ${JSON.stringify(at.timeZone)}`)
-  return { ...policy, at, anchorMs: todayAt(at, nowMs) }
-}
-
 /** A dump that fits no group is left as it is, for `outlineOf` to refuse. */
 function withPresentMounts(dump: DatabaseDump, groups: readonly Project[]): DatabaseDump {
   for (const group of groups) {
@@ -211,31 +125,10 @@ function withPresentMounts(dump: DatabaseDump, groups: readonly Project[]): Data
   return dump
 }
 
-/** Probes from the host that will write the backups. */
-async function probeTarget(
-  context: BackupsContext,
-  policy: BackupPolicy,
-  { target, newPassword }: ResolvedTarget,
-  signal: AbortSignal | undefined,
-): Promise<RepositoryProbe> {
-  const cluster = context.clusterOf()
-  requirePeerUp(cluster, target.address)
-  // Without a password, the probe still shows whether the target can be reached and is free.
-  const access = repositoryAccessOf(
-    context.store,
-    policy.name,
-    target,
-    target.password === '' ? randomUUID() : newPassword,
-  )
-  const node = backupTasksOf(policy, NEW_QUEUE, cluster).find(
-    (task) => task.target.address === target.address,
-  )?.node
+/** Returns the host that will write the backups to a target. */
+function writerOf({ clusterOf }: BackupsContext, policy: BackupPolicy, address: string): string | undefined {
   return (
-    await askRepository<RepositoryProbe>(
-      context,
-      { kind: 'probe', access },
-      signal,
-      node ? [node] : undefined,
-    )
-  ).result
+    backupTasksOf(policy, NEW_QUEUE, clusterOf()).find(({ target }) => target.address === address)?.node ??
+    undefined
+  )
 }

@@ -68,6 +68,7 @@ function notesOfRecord(
   const { shape, restoredSecrets = {} } = versionOf(project, backup.version) as Version
   const isInPlace = kind === undefined && shape.isolation === undefined
   const saved = manifest.items.filter(({ isExcluded }) => !isExcluded)
+  const present = old === null ? undefined : versionOf(old, old.current)
   const standby = standbyWithCopy(project, cluster)
   const notes = [
     old !== null &&
@@ -87,6 +88,9 @@ function notesOfRecord(
     old?.current != null &&
       old.current !== backup.version &&
       `The files, images and secrets of the backup replace version ${old.current}, as version ${backup.version}.`,
+    present !== undefined &&
+      domainsOf(present.shape) !== domainsOf(shape) &&
+      `The domains belong to the version, so they change from ${domainsOf(present.shape)} to ${domainsOf(shape)}. A deploy can set them again.`,
     modeOf(project).hasDataPerCopy &&
       manifest.version.number !== backup.version &&
       `The backup is of version ${manifest.version.number}. Its data will run with version ${backup.version}, which the other copies have.`,
@@ -127,9 +131,13 @@ function notesOfRecord(
       !isDeepStrictEqual(project.placement, manifest.placement) &&
       'Its former --on does not fit, and is dropped.',
     policy !== null &&
-      `No backups are scheduled until you run \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
+      `No backups are scheduled until you deploy a file with "backup", or run \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
+}
+
+function domainsOf({ routing }: Version['shape']): string {
+  return routing?.domains.map(({ name }) => name).join(', ') ?? 'none'
 }
 
 /** Names the data that the project has got since the backup. */

@@ -59,12 +59,7 @@ export function importVersion(
     if (present !== undefined && present !== revision) restoredSecrets[name] = present
     if (present !== undefined || isolation !== undefined) continue
     const record: SecretRecord = { revision, by, at: new Date(context.clusterOf().nowMs).toISOString() }
-    operations.push({
-      verb: 'set',
-      key: store.prefixes.secrets + name,
-      value: Buffer.from(JSON.stringify(record)),
-      flags: 0n,
-    })
+    operations.push(store.namingSecret(name, record))
   }
   const held = Object.keys(restoredSecrets).length > 0 && { restoredSecrets }
   return { content: { bundle, secrets, ...held }, operations }

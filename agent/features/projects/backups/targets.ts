@@ -1,14 +1,17 @@
 import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
+import { passwordIn, repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { backupQueueOf, type TargetAccess } from '../../../../providers/projects/model/backups/policy.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
-import type { RepositoryAccess } from '../../../../providers/restic/repository.ts'
+import type { RepositoryAccess, RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
 import { abridged, byName } from '../../../../runtime/text.ts'
 import { refuseIf } from '../api/requests.ts'
 import { keyRefusal } from '../deploy/sealed.ts'
@@ -44,6 +47,9 @@ export function addressOf(text: string): string {
 /** Fills in what the user has left out: from the same target of this policy or of another, and else the password of the cluster. */
 export function resolveTarget({ store }: BackupsContext, name: string, named: NamedTarget): ResolvedTarget {
   const address = addressOf(named.address)
+  const given = named.passwordSecret === undefined ? named.password : passwordIn(store, named.passwordSecret)
+  if (given === null)
+    throw refused('store the password with `constellation secrets set`; its secret holds none')
   const policies = [
     store.backups.values.get(name) ?? [],
     [...store.backups.values.values()].sort(byName),
@@ -55,16 +61,16 @@ export function resolveTarget({ store }: BackupsContext, name: string, named: Na
     .map((each) => each.password)
     .find((revision) => {
       const value = store.secretValue(revision)?.toString()
-      return value !== undefined && value === (named.password ?? value)
+      return value !== undefined && value === (given ?? value)
     })
   const target = {
     address,
     secret: named.secret ?? known?.secret ?? null,
     hostKey: named.hostKey ?? known?.hostKey ?? null,
   }
-  if (password !== undefined || named.password === undefined)
+  if (password !== undefined || given === undefined)
     return { target: { ...target, password: password ?? '' } }
-  return { target: { ...target, password: randomUUID() }, newPassword: named.password }
+  return { target: { ...target, password: randomUUID() }, newPassword: given }
 }
 
 /** Returns the operations that seal a new password. @throws ProjectError `PRJ_REFUSED` without a cluster key */
@@ -105,7 +111,7 @@ export async function askRepository<Result>(
     const isOfHost =
       answer.code === 'RESTIC_UNSUPPORTED' ||
       (question.access.address.startsWith('/') && answer.code !== 'RESTIC_WRONG_PASSWORD')
-    if (!isOfHost) throw refused(answer.message)
+    if (!isOfHost) throw new ProjectError('PRJ_REFUSED', answer.message, { cause: { code: answer.code } })
     failures.push(answer.message.includes(node) ? answer.message : `on ${node}: ${answer.message}`)
   }
   throw refused(
@@ -113,8 +119,33 @@ export async function askRepository<Result>(
   )
 }
 
+/** Tells whether `askRepository` has found a repository that the password does not open. */
+export function isWrongPassword(error: unknown): boolean {
+  return error instanceof ProjectError && fieldsOf(error.cause).code === 'RESTIC_WRONG_PASSWORD'
+}
+
+/** Looks for the repository of a policy. @param writer the host that will write the backups, if known @throws as `askRepository` */
+export async function probeTarget(
+  context: BackupsContext,
+  name: string,
+  { target, newPassword }: ResolvedTarget,
+  writer: string | undefined,
+  signal: AbortSignal | undefined,
+): Promise<RepositoryProbe> {
+  requirePeerUp(context.clusterOf(), target.address)
+  // Without a password, the probe still shows whether the target can be reached and is free.
+  const access = repositoryAccessOf(
+    context.store,
+    name,
+    target,
+    target.password === '' ? randomUUID() : newPassword,
+  )
+  const hosts = writer === undefined ? undefined : [writer]
+  return (await askRepository<RepositoryProbe>(context, { kind: 'probe', access }, signal, hosts)).result
+}
+
 /** Refuses a target on a host that cannot serve it now. @throws ProjectError `PRJ_REFUSED` */
-export function requirePeerUp(cluster: Cluster, address: string): void {
+function requirePeerUp(cluster: Cluster, address: string): void {
   const { node } = parseTarget(address)
   const down = node === null ? null : whyDown(cluster, node)
   if (down === null) return

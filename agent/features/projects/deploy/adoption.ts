@@ -17,10 +17,18 @@ const listed = (items: readonly string[]): string => abridged(items, NAMED_MAX)
 /** What a plan says besides its facts. */
 export type PlanRemarks = Pick<DeployPlan, 'refusals' | 'notes'>
 
-/** Gives a new project its first copies where plain Compose runs it now, and not where something that it mounts is missing. */
-export function withFirstHosts(project: Project, survey: DataSurvey | null, cluster: Cluster): Project {
+/**
+ * Gives a new project its first copies where plain Compose runs it now, and not where something that it mounts is missing.
+ * @param isReranked `cluster` ranks the hosts otherwise than the scheduler will
+ */
+export function withFirstHosts(
+  project: Project,
+  survey: DataSurvey | null,
+  cluster: Cluster,
+  isReranked: boolean,
+): Project {
   if (survey === null || project.current !== null || !modeOf(project).isRelocatable) return project
-  if (survey.plain.length + survey.lacking.length === 0) return project
+  if (survey.plain.length + survey.lacking.length === 0 && !isReranked) return project
   const isPlain = (name: string): number => Number(survey.plain.some(({ node }) => node === name))
   const able = candidates(project, cluster)
     .filter((name) => !survey.lacking.some(({ node }) => node === name))

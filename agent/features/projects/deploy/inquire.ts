@@ -19,8 +19,10 @@ import type { DeployRequest } from '../api/deploy/answers.ts'
 import { type BuildQuestion, pinWithBuilds } from '../builds/pin.ts'
 import { analyseWithDomains } from '../domains/inquiry.ts'
 import { withClusterNetworks } from '../networks/plan.ts'
+import { inquireBackups } from './backups.ts'
 import type { FromSource } from './from-source.ts'
 import { inquireGroups, placesServices } from './groups/inquiry.ts'
+import { planOf } from './groups/plan.ts'
 import type { ProjectInquiry } from './inquiry.ts'
 import { outlinesOf } from './outline.ts'
 import { contradictionsOf } from './settings/contradictions.ts'
@@ -78,7 +80,8 @@ export async function inquire(
       ? { bundle: current.bundle, outlines: await outlinesOf(running, name, current.shape.routing) }
       : null,
   }
-  return inquireGroups(context, inquiry, signal)
+  const grouped = await inquireGroups(context, inquiry, signal)
+  return inquireBackups(context, grouped, () => planOf(context, grouped, '').answer, signal)
 }
 
 /** A line that is refused is absent from the settings, so the flags are compared only with sound files. */

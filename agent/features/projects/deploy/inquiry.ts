@@ -8,6 +8,7 @@ import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { HostRefusal } from '../account/hosts.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
+import type { DeclaredBackupsPlan } from '../backups/declared/order.ts'
 import type { RoutedAnalysis } from '../domains/inquiry.ts'
 import type { FromSource } from './from-source.ts'
 import type { ServiceOutline } from './outline.ts'
@@ -46,6 +47,8 @@ export type WholeInquiry = Omit<DeployInquiry, 'standby' | 'hostRefusals'>
 export interface ProjectInquiry extends WholeInquiry {
   /** One for each record of the project, the main one first. */
   readonly groups: readonly DeployInquiry[]
+  /** Absent unless the files have settings. It holds while the records in `basis` stay the same. */
+  readonly backups?: DeclaredBackupsPlan & { readonly basis: unknown }
 }
 
 /** The name of the stored bundle of a project that equals that of the request; null if there is none. */

@@ -14,7 +14,6 @@ import { planNoteOf } from '../../../../providers/projects/spec/remark.ts'
 import { adviceOf } from '../../../../runtime/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
-import { backupGapOf } from '../findings/rules/backups.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
 import {
   type PlanRemarks,
@@ -23,6 +22,7 @@ import {
   withFirstHosts,
   withNewFolders,
 } from './adoption.ts'
+import { backupGapAfter, withTargetsLast } from './backups.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
 import { type DeployChange, dataEffects } from './effects.ts'
 import { unusedFolderNotes, withFolder } from './folders.ts'
@@ -89,8 +89,7 @@ export function planOfRecord(
     images: structuredClone(inquiry.pinned.images),
   }
   const hasData = knownItems(inquiry, change.version).some(({ scope }) => scope === 'local')
-  const backup =
-    hasData && backupGapOf(context.store.backups.values.get(group.partOf ?? name), group.partOf ?? name)
+  const backup = hasData && backupGapAfter(context, group.partOf ?? name, analysis)
   const answer = { ...facts, ...(backup && { backup }), notes, refusals, confirmation } as DeployPlan
   if (facts.changesNothing) return { answer }
   const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []
@@ -140,9 +139,13 @@ function changeOf(
     standby,
     homes: standby.found ? [{ node: standby.found.node, places: standby.found.places }] : survey?.homes,
   }
+  const ranking = withTargetsLast(cluster, inquiry)
   try {
     const made: Project = {
-      ...without(withFirstHosts(deployed(old, deploy, cluster), survey, cluster), 'declared'),
+      ...without(
+        withFirstHosts(deployed(old, deploy, ranking), survey, ranking, ranking !== cluster),
+        'declared',
+      ),
       ...(declared && { declared: { bundle, where: declared.where } }),
     }
     const version = versionOf(made, made.rollout?.to ?? made.current)

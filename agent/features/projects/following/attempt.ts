@@ -12,6 +12,7 @@ import {
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { refusalText } from '../api/requests.ts'
+import { unlessWithoutPassword } from '../deploy/backups.ts'
 import { planOf } from '../deploy/groups/plan.ts'
 import { type ProjectInquiry, storedBundle } from '../deploy/inquiry.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
@@ -103,7 +104,7 @@ function outcomeOf(
   if (isRepeated(project, { bundle, shape: analysis.shape, images: pinned.images, secrets: {} }))
     return { project: withTaken(project, follows, revision, follows.version) }
   const by = from?.revision.cause === 'fetch' ? `source ${follows.source}` : (from?.revision.by ?? '')
-  const decision = planOf(context, examined, by)
+  const decision = unlessWithoutPassword(planOf(context, examined, by))
   const {
     answer: plan,
     project: next = project,

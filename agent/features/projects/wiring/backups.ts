@@ -24,6 +24,8 @@ export function backupOperations(
 ): BackupOperations {
   return {
     configure: async (...given) => (await import('../backups/policies.ts')).configure(contextOf(), ...given),
+    planDeclared: async (...given) =>
+      (await import('../backups/declared/plan.ts')).planDeclared(contextOf(), ...given),
     request: async (...given) => (await import('../backups/requests.ts')).requestRun(contextOf(), ...given),
     restore: async (...given) => (await import('../backups/restore.ts')).restoreBackup(contextOf(), ...given),
     async restoreCluster(...given) {

@@ -21,8 +21,8 @@
  * Files: `backups/save/` creates backups on a host, `backups/restore/` brings them back, and `runner/dumps/` runs the commands of databases.
  */
 
-import type { ZonedTime } from '../../../schedules/interval.ts'
 import type { Retention } from '../../../restic/snapshot.ts'
+import type { ZonedTime } from '../../../schedules/interval.ts'
 
 /** How a target is reached. It holds no secret. */
 export interface TargetAccess {

@@ -1,7 +1,9 @@
-import { DEPLOY_SETTINGS, SERVICE_SETTINGS, type Setting } from './table.ts'
+import { BACKUP_SETTINGS, DEPLOY_SETTINGS, SERVICE_SETTINGS, type Setting } from './table.ts'
 
 const BY_FLAG = new Map<string | undefined, Setting>([
-  ...Object.values<Setting>(DEPLOY_SETTINGS).map((each) => [each.flag?.split(' ')[0], each] as const),
+  ...Object.values<Setting>({ ...DEPLOY_SETTINGS, ...BACKUP_SETTINGS }).map(
+    (each) => [each.flag?.split(' ')[0], each] as const,
+  ),
   ['--standby-on', { ...SERVICE_SETTINGS.standby, flag: '--standby-on <node>' }],
 ])
 
@@ -19,6 +21,7 @@ export function adviceForFile(text: string): string {
     MENTION,
     (whole, quoted?: string, quotedValue?: string, bare?: string, bareValue?: string) => {
       const [flag = '', value] = [quoted ?? bare, quotedValue ?? bareValue]
+      if (flag === '--stop') return `no \`${BACKUP_SETTINGS.dump.key}:\``
       const setting = BY_FLAG.get(flag.replace(/^--no-/, '--'))
       if (setting === undefined) return whole
       const { key, many } = setting
@@ -26,6 +29,7 @@ export function adviceForFile(text: string): string {
       if (isSwitch) return `\`${key}: ${!isNegated}\`${value === undefined ? '' : ` ${value}`}`
       if (isNegated) return `no \`${key}:\``
       if (value === undefined) return `\`${key}:\``
+      if (many === 'by-service') return `\`${key}: { ${value.replace('=', ': ')} }\``
       if (many) return `\`${key}: [${value}]\``
       const [, service, own] = /^(?!meta\.)([^=]+)=(.+)$/.exec(value) ?? []
       return service ? `\`${key}: ${own}\` under x-constellation.services.${service}` : `\`${key}: ${value}\``

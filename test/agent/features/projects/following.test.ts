@@ -12,6 +12,7 @@ import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { closedServer, rules } from '../../security/access/fixtures.ts'
 import { host, projectsOver } from './api/fixtures.ts'
 import { projectServer, requestOf, WEB, WITH_DB, withKey } from './api/server.ts'
+import { clusterWithTargets } from './backups/cluster-with-targets.ts'
 
 const MOUNTING = `${WEB}    volumes: [site:/srv]\nvolumes: { site: }\nx-constellation: { files: { site: infra } }\n`
 const release = (n: number | string) => ({ 'compose.yaml': `${WEB}    command: "run ${n}"\n` })
@@ -301,4 +302,19 @@ t.test('later revisions keep the domains', async (t) => {
   t.same(record().versions[1]?.shape.routing?.domains, [
     { name: 'shop.example.com', service: 'web', port: 80 },
   ])
+})
+
+t.test('a revision with backups waits for a password that the user has', async (t) => {
+  const site = await following(t)
+  const { store } = await clusterWithTargets(t, new Map(), site)
+  const withBackup = (lines: string) => ({
+    'compose.yaml': `${WEB}x-constellation: { deploy: { backup: { ${lines} } } }`,
+  })
+  await site.begin()
+  await site.take(withBackup('to: n3'))
+  t.match(site.record().follows?.taken?.refusals, [/no password for backups.*password_secret/])
+  await site.root('PUT /api/v1/secrets/pw', 'right')
+  await site.take(withBackup('to: n3, password_secret: pw'))
+  t.same(site.causes(), ['c1', 'c3'])
+  t.has(store.backups.values.get('shop')?.targets, [{ passwordSecret: 'pw' }])
 })

@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { nullable } from '../../../../http/base/schemas.ts'
+import { NextDeploy } from '../schemas.ts'
 
 /* The requests and answers about backups. No answer holds a password or the command of a dump, which may contain one. */
 
@@ -37,19 +38,20 @@ const Group = Type.Optional(
 const DryRun = Type.Optional(flag('Change nothing, and answer what would happen'))
 const mayBeStale = flag('This node has no leader, so it may have missed changes')
 
-const Target = Type.Object(
+export const TargetRequest = Type.Object(
   {
     address: given('NODE, NODE:/PATH, /PATH, s3:https://HOST/BUCKET/PREFIX or sftp:USER@HOST:/PATH'),
     secret: Type.Optional(given('The name of the secret with the keys for S3 or SFTP')),
     hostKey: Type.Optional(given('The public key of an SFTP server')),
     password: Type.Optional(given('Of the repository')),
+    passwordSecret: Type.Optional(given('Instead: the name of the secret with that password')),
   },
   exactly,
 )
 
 export const BackupPolicyRequest = Type.Object(
   {
-    to: Type.Optional(Target),
+    to: Type.Optional(TargetRequest),
     remove: Type.Optional(given('The address of a target to take out. Its repository stays')),
     everyMs: Type.Optional(Interval),
     verifyEveryMs: Type.Optional(Interval),
@@ -81,11 +83,11 @@ export const BackupRunRequest = Type.Object(
   exactly,
 )
 
-export const BackupSearchRequest = Type.Object({ from: Target }, exactly)
+export const BackupSearchRequest = Type.Object({ from: TargetRequest }, exactly)
 
 export const BackupRestoreRequest = Type.Object(
   {
-    from: Type.Optional(Target),
+    from: Type.Optional(TargetRequest),
     backup: Type.Optional(given('The id of a backup. By default the newest')),
     atMs: Type.Optional(Moment('Instead: the latest backup up to this time')),
     groups: Type.Optional(
@@ -106,7 +108,7 @@ export const BackupRestoreRequest = Type.Object(
 )
 
 export const ClusterRestoreRequest = Type.Object(
-  { from: Type.Optional(Target), backup: BackupRestoreRequest.properties.backup },
+  { from: Type.Optional(TargetRequest), backup: BackupRestoreRequest.properties.backup },
   exactly,
 )
 
@@ -180,6 +182,7 @@ export const BackupPlan = Type.Object({
     Type.Object({ address: Type.String(), location: text('Where the repository is') }),
   ),
   notes: Type.Array(text('A sentence')),
+  nextDeploy: Type.Optional(NextDeploy),
 })
 export type BackupPlan = Static<typeof BackupPlan>
 

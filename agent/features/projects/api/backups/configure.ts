@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../../../../consensus/client.ts'
 import { dumpOf } from '../../../../../providers/projects/runner/dumps/recipes.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
+import { nextDeployOf } from '../../backups/declared/next-deploy.ts'
 import type { ProjectsContext } from '../context.ts'
 import type { BackupPlan, BackupPolicyRequest } from './answers.ts'
 import { backupStatusOf } from './status.ts'
@@ -23,6 +24,7 @@ export async function configure(
     repositories = [],
     notes = [],
   } = await context.backups.configure(name, { ...body, dumps }, call)
+  const nextDeploy = await nextDeployOf(context, policy)
   return {
     ...backupStatusOf(context, policy),
     target: body.to === undefined ? null : parseTarget(body.to.address).address,
@@ -35,5 +37,6 @@ export async function configure(
     leftOut: [...leftOut],
     repositories: [...repositories],
     notes: [...notes],
+    ...(nextDeploy && { nextDeploy }),
   }
 }

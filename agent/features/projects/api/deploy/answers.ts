@@ -4,6 +4,7 @@ import type { Bundle, ImageBuild } from '../../../../../providers/projects/model
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'
 import { ProjectDetail } from '../answers.ts'
+import { TargetRequest } from '../backups/answers.ts'
 import {
   DOMAIN,
   exactly,
@@ -158,6 +159,17 @@ const DEPLOY_OPTIONS = {
   acceptLosses: Type.Optional(
     flag('Carry out a plan that has `losses`. It counts only together with the confirmation of that plan'),
   ),
+  backups: Type.Optional(
+    Type.Object(
+      {
+        password: TargetRequest.properties.password,
+        declinesRestore: Type.Optional(
+          flag('Go on with a first deploy although a target has backups of the project'),
+        ),
+      },
+      { ...exactly, description: 'For the backup targets in the files' },
+    ),
+  ),
   dryRun: Type.Optional(flag('Only answer the plan')),
   confirmation: Type.Optional(Confirmation),
 }
@@ -239,6 +251,27 @@ const DeployLoss = Type.Object({
 })
 export type DeployLoss = Static<typeof DeployLoss>
 
+const DeployBackups = Type.Object({
+  where: text('The place of `backup` in the files'),
+  begins: Type.Optional(Type.Array(text('A target whose scheduled backups begin with this deploy'))),
+  needsPassword: Type.Optional(
+    flag('The cluster has no password yet, so the deploy needs `backups.password`'),
+  ),
+  sharesPassword: Type.Optional(flag('A new repository gets the password of earlier ones')),
+  locked: Type.Optional(text('A target whose repository needs `backups.password`')),
+  found: Type.Optional(
+    Type.Object(
+      {
+        from: Type.Omit(TargetRequest, ['password']),
+        usesGiven: flag('It opens with `backups.password`'),
+        on: Type.Optional(text('The host that should get the data')),
+      },
+      { description: 'The backups that keep a first deploy from starting. The first refusal is about them' },
+    ),
+  ),
+})
+export type DeployBackups = Static<typeof DeployBackups>
+
 export const DeployPlan = Type.Object({
   project: Type.String(),
   from: nullable(Type.Integer({ description: 'The version that runs' })),
@@ -287,6 +320,7 @@ export const DeployPlan = Type.Object({
   ),
   survival: Type.Optional(SurvivalPlan),
   backup: Type.Optional(Type.String({ description: 'What the backups of its local data lack' })),
+  backups: Type.Optional(DeployBackups),
   groups: Type.Optional(
     Type.Array(
       Type.Object({

@@ -8,7 +8,7 @@ import { parseTarget } from '../../../../../providers/restic/target.ts'
 import { messageOf } from '../../../../../runtime/errors.ts'
 import { commit, type WriteDecision } from '../../deploy/records.ts'
 import type { BackupsContext } from '../context.ts'
-import { storingPolicy } from '../policies.ts'
+import { storingPolicy } from '../policy-edits.ts'
 
 const BY_HAND = 'name the target with --from to restore a project, and with --to for its next backups'
 

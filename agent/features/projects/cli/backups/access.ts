@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
+import { passwordOf } from '../../../../../providers/restic/password.ts'
 import { readUpTo } from '../../../../../runtime/read.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { connect } from '../../../../cli/client-command.ts'
@@ -37,7 +38,6 @@ export function newPassword(): string {
     .replace(/.{8}(?!$)/g, '$&-')
 }
 
-/** Like restic, it ignores a byte order mark and the white space around the password. */
 async function readPassword(io: CliIo, file: string): Promise<string> {
   const malformed = (): CliError =>
     new CliError('CLI_FAILED', '--password-file must contain the password on one line, and nothing else')
@@ -51,7 +51,7 @@ async function readPassword(io: CliIo, file: string): Promise<string> {
       ? error
       : new CliError('CLI_FAILED', `--password-file cannot be read: ${error.code}`)
   })
-  const password = inputText(bytes, '--password-file').trim()
-  if (password === '' || /[\r\n\0]/.test(password)) throw malformed()
+  const password = passwordOf(inputText(bytes, '--password-file'))
+  if (password === null) throw malformed()
   return password
 }

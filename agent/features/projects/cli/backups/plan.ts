@@ -7,6 +7,9 @@ import type { NamedTarget } from '../../backups/operations.ts'
 import type { BackupSubject } from './subject.ts'
 import { intervalText, retentionText, scheduleText } from './words.ts'
 
+export const SAME_PASSWORD = 'These backups use the same password as your earlier ones.'
+export const NEXT_PASSWORD = 'If your next attempt prints a new password, store that one instead.'
+
 const OMISSIONS: Readonly<Record<BackupPlan['omitted'][number]['reason'], string>> = {
   excluded: 'excluded',
   dumped: 'the dump stands for its files',
@@ -62,11 +65,18 @@ export function backupPlanLines(subject: BackupSubject, plan: BackupPlan): reado
   ]
 }
 
+/** Shows a generated password. */
+export function shownPassword(password: string): readonly string[] {
+  return [
+    `Password: ${password}`,
+    'It is shown only this once. Store it outside the cluster: nobody can read the backups without it.',
+  ]
+}
+
 /** Shows a generated password, with the command that needs it. */
 export function passwordLines(subject: BackupSubject, to: NamedTarget): readonly string[] {
   return [
-    `Password: ${to.password}`,
-    'It is shown only this once. Store it outside the cluster: nobody can read the backups without it.',
+    ...shownPassword(to.password ?? ''),
     `To restore in a new cluster, ${to.secret === undefined ? '' : `set the secret "${to.secret}" there, `}put the password into FILE, and run:`,
     `  sudo ${subject.command('restore')} ${fromFlags(to.address, to.secret)} --password-file FILE`,
     '',

@@ -9,7 +9,7 @@ import { call } from '../calls.ts'
 import { connectWithTarget, newPassword } from './access.ts'
 import { watchTasks } from './follow.ts'
 import type { BackupPolicyOptions } from './options.ts'
-import { backupPlanLines, passwordLines } from './plan.ts'
+import { backupPlanLines, NEXT_PASSWORD, passwordLines, SAME_PASSWORD } from './plan.ts'
 import type { BackupSubject } from './subject.ts'
 
 /** The options that only a project has, as the fields of a request. */
@@ -32,8 +32,7 @@ export async function runBackup(
   const [api, to] = await connectWithTarget(io, options, 'to')
   if (options.remove !== undefined) return removeTarget(io, api, subject, options)
   const [everyMs, verifyEveryMs] = [options.every, verifyEvery].map((ms) => (ms === 'never' ? null : ms))
-  const anchorMs = options.at && new Date().setHours(options.at.hour, options.at.minute, 0, 0)
-  const settings = { everyMs, verifyEveryMs, keep: options.keep, anchorMs, dumps, excludes }
+  const settings = { everyMs, verifyEveryMs, keep: options.keep, ...timeOf(options), dumps, excludes }
   // With --verify, a bare --to only chooses among the targets.
   const naming = verifies ? (to?.secret ?? to?.hostKey ?? to?.password) : to
   const isPlanned = [...Object.values(settings), naming, options.dryRun].some((value) => value !== undefined)
@@ -66,7 +65,7 @@ async function changePolicy(
   const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
   const plan = await put(api, subject, { ...change, dryRun: true })
   const replaced = change.excludes?.length ? ['These exclusions replace all earlier ones.'] : []
-  tell([...backupPlanLines(subject, plan), ...replaced, ''])
+  tell([...backupPlanLines(subject, plan), ...replaced, ...nextDeployLines(plan), ''])
   if (options.dryRun === true) return plan
   if (options.yes !== true) await confirm(io)
   if (change.to === undefined) return put(api, subject, change)
@@ -76,14 +75,14 @@ async function changePolicy(
     hostKey: plan.targets.find(({ address }) => address === plan.target)?.hostKey ?? undefined,
   }
   if (!plan.needsPassword) {
-    if (to.password === undefined) tell(['These backups use the same password as your earlier ones.'])
+    if (to.password === undefined) tell([SAME_PASSWORD])
     return put(api, subject, { ...change, to })
   }
   // It is shown before the commit, whose answer may get lost.
   to.password = newPassword()
   tell(passwordLines(subject, to))
   return put(api, subject, { ...change, to }).catch((error) => {
-    io.note('If your next attempt prints a new password, store that one instead.')
+    io.note(NEXT_PASSWORD)
     throw error
   })
 }
@@ -99,7 +98,19 @@ async function removeTarget(
   io.print([
     `The target ${remove} ${dryRun === true ? 'would be' : 'is'} removed. Its backups stay, and \`${subject.command('backups')} --from ${shellQuote(remove)}\` lists them.`,
     ...(plan.targets.length === 0 ? [`No target is left, so ${subject.name} gets no more backups.`] : []),
+    ...nextDeployLines(plan),
   ])
+}
+
+/** A time without a zone is local, and only sets where the fixed intervals begin. */
+function timeOf({ at }: BackupPolicyOptions): Pick<Change, 'at' | 'anchorMs'> {
+  if (at === undefined) return {}
+  const { hour, minute, timeZone } = at
+  return timeZone ? { at: { hour, minute, timeZone } } : { anchorMs: new Date().setHours(hour, minute, 0, 0) }
+}
+
+function nextDeployLines({ nextDeploy }: BackupPlan): readonly string[] {
+  return nextDeploy ? [nextDeploy.text] : []
 }
 
 function put(api: ApiClient, { path }: BackupSubject, json: Change): Promise<BackupPlan> {

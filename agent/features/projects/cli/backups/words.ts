@@ -1,5 +1,5 @@
-import { scheduledAfter, type ZonedTime } from '../../../../../providers/schedules/interval.ts'
 import type { Retention } from '../../../../../providers/restic/snapshot.ts'
+import { scheduledAfter, type ZonedTime } from '../../../../../providers/schedules/interval.ts'
 import { counted, listed } from '../../../../../runtime/words.ts'
 import type { BackupTaskStatus } from '../../api/backups/answers.ts'
 
@@ -19,7 +19,12 @@ export function intervalText(ms: number | null): string {
 }
 
 /** "every day at 03:00 (Europe/Berlin)", "every week on Sunday at 03:00 (UTC)", "every 5 hours, next on 2026-01-31 at 03:00 (UTC)". */
-export function scheduleText(everyMs: number | null, anchorMs: number, nowMs: number, at?: ZonedTime): string {
+export function scheduleText(
+  everyMs: number | null,
+  anchorMs: number,
+  nowMs: number,
+  at?: ZonedTime,
+): string {
   if (everyMs === null) return intervalText(everyMs)
   const next = new Date(scheduledAfter({ everyMs, anchorMs, at }, nowMs))
   const zone = { timeZone: at?.timeZone }

@@ -97,6 +97,7 @@ export function deployCommand(io: CliIo): Command {
       'switch all requests at once, and keep the old version running until `projects promote`',
     )
     .option('-y, --yes', 'do not ask if a setting in the file deletes data or snapshots')
+    .option('--no-restore', 'start a new project although its backup target has backups of it')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--verbose', 'show the whole plan, every step, and the logs of containers that start slowly')
     .option(...DETACH_OPTION)

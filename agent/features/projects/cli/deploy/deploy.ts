@@ -27,7 +27,8 @@ import { groupIn } from '../groups.ts'
 import type { ByService } from '../values.ts'
 import { goalAfter, type WatchGoal } from '../watching/goals.ts'
 import { thenStandby } from '../watching/standby-goal.ts'
-import { type ProjectWatchOptions, watchChange } from '../watching/watch.ts'
+import { watchChange } from '../watching/watch.ts'
+import { type DeployBackupOptions, firstBackupLines, withBackupSteps } from './backups.ts'
 import { confirmLosses, confirmPlan } from './confirm-plan.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
 import { shortPlanLines } from './short-plan.ts'
@@ -36,7 +37,7 @@ export interface DeployOptions
   extends ImageBuildOptions,
     DomainOptions,
     StrategyOptions,
-    ProjectWatchOptions {
+    DeployBackupOptions {
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
   readonly verbose?: boolean
@@ -79,8 +80,9 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
       ? whole
       : following(whole, { source: from, path, files: [...file], ...given({ buildOn }) })
   const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
-  const put = (json: DeployRequest | ProjectFollowRequest) =>
-    call<DeployAnswer>(api, url, { method: 'PUT', json })
+  const put = withBackupSteps(io, api, options, (json: DeployRequest | ProjectFollowRequest) =>
+    call<DeployAnswer>(api, url, { method: 'PUT', json }),
+  )
   if (builds !== undefined) {
     const { buildImages } = await import('../builds/builds.ts')
     const planWith = async (wishes: DeployRequest['builds'] = {}) =>
@@ -132,6 +134,7 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
       plan: { ...confirmed, notes: [...confirmed.notes, ...unsent] },
     },
   )
+  if (!io.exitCode) tell(firstBackupLines(confirmed))
 }
 
 async function requestOf(

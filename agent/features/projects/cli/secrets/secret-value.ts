@@ -52,6 +52,20 @@ async function typedTwice(io: CliIo, name: string): Promise<Buffer> {
   }
 }
 
+/** Asks for one line without showing it, and leaves the terminal open for further questions. @throws CliError `CLI_ABORTED` */
+export async function typedUnseen(io: CliIo, question: string): Promise<string> {
+  const terminal = io.stdin as ReadStream
+  terminal.setRawMode(true).setEncoding('utf8')
+  try {
+    io.note(question)
+    for await (const line of typedLines(terminal)) return line
+    return ''
+  } finally {
+    // Node stops reading a terminal only when it goes from flowing to paused. Otherwise the command would never end.
+    terminal.setRawMode(false).resume().pause()
+  }
+}
+
 /** A terminal that does not echo does not edit lines either. */
 async function* typedLines(terminal: ReadStream): AsyncGenerator<string, void> {
   let line: string[] = []

@@ -12,6 +12,7 @@ import { place } from '../../../../../providers/projects/schedule/placing.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
 import { withCanaryNote } from '../../canary/plan.ts'
+import { withBackups } from '../backups.ts'
 import type { ProjectInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
@@ -25,7 +26,7 @@ export function planOf(
   by: string,
 ): WriteDecision<DeployPlan> {
   const cluster = context.clusterOf()
-  const planned = planOfGroups(context, inquiry, by)
+  const planned = withBackups(context, inquiry, planOfGroups(context, inquiry, by))
   const decision = {
     ...planned,
     answer: withAdviceForFile(withCanaryNote(planned.answer, inquiry.analysis.shape)),

@@ -5,6 +5,7 @@ import {
   standingOf,
 } from '../../../../../providers/projects/backups/standing.ts'
 import { areAllOn, type BackupTask, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
+import type { BackupTarget } from '../../../../../providers/projects/model/backups/policy.ts'
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
 import { projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
@@ -79,7 +80,10 @@ export function verificationHints(
 }
 
 /** Says what the backups of a project with local data lack, and what to do; null if they lack nothing. */
-export function backupGapOf(policy: BackupPolicy | undefined, name: string): string | null {
+export function backupGapOf(
+  policy: { readonly targets: readonly Pick<BackupTarget, 'address' | 'everyMs'>[] } | undefined,
+  name: string,
+): string | null {
   const { targets = [] } = policy ?? {}
   const command = `constellation projects backup ${name}`
   if (targets.length === 0) return `the data have no backup; \`${command} --to TARGET\` schedules one`

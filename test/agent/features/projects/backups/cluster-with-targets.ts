@@ -12,8 +12,11 @@ import { spoolManifest } from '../../../../../providers/projects/backups/save/ve
 import type { Version } from '../../../../../providers/projects/model/version.ts'
 import { projectServer } from '../api/server.ts'
 
-/** By `ADDRESS/NAME`. The backup with the id `bN` is the manifest at the index N, and was made at the time N. */
-type ModelRepositories = Map<string, { readonly password: string; readonly manifests: BackupManifest[] }>
+/** By `ADDRESS/NAME`. The backup with the id `bN` is the manifest at the index N, and was made at the time N * `everyMs`. */
+type ModelRepositories = Map<
+  string,
+  { readonly password: string; readonly manifests: BackupManifest[]; everyMs?: number }
+>
 
 /** The real operations and records, with hosts that answer from `repositories`. */
 export async function clusterWithTargets(
@@ -38,7 +41,7 @@ export async function clusterWithTargets(
     return {
       result: found.manifests.map(({ version, split }, at) => ({
         id: `b${at}`,
-        atMs: at,
+        atMs: at * (found.everyMs ?? 1),
         snapshot: `${at}`,
         version: version.number,
         method: 'stop',
@@ -61,8 +64,12 @@ export async function clusterWithTargets(
     membership: { members: () => [] },
     reports: { ask, askAll },
   } as unknown as BackupsContext
+  const operations = Object.assign(
+    server.context.backups,
+    backupOperations(() => context),
+  )
   return {
-    ...{ ...server, ...backupOperations(() => context), store, repositories, restics },
+    ...{ ...server, ...operations, store, repositories, restics },
     /** Adds a backup of the newest version of `shop` to the target n3, whose password is `right`. */
     async backUp(record = server.record(), more = {}): Promise<void> {
       const { manifests } = repositories.getOrInsert('n3/shop', { password: 'right', manifests: [] })

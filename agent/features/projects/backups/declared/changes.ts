@@ -1,0 +1,64 @@
+import { isDeepStrictEqual } from 'node:util'
+import type {
+  BackupPolicy,
+  BackupTarget,
+  DatabaseDump,
+} from '../../../../../providers/projects/model/backups/policy.ts'
+import { BACKUP_SETTINGS, type Setting } from '../../../../../providers/projects/spec/settings/table.ts'
+import { fingerprintOf, parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
+import type { SettingChange } from '../../api/deploy/answers.ts'
+
+const { at, dump, every, exclude, hostKey, keep, passwordSecret, secret, verifyEvery } = BACKUP_SETTINGS
+
+/** Lists what differs between two policies, in the words of the file. It shows no command of a dump, which may hold a password. */
+export function policyChanges(old: BackupPolicy, next: BackupPolicy): SettingChange[] {
+  const dumpText = (each: DatabaseDump): string => {
+    const { service, recipe, files } = each
+    const isNew = recipe === 'command' && !old.dumps.includes(each)
+    return `${service}=${isNew ? 'new command' : [recipe, ...files.slice(0, 1)].join(':')}`
+  }
+  const linesOf = (policy: BackupPolicy): Readonly<Record<string, string | null>> => ({
+    backup: listText(policy.targets.map(({ address }) => address).sort()),
+    ...(policy.targets.length > 0 &&
+      next.targets.length > 0 && {
+        [`backup.${at.key}`]: valueText(at, policy.at),
+        [`backup.${exclude.key}`]: listText(policy.excludes),
+        [`backup.${dump.key}`]: listText(policy.dumps.map(dumpText).sort()),
+      }),
+    ...Object.fromEntries(
+      next.targets.flatMap(({ address }) => {
+        const target = policy.targets.find((each) => each.address === address)
+        const prefix = next.targets.length > 1 ? `backup[${address}]` : 'backup'
+        return Object.entries(target ? targetLines(target) : {}).map(([key, text]) => [
+          `${prefix}.${key}`,
+          text,
+        ])
+      }),
+    ),
+  })
+  const before = linesOf(old)
+  return Object.entries(linesOf(next))
+    .map(([key, to]) => ({ key, from: before[key] ?? null, to }))
+    .filter(({ from, to }) => from !== to)
+}
+
+function targetLines(target: BackupTarget): Readonly<Record<string, string | null>> {
+  return {
+    [every.key]: valueText(every, target.everyMs ?? 'never'),
+    [keep.key]: valueText(keep, target.keep),
+    [verifyEvery.key]: valueText(verifyEvery, target.verifyEveryMs ?? 'never'),
+    [secret.key]: target.secret,
+    [hostKey.key]: target.hostKey && listText(parseHostKeys(target.hostKey).map(fingerprintOf)),
+    [passwordSecret.key]: target.passwordSecret ?? null,
+  }
+}
+
+/** Null stands for the default. */
+function valueText<Value>({ kind, byDefault }: Setting<Value>, value: Value | undefined): string | null {
+  if (value === undefined || (byDefault && isDeepStrictEqual(value, kind.parse(byDefault)))) return null
+  return String(kind.print(value))
+}
+
+function listText(items: readonly string[]): string | null {
+  return items.join(', ') || null
+}

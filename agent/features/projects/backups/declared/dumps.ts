@@ -1,0 +1,57 @@
+import { isDeepStrictEqual } from 'node:util'
+import { unsealed } from '../../../../../providers/projects/backups/access.ts'
+import { selectionOf, usesOf, withMounts } from '../../../../../providers/projects/backups/selection.ts'
+import type { BackupPolicy, DatabaseDump } from '../../../../../providers/projects/model/backups/policy.ts'
+import { dumpOf } from '../../../../../providers/projects/runner/dumps/recipes.ts'
+import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
+import type { DeclaredBackup } from '../../../../../providers/projects/spec/settings/declared.ts'
+import type { BackupsContext } from '../context.ts'
+import type { DeployedGroup } from './order.ts'
+
+/** Returns the dumps of a file. One that the policy has already is returned as it is stored. @throws ProjectError `PRJ_REFUSED` */
+export function declaredDumps(
+  store: BackupsContext['store'],
+  old: BackupPolicy,
+  backup: DeclaredBackup | undefined,
+): readonly DatabaseDump[] {
+  const readable = old.dumps.filter(({ sealed }) => sealed === undefined || store.secretValue(sealed))
+  return (backup?.dumps?.value ?? []).map(({ service, spec, load }) => {
+    const dump = dumpOf(service, spec, load)
+    return (
+      readable.find((each) => isDeepStrictEqual(meaningOf(unsealed(store, each)), meaningOf(dump))) ?? dump
+    )
+  })
+}
+
+/**
+ * Checks a dump against the new version. It keeps the mounts for which it stands as long as its service has one of them.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function fittedDump(
+  dump: DatabaseDump,
+  { dumps: stored, excludes }: Pick<BackupPolicy, 'dumps' | 'excludes'>,
+  groups: readonly DeployedGroup[],
+): DatabaseDump {
+  const group = groupOfDump(dump, groups)
+  if (group === undefined) throw refused(`remove this dump: the service "${dump.service}" does not run`)
+  const { shape, keys, hasStandby } = group
+  if (hasStandby) return dump
+  const mounted = usesOf(shape, keys).filter(({ service }) => service === dump.service)
+  const hasMoved = dump.mounts?.every((path) => !mounted.some(({ target }) => target === path))
+  const fitted = stored.includes(dump) && !hasMoved ? dump : withMounts(dump, shape, keys)
+  selectionOf(shape, keys, { dumps: [fitted], excludes })
+  return fitted
+}
+
+/** Returns the group that has the service of a dump. */
+export function groupOfDump(
+  { service }: DatabaseDump,
+  groups: readonly DeployedGroup[],
+): DeployedGroup | undefined {
+  return groups.find(({ shape }) => shape.services.some(({ name }) => name === service))
+}
+
+/** The scripts of a recipe change from release to release. */
+function meaningOf({ service, recipe, files, command, load }: DatabaseDump): readonly unknown[] {
+  return [service, recipe, files[0], recipe === 'command' && [command, load]]
+}

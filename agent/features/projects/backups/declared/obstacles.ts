@@ -1,0 +1,110 @@
+import { passwordIn } from '../../../../../providers/projects/backups/access.ts'
+import { misdatedIn } from '../../../../../providers/projects/model/backups/dates.ts'
+import { shellQuote } from '../../../../../runtime/shell-quote.ts'
+import { lasting } from '../../../../../runtime/words.ts'
+import type { DeployBackups, Refusal } from '../../api/deploy/answers.ts'
+import type { BackupsContext } from '../context.ts'
+import { resolveTarget } from '../targets.ts'
+import type { DeclaredBackupsOrder } from './order.ts'
+import type { ExaminedTarget } from './targets.ts'
+
+/** Why a deploy cannot go on, with the fields by which the command asks a person instead. */
+export interface BackupObstacle extends Pick<DeployBackups, 'locked' | 'found'> {
+  readonly refusal: Refusal
+}
+
+/** Returns the first password that is missing, or else the backups that a first deploy would ignore. */
+export function obstacleOf(
+  context: BackupsContext,
+  order: DeclaredBackupsOrder,
+  targets: readonly ExaminedTarget[],
+): BackupObstacle | undefined {
+  const [lacking] = targets.flatMap((each) => lackingPassword(context, order, each) ?? [])
+  if (lacking !== undefined || order.firstData === undefined || order.declinesRestore) return lacking
+  const { nowMs } = context.clusterOf()
+  const all = targets.flatMap(({ backups }) => backups).sort((a, b) => a.atMs - b.atMs)
+  const misdated = misdatedIn(all, nowMs)
+  const newest = all.findLast((each) => !misdated.includes(each)) ?? all.at(-1)
+  const examined = targets.find(({ backups }) => newest && backups.includes(newest))
+  if (!newest || !examined || newest.method === 'version') return undefined
+  const { lines, target, usesGiven } = examined
+  const { address, secret, hostKey } = target
+  const on = onlyHostOf(order)
+  const start = order.firstData === 'none' ? 'empty' : 'with what the host has, which may not be those data'
+  const isKnown = resolveTarget(context, order.name, { address }).target.password === target.password
+  return {
+    refusal: {
+      where: lines.to.where,
+      message: `${address} has backups of "${order.name}", the newest from ${lasting(Math.max(0, nowMs - newest.atMs))} ago, and the project would start ${start}`,
+      remedy: `${restoreAdvice(order, examined, !isKnown)}; to start without them, deploy with --no-restore`,
+    },
+    found: {
+      from: {
+        address,
+        ...(secret && { secret }),
+        ...(hostKey && { hostKey }),
+        ...(lines.passwordSecret && !usesGiven && { passwordSecret: lines.passwordSecret.value }),
+      },
+      usesGiven,
+      ...(on && { on }),
+    },
+  }
+}
+
+function lackingPassword(
+  { store }: BackupsContext,
+  order: DeclaredBackupsOrder,
+  examined: ExaminedTarget,
+): BackupObstacle | undefined {
+  const {
+    lines: { to, passwordSecret },
+    state,
+    usesGiven,
+  } = examined
+  const repository = `the backups of "${order.name}" in ${to.value}`
+  if (passwordSecret === undefined) {
+    if (state !== 'locked') return undefined
+    const naming =
+      'run `constellation secrets set backup-password`, add "password_secret: backup-password" here'
+    const remedy =
+      order.firstData === undefined || order.declinesRestore
+        ? `${naming}, and deploy again; or choose another target`
+        : `${restoreAdvice(order, examined, true)}; to start without them, choose another target, or ${naming}, and deploy with --no-restore`
+    const message = `this cluster lacks the password of ${repository}`
+    return { locked: to.value, refusal: { where: to.where, message, remedy } }
+  }
+  const { where, value: secret } = passwordSecret
+  const isSet = passwordIn(store, secret) !== null
+  const exists = store.secrets.values.has(secret)
+  if (isSet ? state !== 'locked' : usesGiven && !exists) return undefined
+  const message = `the secret "${secret}" ${isSet ? `does not open ${repository}` : exists ? 'holds no readable password on one line' : 'is not set'}`
+  const command = `constellation secrets set ${secret}`
+  const remedy =
+    state === 'missing'
+      ? `run \`${command}${exists ? '' : ' --generate --show'}\`, and store the password outside the cluster too`
+      : `run \`${command}\`, and give the password of the existing backups`
+  return { refusal: { where, message, remedy }, ...(state === 'locked' && !exists && { locked: to.value }) }
+}
+
+function restoreAdvice(
+  order: DeclaredBackupsOrder,
+  { lines }: ExaminedTarget,
+  needsPassword: boolean,
+): string {
+  const flags = Object.entries({
+    from: lines.to.value,
+    secret: lines.secret?.value,
+    'host-key': lines.hostKey?.value,
+    on: onlyHostOf(order),
+    'password-file': needsPassword && 'FILE',
+  }).flatMap(([flag, value]) => (value ? `--${flag} ${shellQuote(value)}` : []))
+  return `run \`constellation projects restore ${order.name} ${flags.join(' ')} --yes\`, and deploy again`
+}
+
+/** A deploy moves no data, so the restore must bring them to the host that the file asks for. */
+function onlyHostOf({ groups }: DeclaredBackupsOrder): string | undefined {
+  const hosts = new Set(
+    groups.flatMap(({ keys, hosts }) => (keys.length > 0 || groups.length === 1 ? hosts : [])),
+  )
+  return hosts.size === 1 ? [...hosts][0] : undefined
+}

@@ -1,0 +1,130 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { KvOperation } from '../../../../../consensus/client.ts'
+import { requireExcludable } from '../../../../../providers/projects/backups/exclusions.ts'
+import type { BackupPolicy } from '../../../../../providers/projects/model/backups/policy.ts'
+import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
+import { SourceError } from '../../../../../providers/sources/errors.ts'
+import type { Refusal } from '../../api/deploy/answers.ts'
+import type { BackupsContext } from '../context.ts'
+import { policyOrNew, storingPolicy, TARGETS_MAX } from '../policy-edits.ts'
+import { withSealedDumps } from '../sealed-dumps.ts'
+import { sealingPassword } from '../targets.ts'
+import { policyChanges } from './changes.ts'
+import { declaredDumps, fittedDump } from './dumps.ts'
+import { obstacleOf } from './obstacles.ts'
+import type { DeclaredBackupsOrder, DeclaredBackupsPlan } from './order.ts'
+import { declaredPolicy } from './policy.ts'
+import { backupNotes, retentionLosses } from './remarks.ts'
+import { type ExaminedTarget, examineTarget } from './targets.ts'
+
+const NOTHING: DeclaredBackupsPlan = { settings: [], losses: [], notes: [], refusals: [], operations: [] }
+
+/** As `BackupOperations.planDeclared`. */
+export async function planDeclared(
+  context: BackupsContext,
+  order: DeclaredBackupsOrder,
+  signal: AbortSignal,
+): Promise<DeclaredBackupsPlan> {
+  const { store } = context
+  const {
+    name,
+    groups,
+    declared: { backup },
+  } = order
+  const { where } = backup ?? order.declared
+  const { targets = [], exclude, dumps: dumpLines } = backup ?? {}
+  if (targets.length > TARGETS_MAX)
+    return {
+      ...NOTHING,
+      refusals: [{ where, message: `a project has at most ${TARGETS_MAX} targets`, remedy: 'remove one' }],
+    }
+  const refusals: Refusal[] = []
+  /** Turns what a step throws into a refusal of its line. */
+  const atLine = <Result>(
+    line: { readonly where: string } | undefined,
+    step: () => Result | Promise<Result>,
+  ): Promise<Result | []> =>
+    Promise.try(step).catch((error): [] => {
+      if (!(error instanceof ProjectError || error instanceof SourceError)) throw error
+      refusals.push({ where: line?.where ?? where, message: error.message, remedy: '' })
+      return []
+    })
+  const examined = (
+    await Promise.all(
+      targets.map((lines) => atLine(lines.to, () => examineTarget(context, order, lines, signal))),
+    )
+  ).flat()
+  const { nowMs } = context.clusterOf()
+  const opened = examined.map(({ target }) => target)
+  const old = policyOrNew(store, name, opened[0]?.password ?? '', nowMs)
+  const policy = declaredPolicy(old, backup, opened, nowMs)
+  if (!isDeepStrictEqual(policy.excludes, old.excludes))
+    await atLine(exclude, () =>
+      requireExcludable(
+        policy.excludes,
+        groups.flatMap(({ keys }) => keys),
+      ),
+    )
+  const dumps = await atLine(dumpLines, () =>
+    declaredDumps(store, old, backup).map((dump) =>
+      fittedDump(dump, { dumps: old.dumps, excludes: policy.excludes }, groups),
+    ),
+  )
+  if (refusals.length > 0) return { ...NOTHING, refusals }
+  const obstacle = obstacleOf(context, order, examined)
+  if (obstacle !== undefined) {
+    const { refusal, ...question } = obstacle
+    return { ...NOTHING, refusals: [refusal], backups: { where, ...question } }
+  }
+  const next = { ...policy, dumps }
+  const settings = policyChanges(old, next)
+  const needsPassword = opened.some(({ password }) => password === '')
+  const isChanged =
+    settings.length > 0 ||
+    examined.some(
+      ({ target, usesGiven }) =>
+        usesGiven ||
+        !old.targets.some(
+          ({ address, password }) => address === target.address && password === target.password,
+        ),
+    )
+  const begins = scheduledIn(next).filter((address) => !scheduledIn(old).includes(address))
+  const sharesPassword = examined.some(
+    ({ state, lines, usesGiven }) =>
+      state === 'missing' && !lines.passwordSecret && !usesGiven && !needsPassword,
+  )
+  return {
+    settings,
+    losses: examined.flatMap((each) => retentionLosses(context, old, each)),
+    notes: backupNotes(order, old, next, examined),
+    refusals,
+    ...(backup && { backups: { where, begins, needsPassword, sharesPassword } }),
+    operations: isChanged && !needsPassword ? storing(context, next, examined) : [],
+  }
+}
+
+function scheduledIn({ targets }: BackupPolicy): readonly string[] {
+  return targets.flatMap(({ address, everyMs }) => (everyMs === null ? [] : address))
+}
+
+/** A secret that the file names and the cluster lacks gets the password that the user has typed. */
+function storing(
+  context: BackupsContext,
+  next: BackupPolicy,
+  examined: readonly ExaminedTarget[],
+): readonly KvOperation[] {
+  const { store } = context
+  const { policy, operations } = withSealedDumps(context, next)
+  const at = new Date(context.clusterOf().nowMs).toISOString()
+  const secrets = new Map(examined.map(({ lines, target }) => [lines.passwordSecret?.value, target.password]))
+  return [
+    storingPolicy(context, policy),
+    ...operations,
+    ...examined.flatMap((each) => sealingPassword(context, each)),
+    ...[...secrets].flatMap(([secret, revision]) =>
+      secret === undefined || store.secrets.values.has(secret)
+        ? []
+        : store.namingSecret(secret, { revision, at, by: `deploy of ${policy.name}` }),
+    ),
+  ]
+}

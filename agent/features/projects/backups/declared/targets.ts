@@ -1,0 +1,185 @@
+import { randomUUID } from 'node:crypto'
+import { passwordIn } from '../../../../../providers/projects/backups/access.ts'
+import { upHostsOf } from '../../../../../providers/projects/backups/tasks.ts'
+import type { BackupTarget } from '../../../../../providers/projects/model/backups/policy.ts'
+import { backupQueueOf } from '../../../../../providers/projects/model/backups/policy.ts'
+import { keepsFewer } from '../../../../../providers/projects/model/backups/retention.ts'
+import { areOverlapping, itemText } from '../../../../../providers/projects/model/data-keys.ts'
+import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
+import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
+import type { DeclaredTarget } from '../../../../../providers/projects/spec/settings/declared.ts'
+import { parseTarget } from '../../../../../providers/restic/target.ts'
+import { parseHostKeys } from '../../../../../providers/sources/origins/git/host-keys.ts'
+import { requireTargetApart } from '../../account/refusals.ts'
+import type { BackupsContext } from '../context.ts'
+import { type FoundBackup, searchBackups } from '../listing.ts'
+import type { NamedTarget } from '../operations.ts'
+import { isWrongPassword, probeTarget, type ResolvedTarget, resolveTarget } from '../targets.ts'
+import type { DeclaredBackupsOrder } from './order.ts'
+import { schedulesOf } from './policy.ts'
+
+/** A target of the file, with what it has answered. */
+export interface ExaminedTarget extends ResolvedTarget {
+  readonly lines: DeclaredTarget
+  /** Of its repository. `unasked`: nothing depends on an answer. `locked`: no password at hand opens it. */
+  readonly state: 'unasked' | 'missing' | 'opens' | 'locked'
+  /** Oldest first. */
+  readonly backups: readonly FoundBackup[]
+  /** Its password is the one that the request has brought. */
+  readonly usesGiven: boolean
+}
+
+/**
+ * Opens a target if it is new, its access has changed, or the deploy depends on its backups. Any other target may be down.
+ * @throws ProjectError `PRJ_REFUSED`; SourceError for a malformed host key
+ */
+export async function examineTarget(
+  context: BackupsContext,
+  order: DeclaredBackupsOrder,
+  lines: DeclaredTarget,
+  signal: AbortSignal,
+): Promise<ExaminedTarget> {
+  const { name, firstData, groups } = order
+  const address = lines.to.value
+  if (lines.hostKey) parseHostKeys(lines.hostKey.value)
+  const had = context.store.backups.values.get(name)?.targets.find((each) => each.address === address)
+  const isWritten = had !== undefined && hasWritten(context, name, had)
+  const needsAnswer =
+    had === undefined ||
+    !hasSameAccess(context, had, lines) ||
+    (!isWritten && mayExpireMore(had, lines)) ||
+    (firstData !== undefined && !order.declinesRestore)
+  if (!needsAnswer) return { lines, state: 'unasked', backups: [], usesGiven: false, target: had }
+  if (had === undefined) await requireApart(context, order, address, signal)
+  const examined = await openTarget(context, order, lines, had, signal)
+  if (examined.state !== 'missing') return examined
+  if (isWritten)
+    throw refused(
+      `mount the disk of ${address}: the earlier backups are no longer there. \`constellation projects backup ${name} --remove ${address}\` gives them up`,
+    )
+  if (had === undefined && groups.some(({ keys, hosts }) => keys.length > 0 && hosts.join() === address))
+    throw refused(
+      `choose another host, a path, S3 or SFTP: ${address} has the data of "${name}", and would take its backups along`,
+    )
+  return examined
+}
+
+/** Tells whether this cluster has completed a backup to a target. */
+export function hasWritten({ store }: BackupsContext, name: string, { id }: BackupTarget): boolean {
+  return Object.entries(store.queues.values.get(backupQueueOf(name))?.tasks ?? {}).some(
+    ([key, { lastOk }]) => key.startsWith(`backup/${id}/`) && lastOk !== null,
+  )
+}
+
+/** A restore adds its target without a schedule, so no retention has been applied to the backups there yet. */
+function mayExpireMore(had: BackupTarget, lines: DeclaredTarget): boolean {
+  const { keep, everyMs } = schedulesOf(lines)
+  return keepsFewer(keep, had.keep) || (had.everyMs === null && everyMs !== null)
+}
+
+function hasSameAccess(
+  { store }: BackupsContext,
+  had: BackupTarget,
+  { secret, hostKey, passwordSecret }: DeclaredTarget,
+): boolean {
+  return (
+    had.secret === (secret?.value ?? null) &&
+    had.hostKey === (hostKey?.value ?? had.hostKey) &&
+    (!passwordSecret ||
+      passwordIn(store, passwordSecret.value) === store.secretValue(had.password)?.toString())
+  )
+}
+
+/** The hosts know only the data that are deployed already. */
+async function requireApart(
+  context: BackupsContext,
+  { name, groups }: DeclaredBackupsOrder,
+  address: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const target = parseTarget(address)
+  const path = target.kind === 'path' || target.kind === 'peer' ? target.path : null
+  const shared = groups
+    .flatMap(({ keys, hosts }) => (target.node === null || hosts.includes(target.node) ? keys : []))
+    .find((key) => path !== null && areOverlapping(key, `path:${path}/${name}`))
+  if (shared !== undefined)
+    throw refused(`choose another folder: the backups would share one with ${itemText(shared)}`)
+  await requireTargetApart(
+    context,
+    name,
+    { address, dataHosts: groups.flatMap(({ hosts }) => hosts) },
+    signal,
+  )
+}
+
+async function openTarget(
+  context: BackupsContext,
+  order: DeclaredBackupsOrder,
+  lines: DeclaredTarget,
+  had: BackupTarget | undefined,
+  signal: AbortSignal,
+): Promise<ExaminedTarget> {
+  const { name, groups, firstData } = order
+  const named: NamedTarget = {
+    address: lines.to.value,
+    secret: lines.secret?.value,
+    hostKey: lines.hostKey?.value,
+  }
+  const up = upHostsOf(context.clusterOf())
+  const writer = groups
+    .flatMap(({ keys, hosts }) => (keys.length > 0 ? hosts : []))
+    .find((node) => up.includes(node))
+  // A path is on the host that had the data, which may not be the one that gets them now.
+  const mayBeElsewhere = firstData !== undefined && named.address.startsWith('/')
+  const passwords = passwordsFor(context, order, lines, had)
+  for (const password of passwords.length > 0 ? passwords : [undefined]) {
+    const tried = { ...named, password: password ?? randomUUID() }
+    const resolved = resolveTarget(context, name, tried)
+    // Only the file counts, so the target does not borrow the keys of another project.
+    const target = { ...resolved.target, secret: named.secret ?? null }
+    try {
+      const { state, hostKey } = await probeTarget(context, name, { ...resolved, target }, writer, signal)
+      const search =
+        state === 'opens' || mayBeElsewhere
+          ? await searchBackups(context, name, { ...tried, hostKey: hostKey ?? undefined }, signal).catch(
+              (error) => {
+                if (state === 'opens' || !(error instanceof ProjectError) || isWrongPassword(error))
+                  throw error
+              },
+            )
+          : undefined
+      const backups = search?.found ?? []
+      return {
+        ...resolved,
+        target: {
+          ...target,
+          hostKey: hostKey ?? target.hostKey,
+          ...(password === undefined && { password: '' }),
+        },
+        lines,
+        state: backups.length > 0 ? 'opens' : state,
+        backups,
+        usesGiven: password !== undefined && password === order.password,
+      }
+    } catch (error) {
+      if (!isWrongPassword(error)) throw error
+    }
+  }
+  return { ...resolveTarget(context, name, named), lines, state: 'locked', backups: [], usesGiven: false }
+}
+
+/** Returns the passwords that may open a target. A new repository gets the first. */
+function passwordsFor(
+  context: BackupsContext,
+  { name, password: given, firstData }: DeclaredBackupsOrder,
+  { to, passwordSecret }: DeclaredTarget,
+  had: BackupTarget | undefined,
+): readonly string[] {
+  const { store } = context
+  if (passwordSecret) return [passwordIn(store, passwordSecret.value) ?? given ?? []].flat()
+  const usual = resolveTarget(context, name, { address: to.value }).target
+  // A restore has stored the password only for the target that it has read.
+  const siblings = firstData === undefined ? (store.backups.values.get(name)?.targets ?? []) : []
+  const stored = [usual, ...siblings].map(({ password }) => store.secretValue(password)?.toString())
+  return [...new Set(had ? [...stored, given] : [given, ...stored])].filter((each) => each !== undefined)
+}

@@ -1,0 +1,107 @@
+/* The steps by which `projects backup`, a restore and a deploy change a policy. */
+
+import { randomBytes } from 'node:crypto'
+import type { KvOperation } from '../../../../consensus/client.ts'
+import {
+  type BackupPolicy,
+  type BackupTarget,
+  CLUSTER_POLICY,
+  type TargetAccess,
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { defaultOf, TARGET_SETTINGS } from '../../../../providers/projects/spec/settings/table.ts'
+import { todayAt } from '../../../../providers/schedules/interval.ts'
+import { timeZoneNamed } from '../../../../providers/schedules/time-zone.ts'
+import { byName } from '../../../../runtime/text.ts'
+import type { BackupsContext } from './context.ts'
+import type { PolicyChange } from './operations.ts'
+
+export const TARGET_DEFAULTS = {
+  everyMs: Number(defaultOf(TARGET_SETTINGS.every)),
+  keep: defaultOf(TARGET_SETTINGS.keep),
+  verifyEveryMs: Number(defaultOf(TARGET_SETTINGS.verifyEvery)),
+} as const
+export const TARGETS_MAX = 8
+
+/** Returns the stored policy, or one without targets. @param password the revision that it gets if the cluster has none */
+export function policyOrNew(
+  store: BackupsContext['store'],
+  name: string,
+  password: string,
+  nowMs: number,
+): BackupPolicy {
+  // The first target may be a foreign repository, whose password must not replace that of the cluster.
+  const other = [...store.backups.values.values()]
+    .sort(byName)
+    .find((each) => store.secretValue(each.password))
+  return (
+    store.backups.values.get(name) ?? {
+      name,
+      targets: [],
+      password: other?.password ?? password,
+      anchorMs: nowMs,
+      dumps: [],
+      excludes: [],
+    }
+  )
+}
+
+/** Returns a target whose tasks have never run. */
+export function newTarget(fields: TargetAccess & Partial<BackupTarget>, nowMs: number): BackupTarget {
+  return { ...TARGET_DEFAULTS, ...fields, id: randomBytes(4).toString('hex'), sinceMs: nowMs }
+}
+
+/**
+ * Returns the policy with a target added or its access changed.
+ * @param isEmpty the target has no repository, so it counts as new, which allows the next backup to create one
+ */
+export function withTarget(
+  store: BackupsContext['store'],
+  name: string,
+  access: TargetAccess & Partial<BackupTarget>,
+  { nowMs, isEmpty }: { readonly nowMs: number; readonly isEmpty: boolean },
+): BackupPolicy {
+  const policy = policyOrNew(store, name, access.password, nowMs)
+  const had = policy.targets.find(({ address }) => address === access.address)
+  // The secret of the file no longer holds the password if the user gives another.
+  const kept = had && had.password !== access.password ? without(had, 'passwordSecret') : had
+  const target =
+    kept && !isEmpty
+      ? { ...TARGET_DEFAULTS, ...kept, ...access }
+      : newTarget({ ...(name === CLUSTER_POLICY && { verifyEveryMs: null }), ...kept, ...access }, nowMs)
+  return {
+    ...policy,
+    targets: had ? policy.targets.map((each) => (each === had ? target : each)) : [...policy.targets, target],
+  }
+}
+
+/** The operation that stores a policy. Commit it with `commit`, which orders the writes. */
+export function storingPolicy({ store }: BackupsContext, policy: BackupPolicy): KvOperation {
+  return {
+    verb: 'set',
+    key: store.prefixes.backups + policy.name,
+    value: Buffer.from(JSON.stringify(policy)),
+    flags: 0n,
+  }
+}
+
+/** Returns a target with the intervals and the retention that a change names. */
+export function withSchedules(target: BackupTarget, change: PolicyChange, nowMs: number): BackupTarget {
+  const { everyMs = target.everyMs, verifyEveryMs = target.verifyEveryMs, keep = target.keep } = change
+  // Giving the verifications anew also makes them forget whether the application has once got healthy.
+  const isSame = everyMs === target.everyMs && change.verifyEveryMs === undefined
+  const next = { ...target, everyMs, verifyEveryMs, keep, sinceMs: isSame ? target.sinceMs : nowMs }
+  if (change.verifyEveryMs === undefined) return next
+  return verifyEveryMs === null
+    ? { ...next, declinesVerification: true }
+    : without(next, 'declinesVerification')
+}
+
+/** Returns a policy with the time of day that a change names. @throws ProjectError `PRJ_REFUSED` for an unknown zone */
+export function withTime(policy: BackupPolicy, { at, anchorMs }: PolicyChange, nowMs: number): BackupPolicy {
+  if (at === undefined) return anchorMs === undefined ? policy : { ...without(policy, 'at'), anchorMs }
+  if (timeZoneNamed(at.timeZone) === null)
+    throw refused(`write a time zone such as Europe/Berlin; there is no ${JSON.stringify(at.timeZone)}`)
+  return { ...policy, at, anchorMs: todayAt(at, nowMs) }
+}

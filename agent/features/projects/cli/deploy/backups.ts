@@ -1,0 +1,113 @@
+import { listed } from '../../../../../runtime/words.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { Dialogue } from '../../../../cli/setup/dialogue.ts'
+import { untilSignal } from '../../../../process/signals.ts'
+import type { DeployAnswer, DeployBackups, DeployPlan, DeployRequest } from '../../api/deploy/answers.ts'
+import { newPassword } from '../backups/access.ts'
+import { NEXT_PASSWORD, SAME_PASSWORD, shownPassword } from '../backups/plan.ts'
+import { idsOf, postRestore, previewLines } from '../backups/restore.ts'
+import { restoreGoal } from '../backups/restore-goal.ts'
+import { typedUnseen } from '../secrets/secret-value.ts'
+import { type ProjectWatchOptions, watchAndTell } from '../watching/watch.ts'
+import { refusalLines } from './plan.ts'
+
+/** The flags of `deploy` that matter to its backups. */
+export interface DeployBackupOptions extends ProjectWatchOptions {
+  /** False with `--no-restore`. */
+  readonly restore?: boolean
+  readonly dryRun?: boolean
+}
+
+const PASSWORD_TRIES_MAX = 3
+
+/**
+ * Wraps the call that plans or deploys. Before it returns a plan, it asks a person for the password of existing backups and offers their
+ * restore. Before it deploys, it generates and shows the first password of a cluster.
+ */
+export function withBackupSteps<Request extends Pick<DeployRequest, 'dryRun' | 'backups'>>(
+  io: CliIo,
+  api: ApiClient,
+  options: DeployBackupOptions,
+  put: (request: Request) => Promise<DeployAnswer>,
+): (request: Request) => Promise<DeployAnswer> {
+  let backups: DeployRequest['backups'] = options.restore === false ? { declinesRestore: true } : undefined
+  let needsPassword = false
+  const send = (request: Request): Promise<DeployAnswer> => put({ ...request, ...(backups && { backups }) })
+  const mayAsk = !options.dryRun && !options.json && Dialogue.on(io) !== null
+  const plan = async (request: Request): Promise<DeployAnswer> => {
+    let answer = await send(request)
+    for (let tries = 0; mayAsk && answer.plan.backups?.locked && tries < PASSWORD_TRIES_MAX; tries++) {
+      const {
+        project,
+        backups: { locked },
+      } = answer.plan
+      const lead =
+        tries === 0 ? `${locked} has backups of ${project}.` : `That does not open the backups in ${locked}.`
+      const password = (await typedUnseen(io, `${lead} Type their password. It is not shown.`)).trim()
+      if (password === '') break
+      backups = { ...backups, password }
+      answer = await send(request)
+    }
+    const found = mayAsk && answer.plan.backups?.found
+    if (found && (await offerRestore(io, api, options, answer.plan, found, backups?.password)))
+      answer = await send(request)
+    needsPassword = answer.plan.backups?.needsPassword === true
+    return answer
+  }
+  return (request) => {
+    if (request.dryRun) return plan(request)
+    if (!needsPassword) return send(request)
+    const password = newPassword()
+    backups = { ...backups, password }
+    // It is shown before the commit, whose answer may get lost.
+    io[options.json ? 'note' : 'print']([...shownPassword(password), ''])
+    return send(request).catch((error) => {
+      io.note(NEXT_PASSWORD)
+      throw error
+    })
+  }
+}
+
+/** Says how to see the first backup, if a deploy has scheduled one. */
+export function firstBackupLines({ project, backups }: DeployPlan): readonly string[] {
+  if (!backups?.begins?.length) return []
+  return [
+    `A backup to ${listed(backups.begins)} follows by itself; \`sudo constellation projects backups ${project}\` shows it.`,
+    ...(backups.sharesPassword ? [SAME_PASSWORD] : []),
+  ]
+}
+
+/** Returns false if the person declines. @throws CliError unless the project then runs on the restored data */
+async function offerRestore(
+  io: CliIo,
+  api: ApiClient,
+  options: DeployBackupOptions,
+  { project: name, refusals }: DeployPlan,
+  { from, on, usesGiven }: NonNullable<DeployBackups['found']>,
+  password: string | undefined,
+): Promise<boolean> {
+  const order = { from: { ...from, ...(usesGiven && { password }) }, on }
+  const preview = await postRestore(api, name, { ...order, dryRun: true }).catch((error) => {
+    io.note(refusalLines(refusals))
+    throw error
+  })
+  if (!(await agrees(io, [`${refusals[0]?.message}.`, ...previewLines(name, preview)]))) return false
+  const { project } = await postRestore(api, name, { ...order, backup: idsOf(preview) })
+  await untilSignal(async ({ signal }) => {
+    const { result } = await watchAndTell(io, api, project, restoreGoal(project), options, signal)
+    if (result !== 'done')
+      throw new CliError(
+        result === 'open' ? 'CLI_BUSY' : 'CLI_FAILED',
+        'deploy again after the restore; the files are not deployed yet',
+      )
+  })
+  io.print('')
+  return true
+}
+
+async function agrees(io: CliIo, preview: readonly string[]): Promise<boolean> {
+  using dialogue = Dialogue.on(io)
+  return /^(y|yes|)$/i.test((await dialogue?.ask([...preview, 'Restore it, and then deploy? [Y/n]'])) ?? 'no')
+}

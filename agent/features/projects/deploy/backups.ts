@@ -1,0 +1,195 @@
+import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { localKeysOf } from '../../../../providers/projects/backups/selection.ts'
+import { withImageVolumes } from '../../../../providers/projects/data/items.ts'
+import type { Home } from '../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployPlan } from '../api/deploy/answers.ts'
+import type { DeclaredBackupsOrder, DeployedGroup } from '../backups/declared/order.ts'
+import { schedulesOf } from '../backups/declared/policy.ts'
+import { backupGapOf } from '../findings/rules/backups.ts'
+import type { DeployInquiry, ProjectInquiry } from './inquiry.ts'
+import type { WriteDecision } from './records.ts'
+import { keyRefusal } from './sealed.ts'
+
+/** A group with the data that its hosts have already. */
+interface SurveyedGroup extends DeployedGroup {
+  readonly homes: readonly Home[]
+}
+
+/**
+ * Adds what the deploy does to the backups, if its files have settings. It changes nothing.
+ * @param draft returns the plan without the backups, which says where the data will be
+ */
+export async function inquireBackups(
+  context: ProjectsContext,
+  inquiry: ProjectInquiry,
+  draft: () => DeployPlan,
+  signal: AbortSignal,
+): Promise<ProjectInquiry> {
+  const {
+    name,
+    request,
+    analysis: { declared },
+  } = inquiry
+  // A line that was not understood must not look like a deleted one.
+  const isRefused = inquiry.groups.some(({ analysis }) => analysis.refusals.length > 0) || keyRefusal(context)
+  if (declared === undefined || isRefused) return inquiry
+  const [basis, plan] = [basisOf(context, inquiry), draft()]
+  const groups = inquiry.groups.map((each) => groupOf(context, each, plan))
+  const order = {
+    ...request.backups,
+    name,
+    declared,
+    groups,
+    firstData: firstDataOf(context, inquiry, groups),
+  }
+  return { ...inquiry, backups: { ...(await context.backups.planDeclared(order, signal)), basis } }
+}
+
+/** Makes the backups a part of the plan, of its confirmation and of its transaction. */
+export function withBackups(
+  context: ProjectsContext,
+  inquiry: ProjectInquiry,
+  decision: WriteDecision<DeployPlan>,
+): WriteDecision<DeployPlan> {
+  if (inquiry.backups === undefined) return decision
+  const [{ basis, operations, backups, ...own }, plan] = [inquiry.backups, decision.answer]
+  const [settings, losses] = [
+    [...(plan.settings ?? []), ...own.settings],
+    [...(plan.losses ?? []), ...own.losses],
+  ]
+  const refusals = [...own.refusals, ...plan.refusals]
+  if (!isDeepStrictEqual(basis, basisOf(context, inquiry)))
+    refusals.push({
+      where: null,
+      message: 'the project or its backups have changed meanwhile',
+      remedy: 'deploy again',
+    })
+  const agreed = JSON.stringify([plan.confirmation?.digest, own.settings, own.losses])
+  const answer: DeployPlan = {
+    ...plan,
+    ...(settings.length > 0 && { settings }),
+    ...(losses.length > 0 && { losses }),
+    ...(backups && { backups }),
+    changesNothing: plan.changesNothing && own.settings.length + operations.length === 0,
+    notes: [...own.notes, ...plan.notes],
+    refusals,
+    confirmation:
+      refusals.length > 0
+        ? null
+        : plan.confirmation && { ...plan.confirmation, digest: hash('sha256', agreed, 'base64url') },
+  }
+  if (refusals.length > 0) return { answer }
+  return { ...decision, answer, operations: [...(decision.operations ?? []), ...operations] }
+}
+
+/** Refuses to carry out a plan whose backups have no password. The agent generates none, since nobody would get to keep it. */
+export function unlessWithoutPassword(decision: WriteDecision<DeployPlan>): WriteDecision<DeployPlan> {
+  const { answer: plan } = decision
+  if (!plan.backups?.needsPassword) return decision
+  const remedy =
+    'run `constellation secrets set backup-password --generate --show`, store the password outside the cluster, and add "password_secret: backup-password" here'
+  const refusal = {
+    where: plan.backups.where,
+    message: 'the cluster has no password for backups yet',
+    remedy,
+  }
+  return { answer: { ...plan, refusals: [...plan.refusals, refusal], confirmation: null } }
+}
+
+/** Returns the cluster as a first deploy ranks it: the hosts that the file names as backup targets come last. */
+export function withTargetsLast(cluster: Cluster, { name, analysis }: DeployInquiry): Cluster {
+  const hosts = analysis.declared?.backup?.targets.flatMap(({ to }) => parseTarget(to.value).node ?? []) ?? []
+  const old = cluster.projects.find((each) => each.name === name)
+  if (hosts.length === 0 || (old && old.current !== null && !isRemoved(old))) return cluster
+  const nodes = cluster.nodes.map((node) =>
+    hosts.includes(node.name) ? { ...node, priority: Infinity } : node,
+  )
+  return { ...cluster, nodes }
+}
+
+/** Says what the backups of a project with local data lack after a deploy; null if nothing. */
+export function backupGapAfter(
+  { store }: ProjectsContext,
+  project: string,
+  { declared }: Analysis,
+): string | null {
+  const before = backupGapOf(store.backups.values.get(project), project)
+  if (declared === undefined) return before
+  if (declared.backup === undefined)
+    return `the data have no backup; add \`backup: { to: TARGET }\` at ${declared.where}`
+  const targets = declared.backup.targets.map((lines) => ({ address: lines.to.value, ...schedulesOf(lines) }))
+  const gap = backupGapOf({ targets }, project)
+  // The user has chosen these targets, so one warning is enough, and `every: never` needs none.
+  return gap !== before && targets.some(({ everyMs }) => everyMs !== null) ? gap : null
+}
+
+/** Returns the records on which the answers of the targets rest. */
+function basisOf({ store }: ProjectsContext, { name, analysis }: ProjectInquiry): unknown {
+  const old = store.projects.values.get(name)
+  const secrets = analysis.declared?.backup?.targets.flatMap(({ secret, passwordSecret }) => [
+    secret,
+    passwordSecret,
+  ])
+  return [
+    store.backups.values.get(name),
+    old === undefined || isRemoved(old),
+    secrets?.map((line) => line && store.secrets.values.get(line.value)),
+  ]
+}
+
+function groupOf({ store }: ProjectsContext, inquiry: DeployInquiry, plan: DeployPlan): SurveyedGroup {
+  const {
+    name,
+    survey,
+    standby,
+    volumes,
+    pinned,
+    analysis: { shape },
+  } = inquiry
+  const { hosts } = plan.groups?.find((each) => each.name === name) ?? plan
+  const old = store.projects.values.get(name)
+  const homes = [
+    ...(old?.homes ?? []),
+    ...(survey?.homes ?? []),
+    ...(standby.found ? [standby.found] : []),
+  ].filter(
+    ({ node, places }) => Object.keys(places).length > 0 && (hosts.length === 0 || hosts.includes(node)),
+  )
+  const data = withImageVolumes(
+    shape,
+    ({ image }) => volumes.get(pinned.images[image]?.reference ?? '') ?? [],
+  )
+  const hasStandby = standby.isWanted ?? (standby.on !== undefined || old?.standby?.isWanted === true)
+  return { shape, keys: localKeysOf({ ...shape, data }, homes[0]), hosts, homes, hasStandby }
+}
+
+function firstDataOf(
+  { store }: ProjectsContext,
+  { name, survey, pinned, volumes }: ProjectInquiry,
+  groups: readonly SurveyedGroup[],
+): DeclaredBackupsOrder['firstData'] {
+  const record = store.projects.values.get(name)
+  const living = record && !isRemoved(record) ? record : undefined
+  if (living && (living.current !== null || living.move !== null)) return undefined
+  // An image that no host has yet may have a VOLUME.
+  const areImagesKnown = Object.values(pinned.images).every(({ reference }) => volumes.has(reference))
+  if (areImagesKnown && groups.every(({ keys }) => keys.length === 0)) return undefined
+  const homes = groups.flatMap((group) => group.homes)
+  if (homes.length === 0) return 'none'
+  const isComplete = groups.every((group) =>
+    group.keys.every((key) => group.homes.some(({ places }) => key in places)),
+  )
+  const hasRun =
+    survey?.plain.some(({ node }) => homes.some((home) => home.node === node)) ||
+    store.backups.values.get(name)?.targets.some(({ everyMs }) => everyMs !== null)
+  // A checkout may bring an empty folder, and a first deploy that has failed leaves empty volumes.
+  const hasOldVolume =
+    !living && homes.some(({ places }) => Object.values(places).some((place) => 'volume' in place))
+  return isComplete && (hasRun || hasOldVolume) ? undefined : 'doubtful'
+}
