@@ -1,8 +1,14 @@
 /* The README and docs/start are all that a new user has to read. */
 import t from 'tap'
+import { analyse } from '../../providers/projects/spec/analyse.ts'
+import { bundleOf } from '../providers/projects/spec/sources.ts'
 import { codeBlocks, PAGES, page } from './pages.ts'
 
 const START = PAGES.filter((path) => path.startsWith('docs/start/'))
+const GITEA = `services:
+  server: { image: gitea/gitea, ports: ["3000:3000"], volumes: [/data] }
+  db: { image: postgres }
+`
 
 /** The lines of a page's shell and YAML blocks, without their trailing comments. */
 function typedLines(path: string): readonly string[] {
@@ -31,4 +37,21 @@ t.test('every command has sudo, because init turns on access control', async (t)
     START.flatMap(typedLines).filter((line) => line.startsWith('constellation ')),
     [],
   )
+})
+
+t.test('every example of the settings is accepted as an override file, and keeps the domain', async (t) => {
+  const examples = START.flatMap((path) => codeBlocks(page(path))).filter(({ code }) =>
+    code.includes('x-constellation:'),
+  )
+  t.ok(examples.length > 5, 'the examples were read')
+  for (const { code } of examples) {
+    const bundle = bundleOf(GITEA, { 'compose.override.yaml': code })
+    const { refusals, declared } = await analyse(
+      { ...bundle, composeFiles: ['compose.yaml', 'compose.override.yaml'] },
+      'gitea',
+    )
+    t.same(refusals, [], code)
+    // A reader who copied an example without that line would take the site offline.
+    t.equal(declared?.domains?.value.length, 1, code)
+  }
 })
