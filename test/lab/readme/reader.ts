@@ -6,19 +6,19 @@ import { JOIN, type Step, sameButToken } from '../quick-start.ts'
 const COMMAND_MS_MAX = 400_000
 
 /**
- * Types a command as `admin` on a pseudo-terminal, and returns what the screen shows. `answer` is typed once a question appears.
+ * Types a command as `admin` on a pseudo-terminal, and returns what the screen shows. It answers one question with yes.
  * @throws Error with the output if the command fails
  */
-export async function type(site: ProjectSite, command: string, host = 'n1', answer = 'y'): Promise<string> {
+export async function type(site: ProjectSite, command: string, host = 'n1'): Promise<string> {
   const replies = `until [ -e .code ] || grep -qsi '\\[y/n\\]' .screen; do sleep 0.3; done
-    [ -e .code ] || echo ${answer}; until [ -e .code ]; do sleep 0.3; done`
+    [ -e .code ] || echo y; until [ -e .code ]; do sleep 0.3; done`
   const session = quoted(`stty cols 100 rows 50; ${command}; echo $? >.code`)
   const script = `rm -f .code .screen; (${replies}) | SHELL=/bin/sh script -qfc ${session} .screen`
   const raw = await asAdmin(site.lab.host(host), script, COMMAND_MS_MAX)
   const shown = stripVTControlCharacters(raw)
     .replace(/\r+\n/g, '\n')
     .replace(/^[^\n]*\r/gm, '')
-  site.options.tell(`${host}$ ${command}\n${shown.replace(/cstjoin1_\w+/g, 'TOKEN')}`)
+  site.options.tell(`${host}$ ${command}\n${shown}`.replace(/cstjoin1_\w+/g, 'TOKEN'))
   const code = await asAdmin(site.lab.host(host), 'cat .code')
   if (code !== '0') throw new Error(`${command} ended with ${code}:\n${shown}`)
   return shown

@@ -19,6 +19,8 @@ const PATIENCE_MS = 180_000
 
 /** The user of Gitea and what that user wrote under plain Compose. The first scene sets it. */
 let old: { readonly user: string; readonly writes: Writer['writes'] }
+/** The last scene judges these, so that a long plan does not keep the failover from being tested. */
+const plans = { standby: '', variable: '' }
 
 export const README: Group = {
   name: 'readme',
@@ -32,6 +34,7 @@ export const README: Group = {
     { what: 'deploying the output of `projects export` changes nothing', play: exported },
     { what: 'a third host arms the takeover', play: thirdHost },
     { what: 'the site survives a power cut, and the next deploy does not move it back', play: powerCut },
+    { what: 'the plan with a standby fits 15 lines, and that of a changed variable 6', play: shortPlans },
   ],
 }
 
@@ -73,14 +76,12 @@ async function secondHost(site: ProjectSite): Promise<void> {
   const steps = storyOf('two')
   const deploy = steps.findIndex((step) => 'command' in step && step.command === DEPLOY)
   await follow(site, steps.slice(0, deploy))
-  const plan = await type(site, `${DEPLOY} --dry-run`)
-  fits(plan, 15)
-  assert.match(plan, /raft recover/, 'the plan promises no takeover that two hosts cannot keep')
+  plans.standby = await planOf(site)
   await follow(site, steps.slice(deploy))
   await hasOldData(site)
   await shows(site, /backup.*succeeded/i)
   await writeProject(site, { release: 2 })
-  fits(await type(site, `${DEPLOY} --dry-run`), 6)
+  plans.variable = await planOf(site)
   await writeProject(site)
 }
 
@@ -114,6 +115,16 @@ async function powerCut(site: ProjectSite): Promise<void> {
   await type(site, DEPLOY)
   assert.equal(await hosts(), 'n2')
   await hasOldData(site, FLOATING_ADDRESS)
+}
+
+async function shortPlans(): Promise<void> {
+  fits(plans.standby, 15)
+  fits(plans.variable, 6)
+  assert.match(plans.standby, /raft\s+recover/, 'the plan promises no takeover that two hosts cannot keep')
+}
+
+async function planOf(site: ProjectSite): Promise<string> {
+  return (await type(site, `${DEPLOY} --dry-run`)).replace(/^This was a dry run.*/m, '')
 }
 
 /** Writes the lab's Gitea without its labels, which somebody without a Traefik does not have. */
