@@ -116,7 +116,7 @@ async function mends(t: Test, host: Host, line: string): Promise<void> {
     err: /cannot pull traefik.*repeat this command/,
   })
   await host.must(`docker tag aside ${TRAEFIK_IMAGE}`)
-  t.match(await host.must(line), /already a member.*Set up Docker and Traefik/s)
+  t.match(await host.must(line), /already a member.*Set up Docker, Traefik/s)
   t.equal(await host.must(STARTS), '1')
   t.match(await serves(host), 'nginx', 'with access control on')
 }

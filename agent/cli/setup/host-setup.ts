@@ -1,6 +1,5 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
-import { listed } from '../../../runtime/words.ts'
 import { refusal } from '../../cluster/joining/errors.ts'
 import type { Installation } from '../../cluster/joining/host/installation.ts'
 import { untilMember } from '../../cluster/joining/host/own-agent.ts'
@@ -213,7 +212,7 @@ export class HostSetup implements SetupHooks {
       .filter(([flag]) => flag !== OPEN_PORTS || this.#hasFirewall)
       .map(([flag, value]) => titleOf(flag, flags) + (value === true ? '' : ` ${value}`))
     if (done.length > 0)
-      this.#setup.say(`Set up ${listed(done)}.${isRestarted ? ' Restarted the agent.' : ''}`)
+      this.#setup.say(`Set up ${done.join(', ')}.${isRestarted ? ' Restarted the agent.' : ''}`)
   }
 
   #host(config: Config, before: Config, isFounding: boolean): SetupHost {
