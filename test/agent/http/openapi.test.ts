@@ -77,6 +77,7 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/start-without-quorum',
     'POST /api/v1/projects/*/takeover',
     'POST /api/v1/projects/*/release',
+    'GET /api/v1/projects/*/export',
     'POST /api/v1/projects/*/restore',
     'GET /api/v1/projects/*/backups',
     'POST /api/v1/projects/*/backups/search',

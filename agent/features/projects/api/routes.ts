@@ -1,5 +1,6 @@
 import type { Routes } from '../../../http/route-table.ts'
 import { addAccountRoutes } from '../account/routes.ts'
+import { addExportRoutes } from '../export/routes.ts'
 import { addJobRoutes } from '../jobs/routes.ts'
 import { addReleaseRoutes } from '../release/routes.ts'
 import { addUpdateRoutes } from '../updates/part.ts'
@@ -19,6 +20,7 @@ export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addStandbyRoutes(routes, context)
   addAccountRoutes(routes, context)
   addReleaseRoutes(routes, context)
+  addExportRoutes(routes, context)
   addBackupRoutes(routes, context)
   addClusterBackupRoutes(routes, context)
   addJobRoutes(routes, context)

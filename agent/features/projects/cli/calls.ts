@@ -48,7 +48,7 @@ export function refusalOf(
   })
 }
 
-/** As `refusalOf`, for `exec`, `run` and `restart`, which a host carries out without a change of the record. */
+/** As `refusalOf`, for commands such as `exec` and `export`, which change no record, and which an older agent may lack. */
 export function hostRefusalOf(api: ApiClient, response: Pick<ApiResponse, 'status' | 'body'>): CliError {
   const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
   if (code === 'PRJ_FAILED') return new CliError('CLI_FAILED', String(message))

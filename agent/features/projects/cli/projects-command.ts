@@ -6,6 +6,7 @@ import { type ClientOptions, clientCommand, newCommand } from '../../../cli/clie
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { dataCommand } from '../account/command.ts'
+import { exportCommand } from '../export/command.ts'
 import { cpCommand, filesCommand } from '../files/commands.ts'
 import { releaseCommand } from '../release/command.ts'
 import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from './about.ts'
@@ -57,6 +58,7 @@ function verbsByHeading(list: Command): Readonly<Record<string, readonly VerbEnt
     ],
     Versions: [
       [historyCommand, 'List the versions'],
+      [exportCommand, 'Print the settings for the Compose file'],
       [rollbackCommand, 'Go back to an earlier version'],
       [promoteCommand, 'Finish a deploy with --canary or --keep-old'],
       [outdatedCommand, 'Show which images have a newer one'],

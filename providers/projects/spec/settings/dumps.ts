@@ -9,6 +9,9 @@ export interface DumpWish {
   readonly load?: string
 }
 
+/** In a file, this stands for the user's own commands that the cluster has already. An export cannot show those, since they may hold a password. */
+export const STORED_DUMP = 'stored'
+
 /** Gives each dump the next load command of its service. Returns null if a load command is left over. */
 export function pairedDumps(dumps: ServicePairs, loads: ServicePairs): DumpWish[] | null {
   const unused = [...loads]

@@ -26,6 +26,11 @@ export type DeclaredIn<Table extends Settings> = {
   readonly [Field in keyof Table]?: Declared<ValueOf<Table[Field]>>
 }
 
+/** Values for some settings of a table. */
+export type ValuesIn<Table extends Settings> = {
+  readonly [Field in keyof Table]?: ValueOf<Table[Field]> | undefined
+}
+
 /** How one mapping is read. */
 interface MappingOptions {
   /** Names the mapping in messages. */

@@ -94,6 +94,7 @@ export const DEPLOY_SETTINGS = {
     key: 'unpublish',
     flag: '--unpublish',
     description: 'do not publish the ports of the domains on the hosts, so that updates can run side by side',
+    ofKey: 'without the line, only a port that takes 80 or 443 is left out',
     negation: 'publish them as the files say',
     byDefault: 'false',
     kind: kinds.SWITCH,

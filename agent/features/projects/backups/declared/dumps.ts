@@ -5,6 +5,7 @@ import type { BackupPolicy, DatabaseDump } from '../../../../../providers/projec
 import { dumpOf } from '../../../../../providers/projects/runner/dumps/recipes.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import type { DeclaredBackup } from '../../../../../providers/projects/spec/settings/declared.ts'
+import { STORED_DUMP } from '../../../../../providers/projects/spec/settings/dumps.ts'
 import type { BackupsContext } from '../context.ts'
 import type { DeployedGroup } from './order.ts'
 
@@ -15,7 +16,18 @@ export function declaredDumps(
   backup: DeclaredBackup | undefined,
 ): readonly DatabaseDump[] {
   const readable = old.dumps.filter(({ sealed }) => sealed === undefined || store.secretValue(sealed))
+  const own = Map.groupBy(
+    readable.filter(({ recipe }) => recipe === 'command'),
+    ({ service }) => service,
+  )
   return (backup?.dumps?.value ?? []).map(({ service, spec, load }) => {
+    if (spec === STORED_DUMP && load === undefined) {
+      const stored = own.get(service)?.shift()
+      if (stored !== undefined) return stored
+      throw refused(
+        `write the dump and load commands of "${service}" in place of "${spec}": this cluster has none`,
+      )
+    }
     const dump = dumpOf(service, spec, load)
     return (
       readable.find((each) => isDeepStrictEqual(meaningOf(unsealed(store, each)), meaningOf(dump))) ?? dump

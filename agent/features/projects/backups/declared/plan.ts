@@ -65,17 +65,19 @@ export async function planDeclared(
         groups.flatMap(({ keys }) => keys),
       ),
     )
-  const dumps = await atLine(dumpLines, () =>
-    declaredDumps(store, old, backup).map((dump) =>
-      fittedDump(dump, { dumps: old.dumps, excludes: policy.excludes }, groups),
-    ),
-  )
   if (refusals.length > 0) return { ...NOTHING, refusals }
   const obstacle = obstacleOf(context, order, examined)
   if (obstacle !== undefined) {
     const { refusal, ...question } = obstacle
     return { ...NOTHING, refusals: [refusal], backups: { where, ...question } }
   }
+  // The restore that is offered above brings the commands which an export only calls stored.
+  const dumps = await atLine(dumpLines, () =>
+    declaredDumps(store, old, backup).map((dump) =>
+      fittedDump(dump, { dumps: old.dumps, excludes: policy.excludes }, groups),
+    ),
+  )
+  if (refusals.length > 0) return { ...NOTHING, refusals }
   const next = { ...policy, dumps }
   const settings = policyChanges(old, next)
   const needsPassword = opened.some(({ password }) => password === '')

@@ -1,8 +1,12 @@
 import { routingOf } from '../../../../../providers/projects/domains/claims.ts'
 import { isSplit, labelOf, splitOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
-import { isRemoved, liveVersions } from '../../../../../providers/projects/model/record.ts'
+import { isRemoved } from '../../../../../providers/projects/model/record.ts'
 import { type DomainRoute, portText } from '../../../../../providers/projects/model/routing.ts'
+import {
+  type GroupSettings,
+  settingsOfGroup,
+} from '../../../../../providers/projects/spec/settings/of-record.ts'
 import {
   DEPLOY_SETTINGS as SETTINGS,
   type Setting,
@@ -52,20 +56,9 @@ function ofProject(record: Project | undefined, other: Project | undefined): rea
 
 function ofGroup(record: Project | undefined): readonly Shown[] {
   if (record === undefined) return []
-  const { on, copies, cpu, isOnce, failsBack } = record.rollout?.placementAfter ?? record.placement
-  const standby = record.standby?.isWanted ? record.standby : undefined
-  const data = liveVersions(record).at(-1)?.shape.data ?? []
-  const includes = standby?.includes.filter((path) => data.some(({ key }) => key === `path:${path}`)) ?? []
-  return [
-    shown(SETTINGS.on, on),
-    shown(SETTINGS.copies, copies),
-    shown(SETTINGS.cpu, cpu ?? undefined),
-    shown(SETTINGS.once, isOnce),
-    shown(SETTINGS.failback, failsBack),
-    shown(SETTINGS.standby, standby && ((standby.isChosen && standby.node) || true)),
-    shown(SETTINGS.standbyInclude, ...includes),
-    shown(SETTINGS.takeover, standby?.takeover),
-  ]
+  return Object.entries(settingsOfGroup(record)).map(([field, value]) =>
+    shown<unknown>(SETTINGS[field as keyof GroupSettings], ...[value].flat()),
+  )
 }
 
 function shown<Value>(

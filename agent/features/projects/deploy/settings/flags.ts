@@ -57,9 +57,16 @@ export function declaredFlags(
     origin: undefined,
     hasData: group.hasData || (group.old?.homes.length ?? 0) > 0,
   }))
+  // With `standby: true` of its own, a service does not inherit the host that the project names.
   const wishes = Object.entries(declared.services).map(
     ([service, lines]) =>
-      [service, { ...placementIn(lines), ...(lines.standby && { standby: lines.standby.value }) }] as const,
+      [
+        service,
+        {
+          ...placementIn(lines),
+          ...(lines.standby && { standby: lines.standby.value === true ? 'any' : lines.standby.value }),
+        },
+      ] as const,
   )
   const flags = flagsOfGroups(asIfNew, new Map(wishes), {
     placement: placementIn(declared),

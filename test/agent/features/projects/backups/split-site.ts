@@ -41,7 +41,7 @@ export async function splitSiteWithTarget(t: Test, repositories?: Parameters<typ
         .flatMap(({ homes }) =>
           homes.flatMap(({ places }) => Object.values(places).map(({ volume }) => volume)),
         ),
-    async backUp(records = savedGroupsOf('shop', site.groups())): Promise<void> {
+    async backUp(records = savedGroupsOf('shop', site.groups()), more = {}): Promise<void> {
       const policy = store.backups.values.get('shop') ?? { dumps: [], excludes: [] }
       for (const record of records) {
         const { node } = record.homes.at(-1)
@@ -50,6 +50,7 @@ export async function splitSiteWithTarget(t: Test, repositories?: Parameters<typ
           node,
           items: presentKeysOf(record).map((key) => ({ key, path: key })),
           split: savedSplitOf(record, site.groups(), node, 'linux/amd64'),
+          ...more,
         })
       }
     },

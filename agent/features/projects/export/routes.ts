@@ -1,0 +1,25 @@
+import { nameIn } from '../../../http/base/api-requests.ts'
+import { leaderCall } from '../../../http/base/leader-call.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { projectAt } from '../api/project-routes.ts'
+import { answering } from '../api/requests.ts'
+import { isCurrent } from '../deploy/records.ts'
+import { ExportAnswer } from './answers.ts'
+
+/** Adds the route that shows the settings of a project as a file would have them. */
+export function addExportRoutes(routes: Routes, context: ProjectsContext): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/projects/:name/export',
+    permission: 'project:read',
+    summary: 'The settings of a project as `x-constellation`, with secrets by name only.',
+    responses: { 200: { description: 'OK', json: ExportAnswer }, 404: 'There is no such project' },
+    answer: answering(async (request, reply): Promise<ExportAnswer> => {
+      const { exportProject } = await import('./operation.ts')
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      const { name, partOf = name } = projectAt(context, nameIn(request), mayBeStale)
+      return { ...(await exportProject(context, projectAt(context, partOf))), mayBeStale }
+    }),
+  })
+}

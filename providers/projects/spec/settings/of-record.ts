@@ -1,0 +1,28 @@
+import type { Project } from '../../model/project.ts'
+import { liveVersions } from '../../model/record.ts'
+import type { ValuesIn } from './reader.ts'
+import type { DEPLOY_SETTINGS, SERVICE_SETTINGS } from './table.ts'
+
+/** The values of the settings that each group of a project has for itself. */
+export type GroupSettings = Pick<
+  ValuesIn<typeof DEPLOY_SETTINGS>,
+  keyof typeof SERVICE_SETTINGS | 'standbyInclude' | 'takeover'
+>
+
+/** Returns the settings of one record as they are when its rollout has ended. */
+export function settingsOfGroup(record: Project): GroupSettings {
+  const { on, copies, cpu, isOnce, failsBack } = record.rollout?.placementAfter ?? record.placement
+  const standby = record.standby?.isWanted ? record.standby : undefined
+  const data = liveVersions(record).at(-1)?.shape.data ?? []
+  return {
+    on,
+    copies,
+    cpu: cpu ?? undefined,
+    once: isOnce,
+    failback: failsBack,
+    standby: standby !== undefined && ((standby.isChosen && standby.node) || true),
+    // The record also keeps the paths that only earlier versions have mounted.
+    standbyInclude: standby?.includes.filter((path) => data.some(({ key }) => key === `path:${path}`)),
+    takeover: standby?.takeover,
+  }
+}
