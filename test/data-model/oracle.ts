@@ -12,7 +12,19 @@ import {
   type Project,
 } from './model.ts'
 
-export const RULES = ['1', '2', '3', '4', '5', 'compose', 'advice', 'refusal', 'what-if', 'backup'] as const
+export const RULES = [
+  '1',
+  '2',
+  '3',
+  '4',
+  '5',
+  'compose',
+  'advice',
+  'refusal',
+  'what-if',
+  'backup',
+  'file',
+] as const
 export type Rule = (typeof RULES)[number]
 
 export interface Violation {

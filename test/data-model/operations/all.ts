@@ -7,11 +7,13 @@ import { EDITS } from './edits.ts'
 import { FILES } from './files.ts'
 import { HOSTS } from './hosts.ts'
 import { PROJECTS } from './projects.ts'
+import { SETTINGS } from './settings.ts'
 
 export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...EDITS,
   ...PROJECTS,
   ...BACKUPS,
+  ...SETTINGS,
   ...FILES,
   ...BY_HAND,
   ...ADVICE,
