@@ -68,6 +68,8 @@ export class Guard {
   async start(): Promise<void> {
     await this.deadlines.load()
     this.#fineAtMs = this.#with.timers.now()
+    // The users of a guard start after this. If the guard of the last run were removed meanwhile, they would trust its last heartbeat.
+    this.#neededAtMs = this.#fineAtMs
     this.#files.start()
     this.#container.start()
   }
