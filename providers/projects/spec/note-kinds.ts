@@ -32,6 +32,7 @@ export const NOTE_KINDS = {
   'idle-strategy': 'always',
   'ignored-key': 'once',
   'ipv4-only': 'once',
+  'kept-host': 'once',
   'missing-copies': 'always',
   'network-mode': 'once',
   'no-https': 'once',

@@ -8,7 +8,11 @@ export function withAdviceForFile(plan: DeployPlan): DeployPlan {
   return {
     ...withSurvivalReworded(plan),
     ...(groups && { groups: groups.map(withSurvivalReworded) }),
-    notes: notes.map((note) => ({ ...note, message: adviceForFile(note.message) })),
+    notes: notes.map((note) => ({
+      ...note,
+      message: adviceForFile(note.message),
+      ...(note.brief && { brief: adviceForFile(note.brief) }),
+    })),
     refusals: refusals.map((refusal) => {
       const [message, remedy] = [adviceForFile(refusal.message), adviceForFile(refusal.remedy)]
       const isReworded = message !== refusal.message || remedy !== refusal.remedy
@@ -19,5 +23,7 @@ export function withAdviceForFile(plan: DeployPlan): DeployPlan {
 
 function withSurvivalReworded<Part extends Pick<DeployPlan, 'survival'>>(part: Part): Part {
   const { survival } = part
-  return survival ? { ...part, survival: { ...survival, lines: survival.lines.map(adviceForFile) } } : part
+  if (survival === undefined) return part
+  const [lines, brief] = [survival.lines, survival.brief].map((each) => each?.map(adviceForFile))
+  return { ...part, survival: { ...survival, lines, brief } }
 }

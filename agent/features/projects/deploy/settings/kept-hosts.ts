@@ -50,7 +50,7 @@ export function appliedFlags(
     const on = keptOffCordoned(old, hosts?.value ?? flags.placement, cluster) ?? hosts
     const standby = keptStandby(old, flags.standby, isUnchanged('standby'), cluster)
     const noteAt = (kept: Kept<unknown> | null, where = declared.where): Remark[] =>
-      kept ? [{ where, message: kept.message, remedy: kept.remedy }] : []
+      kept ? [{ where, message: kept.message, remedy: kept.remedy, kind: 'kept-host' }] : []
     return {
       placement: on?.value ?? flags.placement,
       standby: standby?.value ?? flags.standby,
