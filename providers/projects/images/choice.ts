@@ -33,9 +33,9 @@ export interface ImageEvidence {
   readonly silent: readonly string[]
 }
 
-/** An image with a line for the plan, or why there is none. */
+/** An image with a line for the plan, or why there is none. `doubt` says why a newer image may exist. */
 export type ImageChoice =
-  | { readonly image: PinnedImage; readonly text: string }
+  | { readonly image: PinnedImage; readonly text: string; readonly doubt?: string }
   | { readonly message: string; readonly remedy: string }
 
 type Failure = Exclude<RegistryAnswer, { kind: 'found' }>
@@ -70,7 +70,7 @@ export function choose(evidence: ImageEvidence): ImageChoice {
     const rebuilt = newestOf(named.filter(({ isBuilt }) => isBuilt))
     if (kept !== null && rebuilt !== null && rebuilt.createdMs > kept.createdMs)
       return fromHost(evidence, rebuilt)
-    if (kept !== null) return { image: previous, text: `as before, since ${away}` }
+    if (kept !== null) return { image: previous, text: `as before, since ${away}`, doubt: away }
     return { message: away, remedy: 'Bring that host back, or build the image on another and deploy there.' }
   }
   if (registry.kind !== 'found') return withoutRegistry(evidence, registry)
@@ -93,9 +93,11 @@ function withoutRegistry(evidence: ImageEvidence, registry: Failure): ImageChoic
   const best = named.find((each) => each.node === node) ?? newestOf(named)
   const isKeptBetter =
     kept !== null && (best?.content === kept.content || (best?.createdMs ?? -1) < kept.createdMs)
+  const doubt = registry.kind === 'unreachable' &&
+    !registry.isUnasked && { doubt: `${evidence.name.registry} cannot be reached` }
   if (previous !== null && isKeptBetter)
-    return { image: previous, text: `as before, since ${said(evidence, briefly(registry))}` }
-  return best === null ? refusal(evidence, registry) : fromHost(evidence, best)
+    return { image: previous, text: `as before, since ${said(evidence, briefly(registry))}`, ...doubt }
+  return best === null ? refusal(evidence, registry) : { ...fromHost(evidence, best), ...doubt }
 }
 
 function fromHost(
@@ -121,6 +123,10 @@ function fromHost(
       why,
       ...(others.length > 0 ? [`another of that name is on ${others.slice(0, 5).join(', ')}`] : []),
     ].join('; '),
+    ...(mayBePulled &&
+      (registry?.kind === 'found' || registry?.kind === 'denied') && {
+        doubt: `the copy on ${node} is used, and not that of ${name.registry}`,
+      }),
   }
 }
 

@@ -19,6 +19,8 @@ export interface Pinned {
   readonly images: Readonly<Record<string, PinnedImage>>
   /** Where each comes from and why, for the plan. */
   readonly texts: Readonly<Record<string, string>>
+  /** Why an image may be outdated, for those that may be. */
+  readonly doubts?: Readonly<Record<string, string>>
   readonly refusals: readonly { readonly image: string; readonly message: string; readonly remedy: string }[]
 }
 
@@ -101,6 +103,7 @@ export class Pinner {
     return {
       images: Object.fromEntries(chosen.map(({ name, image }) => [name, image])),
       texts: Object.fromEntries(chosen.map(({ name, text }) => [name, text])),
+      doubts: Object.fromEntries(chosen.flatMap(({ name, doubt }) => (doubt ? [[name, doubt]] : []))),
       refusals: all.flatMap(([image, choice]) => ('message' in choice ? [{ image, ...choice }] : [])),
     }
   }

@@ -88,7 +88,10 @@ export async function pinWithBuilds(
     if ('message' in choice) refusals.push({ image, ...choice })
     else [images[image], texts[image]] = [choice.image, choice.text]
   }
-  return { images, texts, refusals }
+  const doubts = { ...others.doubts }
+  for (const [name, { build }] of Object.entries(images))
+    if (build && !wishes.has(name)) doubts[name] = 'nothing is built without --build'
+  return { images, texts, doubts, refusals }
 }
 
 /** The versions that are to run come first: the newest may have been rolled back for its image. */

@@ -264,6 +264,7 @@ function factsOf(
       name: image,
       reference,
       text: pinned.texts[image] ?? '',
+      ...(pinned.doubts?.[image] && { doubt: pinned.doubts[image] }),
     })),
     data: change === null ? [] : dataEffects(inquiry, change),
     risks: change === null ? [] : poolRisks(inquiry, change),

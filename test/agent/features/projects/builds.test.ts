@@ -102,7 +102,7 @@ t.test('a split project keeps the image of each group', async (t) => {
   t.ok(record('shop--web').versions[0]?.images.own?.build)
   t.match(JSON.parse((await deploy('--dry-run', '--json')).out).plan.images, [
     { name: 'redis' },
-    { text: /as built before/ },
+    { text: /as built before/, doubt: 'nothing is built without --build' },
   ])
 })
 

@@ -70,11 +70,11 @@ async function pin(node: string, hosts: Hosts, previous?: PinnedImage) {
   }
   const members = Object.keys(hosts).map((name) => ({ id: name, name, isAlive: hosts[name] !== null }))
   const pinner = new Pinner({ node, hosts: () => members, reports: reportsOf('caller'), timers: systemClock })
-  const { texts, refusals } = await pinner.pin(['app', 'app'], [], Object.keys(hosts), {
+  const { texts, doubts, refusals } = await pinner.pin(['app', 'app'], [], Object.keys(hosts), {
     signal,
     previous: previous && { app: previous },
   })
-  return { said: texts.app ?? `refused: ${refusals.map(({ message }) => message)}`, asked }
+  return { said: texts.app ?? `refused: ${refusals.map(({ message }) => message)}`, asked, doubts }
 }
 
 t.test('one host asks the registry, and the next only if that one cannot reach it', async (t) => {
@@ -115,6 +115,9 @@ t.test('a registry that is down takes no project back to an older image', async 
     n2: { hears: DOWN, has: { [OLD_TAG]: built(5) } },
   })
   t.match((await pin('n1', on(pulled(1)), FROM_HUB)).said, /^as before, since docker.io cannot be reached/)
+  for (const app of [pulled(1), pulled(7)])
+    t.same((await pin('n1', on(app), FROM_HUB)).doubts, { app: 'docker.io cannot be reached' })
+  t.same((await pin('n1', on(built(1)), FROM_HUB)).doubts, {})
   t.match((await pin('n1', on(pulled(7)), FROM_HUB)).said, /^from the host n1.*cannot be reached/)
   t.match(
     (await pin('n1', on(built(1)), FROM_HUB)).said,

@@ -303,7 +303,12 @@ export const DeployPlan = Type.Object({
     }),
   ),
   images: Type.Array(
-    Type.Object({ name: text('As in the file'), reference: Type.String(), text: text('How it was pinned') }),
+    Type.Object({
+      name: text('As in the file'),
+      reference: Type.String(),
+      text: text('How it was pinned'),
+      doubt: Type.Optional(text('Why it may be outdated')),
+    }),
   ),
   data: Type.Array(
     Type.Object({

@@ -1,6 +1,6 @@
 import { itemText, splitKey } from '../../../../../providers/projects/model/data-keys.ts'
 import { showingOf } from '../../../../../providers/projects/spec/note-kinds.ts'
-import { lasting } from '../../../../../runtime/words.ts'
+import { lasting, listed } from '../../../../../runtime/words.ts'
 import { section } from '../../../../cli/table.ts'
 import type { DeployPlan, PlanRisk } from '../../api/deploy/answers.ts'
 import { shortDigests } from '../words.ts'
@@ -42,6 +42,7 @@ export function shortPlanLines(plan: DeployPlan): readonly string[] {
       'Survives',
       ofEachGroup(plan, ({ survival }) => (survival?.isRepeated ? [] : (survival?.brief ?? []))),
     ),
+    ...section('Images', imageLines(plan)),
     ...section('Notes', noteLines(plan.notes.filter((note) => showingOf(note) !== 'data'))),
   ].map(shortDigests)
 }
@@ -93,6 +94,14 @@ function asWritten(key: string): string {
   const { kind, rest } = splitKey(key)
   if (kind === 'anonymous') return itemText(key)
   return kind === 'folder' && !rest.startsWith('.') ? `./${rest}` : rest
+}
+
+function imageLines({ images }: DeployPlan): readonly string[] {
+  return [...Map.groupBy(images, ({ doubt }) => doubt)].flatMap(([doubt, alike]) => {
+    const names =
+      alike.length > 1 && alike.length === images.length ? 'all' : listed(alike.map(({ name }) => name))
+    return doubt === undefined ? [] : `${names} may be outdated, since ${doubt}`
+  })
 }
 
 function risksOf({ risks = [] }: DeployPlan, wanted: PlanRisk['kind']): readonly string[] {

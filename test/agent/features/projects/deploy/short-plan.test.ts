@@ -5,6 +5,7 @@ import { NOT_SET_UP } from '../../../../../agent/features/certificates/coverage.
 import { planLines } from '../../../../../agent/features/projects/cli/deploy/plan.ts'
 import { shortPlanLines } from '../../../../../agent/features/projects/cli/deploy/short-plan.ts'
 import { requestOf, WEB, WITH_DB } from '../api/server.ts'
+import { declaredSite, RIGHT } from '../backups/declared-site.ts'
 import { PLAN } from '../cli/scripted.ts'
 import { site } from '../standby/site.ts'
 
@@ -12,6 +13,7 @@ const read = (path: string) => readFileSync(join(import.meta.dirname, '../../../
 const LABELLED = read('test/fixtures/gitea-compose.yml')
 /** A domain takes the place of the labels. */
 const GITEA = LABELLED.replace(/ +labels:\n( +traefik.*\n)+/, '')
+const VARIABLES = 'GITEA_VERSION=1.25\nDB_PASSWORD=word\n'
 const FLAGS = '--standby --domain git.example.com'
 const UNNAMED = 'ab'.repeat(32)
 const HOMES = [
@@ -27,12 +29,17 @@ const HOMES = [
 const PLAIN = { homes: HOMES, plain: [{ node: 'n1', containers: 3, running: 3 }] }
 const RESTARTS = `${WEB}    restart: always\n`
 
+/** Gives Redis its VOLUME, and the cluster no certificates. */
+function prepare({ world, context }: Pick<Awaited<ReturnType<typeof site>>, 'world' | 'context'>): void {
+  Object.assign(world, { volumes: { 'redis:7': ['/data'] }, dataBytes: 120e6 })
+  const names = new Map([['git.example.com', { routedBy: null, whyNoHttps: NOT_SET_UP }]])
+  context.surveyDomains = async () => ({ hasTraefik: true, names })
+}
+
 async function planning(t: Test) {
   const server = await site(t)
-  writeFileSync(join(t.testdirName, '.env'), 'GITEA_VERSION=1.25\nDB_PASSWORD=word\n')
-  Object.assign(server.world, { volumes: { 'redis:7': ['/data'] }, dataBytes: 120e6 })
-  const names = new Map([['git.example.com', { routedBy: null, whyNoHttps: NOT_SET_UP }]])
-  server.context.surveyDomains = async () => ({ hasTraefik: true, names })
+  writeFileSync(join(t.testdirName, '.env'), VARIABLES)
+  prepare(server)
   /** Returns the plan that the command prints. */
   const shown = async (flags: string, compose: string): Promise<string> => {
     const { code, out, err } = await server.deploy(flags, compose)
@@ -72,6 +79,29 @@ t.test('the first plan for Gitea with a standby fits 15 lines, on two hosts and 
     /^Project: .*\nChanges: +server, db, cache: taken over.*\nDowntime: server, db, cache: .*stops while its data .*\nData: .*the unnamed volume at \/data of service "cache".*\nBackup: +the data have no backup.*\nSurvives: yes.*\nNotes: /s,
   )
 })
+
+t.test(
+  'it also fits with the domain, the standby and a backup in the file, and without a registry',
+  async (t) => {
+    const { plan, world, context } = await declaredSite(t)
+    prepare({ world, context })
+    world.survey = PLAIN
+    const { pin } = context
+    context.pin = async (names) => ({
+      ...(await pin(names)),
+      doubts: Object.fromEntries(names.map((name) => [name, 'docker.io cannot be reached'])),
+    })
+    const key =
+      'x-constellation: { deploy: { domains: [git.example.com], standby: true, backup: { to: n3, at: "03:00" } } }'
+    const text = shortPlanLines(await plan(GITEA + key, RIGHT, { '.env': VARIABLES })).join('\n')
+    fits(t, text, 15)
+    t.match(
+      text,
+      /Settings: standby: true; backup.*`takeover: manual`.*Images: +all may be outdated.*`unpublish: true`/s,
+    )
+    t.notMatch(text, /no backup/)
+  },
+)
 
 t.test('the plan of a changed variable fits 6 lines, and --verbose and --json keep the rest', async (t) => {
   const { shown, settle, report } = await planning(t)

@@ -8,6 +8,7 @@ import {
   type ServicePlan,
   type VersionPlan,
 } from '../../../../../providers/projects/runner/plan/plan.ts'
+import { LINKED } from '../../../../../providers/projects/runner/update/stop-first.ts'
 import { safety } from '../../../../safety.ts'
 
 const bundleOf = (files: Record<string, string>) => ({
@@ -119,8 +120,8 @@ t.test('data are mounted from their places', async (t) => {
 t.test('a service joins the container that the agent names', async (t) => {
   const whole = plan({ services: { a: { network_mode: 'service:z', volumes_from: ['z:ro'] }, z: {} } })
   t.has(whole.services, [
-    { name: 'z', stopsFirst: /linked/ },
-    { name: 'a', stopsFirst: /linked/, rank: 1 },
+    { name: 'z', stopsFirst: LINKED },
+    { name: 'a', stopsFirst: LINKED, rank: 1 },
   ])
   const around = { ...AROUND, joined: new Map([['z', 'abc']]) }
   const { services } = creationOf(whole, whole.services[1] as ServicePlan, around, {
