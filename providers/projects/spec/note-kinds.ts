@@ -33,6 +33,7 @@ export const NOTE_KINDS = {
   'ignored-key': 'once',
   'ipv4-only': 'once',
   'kept-host': 'once',
+  'labelled-domain': 'once',
   'missing-copies': 'always',
   'network-mode': 'once',
   'no-https': 'once',

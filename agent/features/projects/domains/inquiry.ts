@@ -8,6 +8,7 @@ import { type Analysis, analyse, loadBundle } from '../../../../providers/projec
 import { isolationOf } from '../../../../providers/projects/spec/isolation.ts'
 import type { LoadedProject, LoadedService } from '../../../../providers/projects/spec/load.ts'
 import { printable, Remarks } from '../../../../providers/projects/spec/remark.ts'
+import { servesHost } from '../../../../providers/projects/spec/routes/own-labels.ts'
 import { routedFiles } from '../../../../providers/projects/spec/routes/routed-files.ts'
 import type { DeclaredDeploy } from '../../../../providers/projects/spec/settings/declared.ts'
 import { type DomainWish, parseDomain } from '../../../../providers/projects/spec/settings/domain.ts'
@@ -52,7 +53,15 @@ export async function analyseWithDomains(
   const kept = (before?.domains ?? []).filter(({ isPortChosen }) =>
     declared ? isPortChosen : !asked.remove?.includes('all'),
   )
-  const domains = wishes.flatMap((wish) => {
+  // Labels cannot unpublish a port, and a domain that they replaced unasked would lose its HTTPS.
+  const unlabelled = wishes.filter(
+    (wish) =>
+      asked.unpublish ||
+      before?.domains.some((each) => each.name === wish.name) ||
+      !leaveToLabels(wish, services, remarks),
+  )
+  if (unlabelled.length === 0) noteRepublished(before, plain.shape, remarks)
+  const domains = unlabelled.flatMap((wish) => {
     const route = resolveDomain(
       wish,
       kept.find((each) => each.name === wish.name),
@@ -63,7 +72,7 @@ export async function analyseWithDomains(
     remarks.refuse(route.where || (line?.where ?? ''), route.message, route.remedy)
     return []
   })
-  if (domains.length < wishes.length) return unrouted()
+  if (domains.length === 0 || domains.length < unlabelled.length) return unrouted()
 
   const routingWith = (unpublish: boolean | undefined): Routing => ({
     domains,
@@ -88,6 +97,17 @@ export async function analyseWithDomains(
     analysis: withRemarks(analysis, remarks),
     domains: { domains: planned, ...(unpublishable.length > 0 && { unpublishable }) },
   }
+}
+
+/** Adds a note and returns true if the user's own labels already give a bare host name the route that it asks for. */
+function leaveToLabels(wish: DomainWish, services: readonly LoadedService[], remarks: Remarks): boolean {
+  const routing = services.find((each) => servesHost(each, wish.name))
+  if (routing === undefined || (wish.service ?? wish.port) !== undefined) return false
+  remarks.note(routing.where, `your labels route ${wish.name}, and decide about its HTTPS`, '', {
+    kind: 'labelled-domain',
+    subject: wish.name,
+  })
+  return true
 }
 
 /** Returns the flags that replace all domains with those of the file. */

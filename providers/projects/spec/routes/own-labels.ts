@@ -24,6 +24,12 @@ export function routesHost(service: LoadedService, name: string): boolean {
   return valuesOf(service, /^traefik\.http\.routers\.[^.]+\.rule$/i).some((rule) => takesHost(rule, name))
 }
 
+/** Tells whether the labels of a service are enough for any visitor to reach it at a host name. */
+export function servesHost(service: LoadedService, name: string): boolean {
+  const isEnabled = valuesOf(service, /^traefik\.enable$/i).some((value) => parseBool(value) === true)
+  return isEnabled && routesHost(service, name) && !isHidden(service) && !mayBeProtected(service)
+}
+
 /** Tells whether a rule names a host, and is not limited to a path. */
 export function takesHost(rule: string, name: string): boolean {
   const { hosts, path } = scopeOf(rule)

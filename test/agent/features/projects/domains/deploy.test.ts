@@ -199,3 +199,19 @@ t.test('the group of the routed service has the domains of a split project', asy
   t.match(record('shop--web').versions[0]?.shape.routing?.domains, [{ name: NAME }])
   t.match(await plan(SHOP), { changesNothing: true, refusals: [], domains: [{ name: NAME }] })
 })
+
+t.test('a name that the labels of the project serve already is left to them', async (t) => {
+  const { plan } = await projectServer(t)
+  const labels = { 'traefik.enable': 'true', 'traefik.http.routers.a.rule': `Host(\`${NAME}\`)` }
+  const file = fileOf({ web: { ...ports('8080:80'), labels } })
+  const left = await plan(file, adding())
+  t.strictSame([left.refusals, left.domains], [[], undefined])
+  t.match(notesOf(left), `your labels route ${NAME}`)
+  const both = await plan(file, { domains: { add: [NAME, 'www.example.com'] } })
+  t.strictSame(
+    both.domains?.map(({ name }) => name),
+    ['www.example.com'],
+  )
+  t.match(verdictOf(await plan(file, adding(`${NAME}=web:80`))), /labels that route/)
+  t.match(verdictOf(await plan(file, adding(NAME, { unpublish: true }))), /labels that route/)
+})
