@@ -1,3 +1,4 @@
+import { on } from 'node:events'
 import { createReadStream } from 'node:fs'
 import type { ReadStream } from 'node:tty'
 import { readUpTo } from '../../../../../runtime/read.ts'
@@ -61,15 +62,15 @@ export async function typedUnseen(io: CliIo, question: string): Promise<string> 
     for await (const line of typedLines(terminal)) return line
     return ''
   } finally {
-    // Node stops reading a terminal only when it goes from flowing to paused. Otherwise the command would never end.
-    terminal.setRawMode(false).resume().pause()
+    terminal.setRawMode(false).pause()
   }
 }
 
 /** A terminal that does not echo does not edit lines either. */
 async function* typedLines(terminal: ReadStream): AsyncGenerator<string, void> {
   let line: string[] = []
-  for await (const chunk of terminal.iterator({ destroyOnReturn: false })) {
+  // After the stream's own iterator, `pause` would not stop the reading, and the command would never end.
+  for await (const [chunk] of on(terminal.resume(), 'data', { close: ['end'] })) {
     for (const key of String(chunk).replaceAll('\r\n', '\n')) {
       if (key === KEYS.interrupt || key === KEYS.end)
         throw new CliError('CLI_ABORTED', 'stopped; nothing has changed')
