@@ -33,6 +33,8 @@ export class Cluster {
   readonly disturbedMs = new Map<string, number>()
   /** The subcommands that `constellation projects` has in the installed package. */
   commands: readonly string[] = []
+  /** Whether `deploy` has `--verbose` in the installed package. Before 0.8.0 it always prints every step. */
+  hasVerboseDeploy = false
   readonly #network: Hosts
 
   private constructor(network: Hosts, hosts: readonly Host[], hasFaketime: boolean) {
@@ -65,6 +67,7 @@ export class Cluster {
     const join = /constellation join .*/.exec(printed)?.[0] ?? ''
     await Promise.all(others.map((host) => host.must(`${join} --wait 2m`, '', 180_000)))
     this.commands = (await first.must('constellation projects --help')).match(/(?<=^ {2})[a-z]+/gm) ?? []
+    this.hasVerboseDeploy = (await first.must('constellation deploy --help')).includes('--verbose')
     await this.whole()
   }
 

@@ -122,7 +122,8 @@ export class Play {
     const [{ model, watch }, { spec, contents, interruption }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
     // The steps of the hosts tell a deploy that has failed from one that was refused.
-    const ended = await this.command(project, words.startsWith('deploy ') ? `${words} --verbose` : words)
+    const isVerbose = words.startsWith('deploy ') && this.cluster.hasVerboseDeploy
+    const ended = await this.command(project, isVerbose ? `${words} --verbose` : words)
     const isInterrupted = ended.isDone && interruption !== undefined
     if (isInterrupted) await interruption()
     const result = { ...ended, isDone: ended.isDone && !isInterrupted }

@@ -115,7 +115,7 @@ async function joinLater(site: RentedSite): Promise<void> {
   await host.must('dpkg -i /mnt/constellation_*.deb; ip route add 198.19.4.0/24 dev eth0')
   assert.match((await host.run(site.invitation)).err, /this host routes 198.19.4.0\/24 to eth0/)
   await host.must('ip route delete 198.19.4.0/24')
-  assert.match(await host.must(site.invitation), /Added a local route/)
+  assert.match(await host.must(`${site.invitation} --verbose`), /Added a local route/)
   site.members.push(host)
   await site.served()
   await site.well()

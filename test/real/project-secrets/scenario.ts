@@ -131,6 +131,8 @@ void t.test('the secrets of projects stay secret, and survive', { timeout: 390_0
       safety(`an ordinary user: ${line}`),
     )
   await run(`secrets set password --file ${file('value', VALUES.first)}`)
+  // The search for secrets below covers the whole plan too.
+  await run(`deploy ${file('shop')} --dry-run --verbose`)
   t.match(await run(`deploy ${file('shop')}`), /your login for localhost/)
   t.same(await inContainer(engine), ['caller', 'env', 'first'])
 
