@@ -1,10 +1,22 @@
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Feature } from '../../contract/feature.ts'
-import { extendSnapshotCommand } from './cli/backups/cluster-commands.ts'
-import { deployCommand } from './cli/deploy/deploy-command.ts'
-import { projectsCommand } from './cli/projects-command.ts'
 import { secretsCommand } from './cli/secrets/secrets-command.ts'
 import { PROJECT_CODES } from './findings/codes.ts'
 import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
+
+// An agent would otherwise hold these commands and the parsers of their options for as long as it runs.
+const deployModule = onFirstUse<typeof import('./cli/deploy/deploy-command.ts')>(
+  import.meta,
+  './cli/deploy/deploy-command.ts',
+)
+const projectsModule = onFirstUse<typeof import('./cli/projects-command.ts')>(
+  import.meta,
+  './cli/projects-command.ts',
+)
+const snapshotModule = onFirstUse<typeof import('./cli/backups/cluster-commands.ts')>(
+  import.meta,
+  './cli/backups/cluster-commands.ts',
+)
 
 /** Compose projects that the cluster places, updates and moves, and their secrets. */
 export const PROJECTS: Feature<ProjectsOptions> = {
@@ -16,13 +28,13 @@ export const PROJECTS: Feature<ProjectsOptions> = {
       group: 'Projects',
       summary: 'Run a Compose project on the cluster, or update it',
       isDaily: true,
-      build: deployCommand,
+      build: (io) => deployModule().deployCommand(io),
     },
     {
       group: 'Projects',
       summary: 'Show projects and logs; roll back, back up, restore and move',
       isDaily: true,
-      build: projectsCommand,
+      build: (io) => projectsModule().projectsCommand(io),
     },
     {
       group: 'Projects',
@@ -31,7 +43,7 @@ export const PROJECTS: Feature<ProjectsOptions> = {
       build: secretsCommand,
     },
   ],
-  extendCommands: extendSnapshotCommand,
+  extendCommands: (program, io) => snapshotModule().extendSnapshotCommand(program, io),
   setup: {
     flags: [
       {

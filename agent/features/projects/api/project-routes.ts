@@ -16,7 +16,6 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { FromSource } from '../deploy/from-source.ts'
-import { withShownNotes } from '../deploy/notes.ts'
 import { commit, isCurrent, refresh } from '../deploy/records.ts'
 import { ProjectDetail, ProjectList, RouteAnswers } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
@@ -146,14 +145,21 @@ export async function deploy(
 ): Promise<DeployAnswer | DeployRefusal> {
   const { request } = reply
   // The readers of Compose files are of no use to an agent that never gets a deploy.
-  const [{ inquire }, { planOf }, { requireLevel }, { unlessLosing }, { unlessWithoutPassword }] =
-    await Promise.all([
-      import('../deploy/inquire.ts'),
-      import('../deploy/groups/plan.ts'),
-      import('../deploy/checks.ts'),
-      import('../deploy/settings/losses.ts'),
-      import('../deploy/backups.ts'),
-    ])
+  const [
+    { inquire },
+    { planOf },
+    { requireLevel },
+    { unlessLosing },
+    { unlessWithoutPassword },
+    { withShownNotes },
+  ] = await Promise.all([
+    import('../deploy/inquire.ts'),
+    import('../deploy/groups/plan.ts'),
+    import('../deploy/checks.ts'),
+    import('../deploy/settings/losses.ts'),
+    import('../deploy/backups.ts'),
+    import('../deploy/notes.ts'),
+  ])
   await refresh(context, leaderCall(reply))
   const inquiry = await inquire(context, name, body, { from, signal: clientSignal(reply) })
   // Registries and hosts may have taken long enough for the token to be revoked.
