@@ -36,18 +36,23 @@ export function updateRemarks(
   const groups = groupsOf(name, store.projects.values.values())
   const wasOn = groups[0]?.autoUpdate !== undefined
   const isOn = asked === undefined ? wasOn : asked !== false
+  const { declared } = inquiry.analysis
   // The file asks at each deploy, also for what is in force already.
-  const isAdded = Boolean(asked) && !(wasOn && inquiry.analysis.declared)
+  const isAdded = Boolean(asked) && !(wasOn && declared)
   const hasData = next.homes.length > 0 || knownItems(inquiry, version).some(({ scope }) => scope === 'local')
-  const isUnprotected =
-    isOn && hasData && !next.standby?.isWanted && !store.backups.values.get(name)?.targets.length
+  const backups = declared ? declared.backup : store.backups.values.get(name)
+  const isUnprotected = isOn && hasData && !next.standby?.isWanted && !backups?.targets.length
   const message = 'an automatic update needs a snapshot or a backup of the local data'
-  const backup = `\`constellation projects backup ${name} --to TARGET\``
-  const remedy = `add --standby; or deploy without --auto-update, run ${backup}, and deploy with it`
+  const backup = declared
+    ? 'add `backup: { to: TARGET }`'
+    : `run \`constellation projects backup ${name} --to TARGET\``
+  const remedy = declared
+    ? `${backup}, or --standby`
+    : `add --standby; or deploy without --auto-update, ${backup}, and deploy with it`
   const notes = [
     ...notesOf(
       'auto-update-idle',
-      isUnprotected && !isAdded && `${message}, so there is none until you run ${backup}`,
+      isUnprotected && !isAdded && `${message}, so there is none until you ${backup}`,
       isOn &&
         imageCheck() === 'off' &&
         'projects.image_check is off, so only `projects outdated --check` leads to an update',
