@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
+import { dataHolderOf, epochOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { StandbyOrder } from '../../../../providers/projects/schedule/standby/wish.ts'
 import type { ProjectsContext } from '../api/context.ts'
@@ -9,6 +10,8 @@ import type { DeployRequest } from '../api/deploy/answers.ts'
 export interface StandbyInquiry extends StandbyOrder {
   /** The size of the present data, if this deploy needs a new pool for them. */
   readonly dataBytes?: number
+  /** The file names another host for the standby, and the present one has snapshots that the holder lacks. */
+  readonly leavesSnapshots?: boolean
 }
 
 /** Asks the hosts for btrfs and room, if the deploy adds a standby or names another host for it. */
@@ -21,13 +24,36 @@ export async function inquireStandby(
 ): Promise<StandbyInquiry> {
   const old = store.projects.values.get(name)
   const found = poolToContinue(old, survey)
-  const order = { ...wish, id: randomBytes(4).toString('hex'), found }
   const { on, isWanted = on !== undefined } = wish
+  const changesHost = wish.isComplete && ![undefined, 'any', old?.standby?.node].includes(on)
+  const leavesSnapshots = changesHost && old !== undefined && (await hasOwnSnapshots(pools, old, signal))
+  const order = {
+    ...wish,
+    id: randomBytes(4).toString('hex'),
+    found,
+    ...(leavesSnapshots && { leavesSnapshots }),
+  }
   const needsPool =
     old?.standby || found ? on !== undefined && on !== 'any' && !clusterOf().poolsOf(name).has(on) : true
   if (!isWanted || !needsPool) return order
   const { obstacles, dataBytes } = await pools.inquire(name, old?.homes[0] ?? survey?.homes[0], signal)
   return { ...order, obstacles, ...(!found && { dataBytes }) }
+}
+
+/** Tells whether the standby has history from before the holder got the data. Unsent writes keep their pool anyway. */
+async function hasOwnSnapshots(
+  pools: ProjectsContext['pools'],
+  project: Project,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (!isPooled(project) || project.standby.node === null) return false
+  const [held, own] = await Promise.all(
+    [dataHolderOf(project), project.standby.node].map((node) => pools.statusOf(project.name, node, signal)),
+  )
+  return (own?.snapshots ?? []).some(
+    ({ name, epoch, kind }) =>
+      kind !== 'unsent' && epoch < epochOf(project) && !held?.snapshots.some((each) => each.name === name),
+  )
 }
 
 /** A record that says where the data are, or that has given the pool up, knows better than the survey. */

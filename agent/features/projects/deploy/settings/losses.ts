@@ -9,7 +9,7 @@ import { linesOf } from './flags.ts'
 
 /** Returns the data and snapshots that one group loses by the settings in the file. Without them, a typed flag is its own confirmation. */
 export function lossesOf(
-  { analysis: { declared }, group, survey }: DeployInquiry,
+  { analysis: { declared }, group, survey, standby }: DeployInquiry,
   { old, next }: DeployChange,
 ): DeployLoss[] {
   if (declared === undefined) return []
@@ -20,6 +20,11 @@ export function lossesOf(
     where: (lines[key] ?? declared).where,
     message,
   })
+  const left = old?.standby?.node
+  if (standby.leavesSnapshots && next.standby?.node !== left)
+    return [
+      loss('standby', `the standby of ${name} moves, which deletes the snapshots that only ${left} has`),
+    ]
   if (isPooled(next))
     return next.standby.isWanted || old?.standby?.isWanted === false
       ? []

@@ -5,7 +5,7 @@ import { safety } from '../../../../safety.ts'
 import { host } from '../api/fixtures.ts'
 import { requestOf, WITH_DB, withKey } from '../api/server.ts'
 import { SHOP, splitSite } from '../groups/site.ts'
-import { PLACES, site } from '../standby/site.ts'
+import { PLACES, poolWith, site } from '../standby/site.ts'
 
 const PAIR = withKey(WITH_DB, 'on: n1, standby: n2')
 const BARE = withKey(WITH_DB, '')
@@ -78,6 +78,18 @@ t.test('the standby goes back to the host of its line only when that host is fit
   world.nodes = [host('n1'), host('n3')]
   t.match(await plan(PAIR), { survival: { node: 'n3' }, refusals: [] })
   t.match((await plan(PAIR.replace('n2', 'n9'))).refusals, [{ message: 'n9 cannot be the standby' }])
+})
+
+t.test('the standby leaves a host with snapshots of its own only after a confirmation', async (t) => {
+  const { change, record, world, plan } = await running(t)
+  const epochs = [{ number: 2, base: null, last: null, isCreated: true }]
+  await change({ standby: { ...record().standby, node: 'n3', isChosen: false, epochs } })
+  const [early, late] = ['1-20261227T203000123Z-v1-deploy', '2-20261228T203000123Z-v1-copy']
+  world.pools = { n1: poolWith([late]), n3: poolWith([early, late]) }
+  t.match((await plan(PAIR)).losses, [{ key: 'standby', message: 'snapshots that only n3 has' }])
+  t.equal((await plan(PAIR.replace('n2', 'true'))).losses, undefined)
+  world.pools.n1 = poolWith([early, late])
+  t.equal((await plan(PAIR)).losses, undefined)
 })
 
 t.test('the plan says that a key with the present settings changes nothing', async (t) => {
