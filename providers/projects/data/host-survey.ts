@@ -116,6 +116,10 @@ export async function surveyHost(
       outdated[key] = place
 
   const isCertain = Object.keys(places).length > 0
+  const hasOnlyNewFolders =
+    isCertain &&
+    containers.length === 0 &&
+    Object.values(places).every((place) => 'path' in place && !wasUsed(place, marks))
   const lacking: string[] = []
   const neverUsed: string[] = []
   for (const [item, place] of outside) {
@@ -133,6 +137,7 @@ export async function surveyHost(
     // The engine lists mounts and volumes in another order each time, and a plan is confirmed by its bytes.
     places: Object.fromEntries(Object.entries(places).sort(byKey)),
     ...{ isCertain, outdated, lacking, neverUsed },
+    ...(hasOnlyNewFolders && { hasOnlyNewFolders }),
     unused: [...others]
       .sort(byKey)
       .map(([, place]) => place)

@@ -22,6 +22,8 @@ export interface HostSurvey {
   readonly places: DataLocations
   /** Whether the project has had any of them here. Otherwise the host just has a path or an external volume of that name. */
   readonly isCertain: boolean
+  /** All of them are folders that no container and no mark of the project names, as those of a new checkout. */
+  readonly hasOnlyNewFolders?: true
   /** How many containers plain Compose has of it, and how many of those run. */
   readonly containers: number
   readonly running: number
@@ -39,6 +41,8 @@ export interface HostSurvey {
 export interface DataSurvey {
   /** The hosts with data for it. If there are several, the user must choose. */
   readonly homes: readonly Home[]
+  /** The hosts that have only folders which the project has never used. Absent if there is none. */
+  readonly withNewFolders?: readonly string[]
   /** The hosts where plain Compose has containers of it. */
   readonly plain: readonly { readonly node: string; readonly containers: number; readonly running: number }[]
   /** Data that it has had, and that the new files do not mount. */
@@ -70,8 +74,10 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
   const pool = newestPool(
     hosts.flatMap(({ pools = [] }) => pools).filter(({ pool }) => !replaced.includes(pool)),
   )
+  const withNewFolders = hosts.flatMap(({ node, hasOnlyNewFolders }) => (hasOnlyNewFolders ? node : []))
   return {
     ...(pool && { pool }),
+    ...(withNewFolders.length > 0 && { withNewFolders }),
     homes: (certain.length > 0 || pool ? certain : withData).map(({ node, places }) => ({ node, places })),
     plain: hosts.flatMap(({ node, containers, running }) =>
       containers > 0 ? [{ node, containers, running }] : [],

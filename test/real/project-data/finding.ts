@@ -43,6 +43,8 @@ export function findingScenarios(t: Test, n1: TestHost): void {
       'volume:old': { volume: 'plain_old' },
       'folder:data': { path: data },
     })
+    const onlyFolder = await shapeOf({ db: ['./data:/data'] })
+    t.ok((await n1.survey('plain', onlyFolder, dirname(data))).hasOnlyNewFolders)
 
     const adopted = await shapeOf({ db: { image: 'db:1', volumes: ['files:/files', './data:/data'] } })
     await n1.open(projectOf('plain', adopted, { homes: [{ node: 'n1', places: found.places }] }))
@@ -51,6 +53,7 @@ export function findingScenarios(t: Test, n1: TestHost): void {
       found.places,
       'after remove, a deploy finds what was adopted',
     )
+    t.notOk((await n1.survey('plain', onlyFolder, dirname(data))).hasOnlyNewFolders)
     rmSync(data, { recursive: true })
     t.notOk('folder:data' in (await n1.survey('plain', adopted)).places)
   })

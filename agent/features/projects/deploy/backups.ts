@@ -19,6 +19,8 @@ import { keyRefusal } from './sealed.ts'
 /** A group with the data that its hosts have already. */
 interface SurveyedGroup extends DeployedGroup {
   readonly homes: readonly Home[]
+  /** Its hosts have only folders that it has never used. */
+  readonly isCheckout: boolean
 }
 
 /**
@@ -166,7 +168,9 @@ function groupOf({ store }: ProjectsContext, inquiry: DeployInquiry, plan: Deplo
     ({ image }) => volumes.get(pinned.images[image]?.reference ?? '') ?? [],
   )
   const hasStandby = standby.isWanted ?? (standby.on !== undefined || old?.standby?.isWanted === true)
-  return { shape, keys: localKeysOf({ ...shape, data }, homes[0]), hosts, homes, hasStandby }
+  const isCheckout =
+    !old?.homes.length && !standby.found && homes.some(({ node }) => survey?.withNewFolders?.includes(node))
+  return { shape, keys: localKeysOf({ ...shape, data }, homes[0]), hosts, homes, hasStandby, isCheckout }
 }
 
 function firstDataOf(
@@ -182,6 +186,7 @@ function firstDataOf(
   if (areImagesKnown && groups.every(({ keys }) => keys.length === 0)) return undefined
   const homes = groups.flatMap((group) => group.homes)
   if (homes.length === 0) return 'none'
+  if (groups.some(({ isCheckout }) => isCheckout)) return 'doubtful'
   const isComplete = groups.every((group) =>
     group.keys.every((key) => group.homes.some(({ places }) => key in places)),
   )

@@ -1,4 +1,6 @@
 import t, { type Test } from 'tap'
+import { surveyOf } from '../../../../../providers/projects/data/survey.ts'
+import { NOTHING_FOUND } from '../../../../providers/projects/schedule/standby/model.ts'
 import { until } from '../../../../until.ts'
 import { WEB } from '../api/server.ts'
 import { declaredSite, fileWith, RIGHT } from './declared-site.ts'
@@ -98,4 +100,10 @@ t.test('a failed first deploy can be repeated, and a removed project does not st
   )
   world.survey = { homes: HOMES }
   t.same((await plan(FILE)).refusals, [])
+  const inFolder = FILE.replace('db:/data', './db:/data')
+  const found = { ...NOTHING_FOUND, places: { 'folder:db': { path: '/home/ann/shop/db' } } }
+  world.survey = surveyOf(new Map([['n2', found]]), [])
+  t.same((await plan(inFolder)).refusals, [], 'the folder that it has used')
+  world.survey = surveyOf(new Map([['n2', { ...found, hasOnlyNewFolders: true }]]), [])
+  t.ok((await plan(inFolder)).backups?.found, 'the folder of a new checkout')
 })
