@@ -5,7 +5,7 @@ import type { DataPlace } from '../../model/project.ts'
 import { type PlaceUser, usersOf, userText } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { type LeftMark, leftMarkOf, type ProjectMarks } from '../marks.ts'
-import { type DataLocations, groupsOf, holds, placeText } from '../places.ts'
+import { type DataLocations, groupsOf, holds } from '../places.ts'
 import { planSwaps } from './planning.ts'
 import { hasBegun, rename } from './renaming.ts'
 
@@ -47,25 +47,22 @@ export async function vacate(
   const passing = users.find((user) => isAboutToGo(host, user))
   if (passing !== undefined)
     throw new ProjectError('PRJ_BUSY', `${host.node} has not removed ${userText(passing)} yet`)
-  await aloneWith(
-    host,
-    Object.values(names)
-      .map((place) => placeText(place))
-      .sort(),
-    async () => {
-      const planned = await planSwaps(host, project, { id, names, marks }, signal)
-      const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
-      const used = new Set(users.map(({ place }) => place))
-      const ceded = [...used].filter((place) => !swaps.some(({ name }) => holds(name, place)))
-      const renaming = {
-        id,
-        swaps,
-        ...(ceded.length > 0 && { ceded }),
-        ...(movedTo !== undefined && { movedTo }),
-      }
-      await rename(host, project, renaming, marks, signal)
-    },
+  const locks = Object.values(names).map((place) =>
+    'volume' in place ? `volume:${place.volume}` : `path:${place.path}`,
   )
+  await aloneWith(host, locks.sort(), async () => {
+    const planned = await planSwaps(host, project, { id, names, marks }, signal)
+    const swaps = planned.map(({ staged: _, hasData: __, ...swap }) => swap)
+    const used = new Set(users.map(({ place }) => place))
+    const ceded = [...used].filter((place) => !swaps.some(({ name }) => holds(name, place)))
+    const renaming = {
+      id,
+      swaps,
+      ...(ceded.length > 0 && { ceded }),
+      ...(movedTo !== undefined && { movedTo }),
+    }
+    await rename(host, project, renaming, marks, signal)
+  })
 }
 
 /** Tells whether the project has left data under a name, which are kept beside it now. */
