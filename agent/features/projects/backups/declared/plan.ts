@@ -4,6 +4,7 @@ import { requireExcludable } from '../../../../../providers/projects/backups/exc
 import type { BackupPolicy } from '../../../../../providers/projects/model/backups/policy.ts'
 import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
 import { SourceError } from '../../../../../providers/sources/errors.ts'
+import { adviceOf } from '../../../../../runtime/errors.ts'
 import type { Refusal } from '../../api/deploy/answers.ts'
 import type { BackupsContext } from '../context.ts'
 import { policyOrNew, storingPolicy, TARGETS_MAX } from '../policy-edits.ts'
@@ -46,7 +47,8 @@ export async function planDeclared(
   ): Promise<Result | []> =>
     Promise.try(step).catch((error): [] => {
       if (!(error instanceof ProjectError || error instanceof SourceError)) throw error
-      refusals.push({ where: line?.where ?? where, message: error.message, remedy: '' })
+      const { problem, remedy } = adviceOf(error)
+      refusals.push({ where: line?.where ?? where, message: problem, remedy })
       return []
     })
   const examined = (

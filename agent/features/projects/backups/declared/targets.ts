@@ -59,7 +59,8 @@ export async function examineTarget(
     )
   if (had === undefined && groups.some(({ keys, hosts }) => keys.length > 0 && hosts.join() === address))
     throw refused(
-      `choose another host, a path, S3 or SFTP: ${address} has the data of "${name}", and would take its backups along`,
+      `${address} has the data of "${name}", and would take its backups along`,
+      'choose another host, a path, S3 or SFTP',
     )
   return examined
 }
@@ -103,7 +104,7 @@ async function requireApart(
     .flatMap(({ keys, hosts }) => (target.node === null || hosts.includes(target.node) ? keys : []))
     .find((key) => path !== null && areOverlapping(key, `path:${path}/${name}`))
   if (shared !== undefined)
-    throw refused(`choose another folder: the backups would share one with ${itemText(shared)}`)
+    throw refused(`the backups would share a folder with ${itemText(shared)}`, 'choose another folder')
   await requireTargetApart(
     context,
     name,

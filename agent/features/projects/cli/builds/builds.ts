@@ -98,5 +98,5 @@ async function platformsHere(
   if (buildOn !== LOCAL || lacking === undefined) return platforms
   const why =
     platforms.length === 0 ? 'no Docker answers on this machine' : `your Docker cannot build for ${lacking}`
-  throw new CliError('CLI_FAILED', `${why}`, { remedy: 'leave out --build-on to build on a host' })
+  throw new CliError('CLI_FAILED', why, { remedy: 'leave out --build-on to build on a host' })
 }

@@ -56,7 +56,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
   ]
 }
 
-/** Each refusal with its remedy below it. */
+/** Returns the remedy of each refusal, with its place and reason indented below. */
 export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
   return refusals.flatMap((refusal) =>
     refusal.remedy ? [refusal.remedy, `  ${placed(refusal)}`] : [placed(refusal)],

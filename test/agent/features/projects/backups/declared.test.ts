@@ -111,17 +111,19 @@ t.test('a first deploy keeps the data off the target', async (t) => {
 t.test('what cannot work is refused with its line', async (t) => {
   const { put, policy, record } = await declaredSite(t)
   const bound = WITH_DB.replace('db:/data', '/srv:/data')
-  for (const [compose, message] of [
-    [fileWith('on: n3, backup: { to: n3 }'), /n3 has the data/],
+  for (const [compose, message, remedy] of [
+    [fileWith('on: n3, backup: { to: n3 }'), /^n3 has the data/, /^choose another host/],
     [fileWith('backup: { to: n9 }'), /n9 is not connected/],
     [fileWith('backup: { to: "s3:https://s3.example.com/b", secret: keys }'), /secrets set keys/],
     [fileWith('backup: { to: "sftp:a@nas:/b", host_key: nonsense }'), /no public host key/],
     [fileWith('backup: { to: n3, password_secret: pw }'), /"pw" is not set/],
     [fileWith('backup: { to: n3, exclude: [/data] }'), /names no data/],
     [fileWith('backup: { to: n3, dump: { web: postgres } }'), /no service "web" has a volume/],
-    [fileWith('backup: { to: /srv/backups }', bound), /share one with the path "\/srv"/],
+    [fileWith('backup: { to: /srv/backups }', bound), /share a folder with the path "\/srv"/],
   ] as const)
-    t.match((await put(requestOf(compose))).json().plan.refusals, [{ where: 'compose.yaml:9', message }])
+    t.match((await put(requestOf(compose))).json().plan.refusals, [
+      { where: 'compose.yaml:9', message, ...(remedy && { remedy }) },
+    ])
   t.same([record(), policy()], [undefined, undefined])
 })
 
