@@ -33,6 +33,8 @@ import { confirmLosses, confirmPlan } from './confirm-plan.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
 import { shortPlanLines } from './short-plan.ts'
 
+const LASTING_KEYS = ['backup', 'standby', 'takeover', 'auto_update', 'healthy_within']
+
 export interface DeployOptions
   extends ImageBuildOptions,
     DomainOptions,
@@ -135,6 +137,16 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
     },
   )
   if (!io.exitCode) tell(firstBackupLines(confirmed))
+  else if (io.exitCode === 1) io.note(lastingSettingsLines(confirmed))
+}
+
+/** Names the changed settings that belong neither to the version nor to its placement, and so outlast a failed deploy. */
+function lastingSettingsLines({ from, version, settingsAt, settings = [] }: DeployPlan): readonly string[] {
+  const keys = new Set(settings.flatMap(({ key }) => LASTING_KEYS.find((each) => key.startsWith(each)) ?? []))
+  if (settingsAt === undefined || from === null || from === version || keys.size === 0) return []
+  return [
+    `A rollback does not undo these settings: ${[...keys].join(', ')}. To undo them, deploy the earlier settings.`,
+  ]
 }
 
 async function requestOf(
