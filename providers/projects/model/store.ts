@@ -79,13 +79,14 @@ export const PROJECT_EXAMPLE: object = {
   homes: [{ node: '', places: {} }],
 }
 
-/** The names of the sealed values that a project refers to: those of `versions`, and its variables and logins. */
+/** The names of the sealed values that a project refers to: those of `versions`, the files with its settings, and its variables and logins. */
 export function sealedNamesOf(project: Project, versions = project.versions): readonly string[] {
   return [
     ...versions.flatMap(({ bundle, secrets = {} }) => [
       SEALED.bundle + bundle,
       ...Object.values(secrets).map((revision) => SEALED.secret + revision),
     ]),
+    ...(project.declared ? [SEALED.bundle + project.declared.bundle] : []),
     ...(project.follows ? [SEALED.given + project.follows.given] : []),
     ...(project.move?.backup ? [SEALED.secret + project.move.backup.target.password] : []),
   ]

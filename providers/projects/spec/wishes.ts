@@ -1,7 +1,7 @@
 import type { Placement } from '../model/project.ts'
 import type { LoadedProject } from './load.ts'
 import type { Remarks } from './remark.ts'
-import { declaredServices } from './settings/declared.ts'
+import { type DeclaredDeploy, declaredServices } from './settings/declared.ts'
 
 /** What a user asks for the group of one service. Omitted fields keep their values. */
 export interface ServiceWish extends Partial<Placement> {
@@ -14,19 +14,32 @@ export type ServiceWishes = Readonly<Record<string, ServiceWish>>
 
 /** Returns what `x-constellation.services` asks for, without the places in the files. */
 export function declaredWishes(loaded: LoadedProject, remarks: Remarks): ServiceWishes {
+  return wishesIn(declaredServices(loaded, remarks))
+}
+
+/** Returns the values of the lines of each service. */
+export function wishesIn(services: DeclaredDeploy['services']): ServiceWishes {
   return Object.fromEntries(
-    Object.entries(declaredServices(loaded, remarks)).map(
-      ([name, { on, copies, cpu, once, failback, standby }]) => [
-        name,
-        {
-          ...(on && { on: on.value }),
-          ...(copies && { copies: copies.value }),
-          ...(cpu && { cpu: cpu.value }),
-          ...(once && { isOnce: once.value }),
-          ...(failback && { failsBack: failback.value }),
-          ...(standby && { standby: standby.value }),
-        },
-      ],
-    ),
+    Object.entries(services).map(([name, lines]) => [
+      name,
+      { ...placementIn(lines), ...(lines.standby && { standby: lines.standby.value }) },
+    ]),
   )
+}
+
+/** Returns the fields of a placement for which a project or a service has lines. */
+export function placementIn({
+  on,
+  copies,
+  cpu,
+  once,
+  failback,
+}: DeclaredDeploy['services'][string]): Partial<Placement> {
+  return {
+    ...(on && { on: on.value }),
+    ...(copies && { copies: copies.value }),
+    ...(cpu && { cpu: cpu.value }),
+    ...(once && { isOnce: once.value }),
+    ...(failback && { failsBack: failback.value }),
+  }
 }

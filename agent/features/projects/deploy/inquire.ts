@@ -27,6 +27,7 @@ import type { ProjectInquiry } from './inquiry.ts'
 import { outlinesOf } from './outline.ts'
 import { contradictionsOf } from './settings/contradictions.ts'
 import { declaredRequest } from './settings/flags.ts'
+import { differsOnlyInSettings } from './settings/same-version.ts'
 import { surveyFor } from './survey.ts'
 
 /**
@@ -81,7 +82,8 @@ export async function inquire(
       : null,
   }
   const grouped = await inquireGroups(context, inquiry, signal)
-  return inquireBackups(context, grouped, () => planOf(context, grouped, '').answer, signal)
+  const alike = running && (await differsOnlyInSettings(inquiry, running)) && { alike: current }
+  return inquireBackups(context, { ...grouped, ...alike }, () => planOf(context, grouped, '').answer, signal)
 }
 
 /** A line that is refused is absent from the settings, so the flags are compared only with sound files. */

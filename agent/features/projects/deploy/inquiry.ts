@@ -4,6 +4,7 @@ import type { FormedGroup } from '../../../../providers/projects/groups/forming.
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { Routing } from '../../../../providers/projects/model/routing.ts'
+import type { Version } from '../../../../providers/projects/model/version.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { HostRefusal } from '../account/hosts.ts'
 import type { ProjectsContext } from '../api/context.ts'
@@ -25,6 +26,8 @@ export interface DeployInquiry {
   readonly domains: { readonly plan: RoutedAnalysis['domains']; readonly before: Routing | undefined }
   /** The name for its bundle, unless a version has the same. */
   readonly bundle: string
+  /** The bundle that its version has instead, if the files only write down the present settings. */
+  readonly keptBundle?: string
   readonly outlines: ReadonlyMap<string, ServiceOutline>
   /** The same of the current version, with the name of its bundle; null if there is none. */
   readonly before: { readonly bundle: string; readonly outlines: ReadonlyMap<string, ServiceOutline> } | null
@@ -47,6 +50,8 @@ export type WholeInquiry = Omit<DeployInquiry, 'standby' | 'hostRefusals'>
 export interface ProjectInquiry extends WholeInquiry {
   /** One for each record of the project, the main one first. */
   readonly groups: readonly DeployInquiry[]
+  /** The current version, if its files differ from these only in their settings. */
+  readonly alike?: Version
   /** Absent unless the files have settings. It holds while the records in `basis` stay the same. */
   readonly backups?: DeclaredBackupsPlan & { readonly basis: unknown }
 }
@@ -58,5 +63,6 @@ export function storedBundle(
   request: DeployRequest,
 ): string | null {
   const names = new Set(old?.versions.map(({ bundle }) => bundle).toReversed())
+  if (old?.declared) names.add(old.declared.bundle)
   return names.values().find((name) => isDeepStrictEqual(store.bundle(name), request.bundle)) ?? null
 }

@@ -129,7 +129,7 @@ function changeOf(
   const { placement, strategy, healthyWithinMs } = request
   const deploy = {
     name,
-    content: { bundle, shape, images, secrets },
+    content: { bundle: inquiry.keptBundle ?? bundle, shape, images, secrets },
     by,
     group,
     cause: causeOf(inquiry),

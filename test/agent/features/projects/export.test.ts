@@ -50,6 +50,7 @@ async function roundTrip(server: Server, compose: string): Promise<string> {
   // A plan lists each job as `run`, whatever changes.
   const replaced = plan.services.filter(({ action }) => action !== 'unchanged' && action !== 'run')
   assert.deepEqual([plan.refusals, plan.settings, plan.losses, replaced], [[], undefined, undefined, []])
+  assert.equal(plan.version, plan.from, 'it makes no version')
   assert.deepEqual(stateOf(server), before)
   assert.equal((await exportOf(server)).yaml, yaml)
   return yaml

@@ -52,10 +52,18 @@ function headline({ project, from, version, hosts, groups }: DeployPlan): string
   return `${project}, version ${version}${where}${from === null || from === version ? '' : `, in the place of ${from}`}`
 }
 
-function changeLines({ from, version, services, settings = [] }: DeployPlan): readonly string[] {
+function changeLines({
+  from,
+  version,
+  services,
+  settings = [],
+  settingsAt,
+  changesNothing,
+}: DeployPlan): readonly string[] {
   const lines = byService(services, ({ change }) => change)
   const keepsAll = services.every(({ action }) => action === 'unchanged' || action === 'run')
-  const isOnlyStored = from !== null && from !== version && lines.length + settings.length === 0 && keepsAll
+  const storesFiles = from !== version || (settingsAt !== undefined && !changesNothing)
+  const isOnlyStored = from !== null && storesFiles && lines.length + settings.length === 0 && keepsAll
   return isOnlyStored ? ['no container and no setting; only the files are stored'] : lines
 }
 

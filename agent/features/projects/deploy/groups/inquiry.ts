@@ -15,6 +15,7 @@ import { isRemoved } from '../../../../../providers/projects/model/record.ts'
 import type { ProjectShape } from '../../../../../providers/projects/model/version.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import type { Analysis } from '../../../../../providers/projects/spec/analyse.ts'
+import { wishesIn } from '../../../../../providers/projects/spec/wishes.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import { refusalsOfHosts } from '../../account/refusals.ts'
 import type { ProjectsContext } from '../../api/context.ts'
@@ -78,7 +79,11 @@ async function partsOf(
   const records = groupsOf(project, context.store.projects.values.values())
   const living = records.filter((each) => !isRemoved(each))
   const before = living[0] && splitOf(living[0])
-  const wishes = newWishes(before?.declared ?? {}, analysis.relations.wishes, request.services ?? {})
+  // The files of the last deploy may have made no version.
+  const inForce =
+    analysis.declared || living[0]?.declared ? await declaredInForce(context, project) : undefined
+  const written = inForce && before ? wishesIn(inForce.services) : before?.declared
+  const wishes = newWishes(written ?? {}, analysis.relations.wishes, request.services ?? {})
   requireServices(analysis.shape, wishes.keys())
   const earlier = request.ungroup ? [] : (before?.groups.flatMap(({ placed }) => placed) ?? [])
   const data = withImageVolumes(
@@ -112,9 +117,7 @@ async function partsOf(
     }),
   )
   const general = { placement: request.placement ?? {}, standby: request.standby ?? {} }
-  const applied =
-    analysis.declared &&
-    appliedFlags(planned, analysis.declared, await declaredInForce(context, project), context.clusterOf())
+  const applied = analysis.declared && appliedFlags(planned, analysis.declared, inForce, context.clusterOf())
   const flags = applied ?? flagsOfGroups(planned, wishes, general)
   const noted = {
     ...analysis,

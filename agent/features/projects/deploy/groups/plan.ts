@@ -17,6 +17,7 @@ import type { ProjectInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
 import { withAdviceForFile } from '../settings/advice.ts'
+import { underVersion } from '../settings/same-version.ts'
 import { refusalsAcrossGroups } from './checks.ts'
 
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
@@ -26,7 +27,11 @@ export function planOf(
   by: string,
 ): WriteDecision<DeployPlan> {
   const cluster = context.clusterOf()
-  const planned = withBackups(context, inquiry, planOfGroups(context, inquiry, by))
+  const planned = withBackups(
+    context,
+    inquiry,
+    planWithoutVersion(context, inquiry, by) ?? planOfGroups(context, inquiry, by),
+  )
   const decision = {
     ...planned,
     answer: withAdviceForFile(withCanaryNote(planned.answer, inquiry.analysis.shape)),
@@ -45,6 +50,19 @@ export function planOf(
     ...(isOutdated ? ['the groups have changed meanwhile; deploy again'] : []),
   ]
   return problems.length > 0 ? withRefusals(decision.answer, problems) : decision
+}
+
+/** Returns the plan for files that only write down the present settings; null if the deploy changes anything else. */
+function planWithoutVersion(
+  context: ProjectsContext,
+  inquiry: ProjectInquiry,
+  by: string,
+): WriteDecision<DeployPlan> | null {
+  const { alike, backups } = inquiry
+  if (alike === undefined || backups?.settings.length) return null
+  const decision = planOfGroups(context, underVersion(inquiry, alike), by)
+  const { version, settings, refusals } = decision.answer
+  return version === alike.number && settings === undefined && refusals.length === 0 ? decision : null
 }
 
 function planOfGroups(

@@ -10,6 +10,7 @@ import {
 } from '../../../../../providers/projects/schedule/placement-change.ts'
 import type { StandbyWish } from '../../../../../providers/projects/schedule/standby/wish.ts'
 import type { DeclaredDeploy } from '../../../../../providers/projects/spec/settings/declared.ts'
+import { placementIn, wishesIn } from '../../../../../providers/projects/spec/wishes.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
 
 /** The lines that both the project and a service can have. */
@@ -58,15 +59,8 @@ export function declaredFlags(
     hasData: group.hasData || (group.old?.homes.length ?? 0) > 0,
   }))
   // With `standby: true` of its own, a service does not inherit the host that the project names.
-  const wishes = Object.entries(declared.services).map(
-    ([service, lines]) =>
-      [
-        service,
-        {
-          ...placementIn(lines),
-          ...(lines.standby && { standby: lines.standby.value === true ? 'any' : lines.standby.value }),
-        },
-      ] as const,
+  const wishes = Object.entries(wishesIn(declared.services)).map(
+    ([service, wish]) => [service, wish.standby === true ? { ...wish, standby: 'any' } : wish] as const,
   )
   const flags = flagsOfGroups(asIfNew, new Map(wishes), {
     placement: placementIn(declared),
@@ -107,16 +101,6 @@ export function linesOf(
 function hasOneWriter({ origin, hasData, shape }: PlannedGroup): boolean {
   const isSingle = origin?.current != null && origin.placement.copies.max === 1
   return isSingle && !hasData && shape.data.some(({ scope }) => scope === 'shared')
-}
-
-function placementIn({ on, copies, cpu, once, failback }: PlacementLines): Partial<Placement> {
-  return {
-    ...(on && { on: on.value }),
-    ...(copies && { copies: copies.value }),
-    ...(cpu && { cpu: cpu.value }),
-    ...(once && { isOnce: once.value }),
-    ...(failback && { failsBack: failback.value }),
-  }
 }
 
 function standbyIn({ standby, takeover, standbyInclude }: DeclaredDeploy): StandbyWish {
