@@ -2,9 +2,8 @@ import { randomBytes } from 'node:crypto'
 import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
 import { dataHolderOf, epochOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import type { StandbyOrder } from '../../../../providers/projects/schedule/standby/wish.ts'
+import type { StandbyOrder, StandbyWish } from '../../../../providers/projects/schedule/standby/wish.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import type { DeployRequest } from '../api/deploy/answers.ts'
 
 /** The standby flags of a deploy, with what the hosts have answered. */
 export interface StandbyInquiry extends StandbyOrder {
@@ -18,7 +17,7 @@ export interface StandbyInquiry extends StandbyOrder {
 export async function inquireStandby(
   { store, pools, clusterOf }: ProjectsContext,
   name: string,
-  { standby: wish = {} }: DeployRequest,
+  { standby: wish = {} }: { readonly standby?: StandbyWish },
   survey: DataSurvey | null,
   signal: AbortSignal,
 ): Promise<StandbyInquiry> {
