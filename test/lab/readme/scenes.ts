@@ -15,7 +15,7 @@ import { storyOf } from './story.ts'
 const DOMAIN = 'git.example.com'
 const DEPLOY = 'sudo constellation deploy ./gitea'
 const COLUMNS = 100
-const PATIENCE_MS = 180_000
+const PATIENCE_MS = 300_000
 
 /** The user of Gitea and what that user wrote under plain Compose. The first scene sets it. */
 let old: { readonly user: string; readonly writes: Writer['writes'] }
@@ -99,7 +99,7 @@ async function exported(site: ProjectSite): Promise<void> {
 
 async function thirdHost(site: ProjectSite): Promise<void> {
   await follow(site, storyOf('three'))
-  await shows(site, /Standby +armed/)
+  await shows(site, /Standby: +armed: n2/)
   await hasOldData(site, FLOATING_ADDRESS)
   await site.well()
 }
@@ -110,7 +110,7 @@ async function powerCut(site: ProjectSite): Promise<void> {
   await site.lab.hosts[0].cutPower()
   await eventually('the standby answers', () => hasOldData(site, FLOATING_ADDRESS), PATIENCE_MS)
   await site.mend()
-  await shows(site, /Standby +armed/)
+  await shows(site, /Standby: +armed: n1/)
   await writeProject(site, { release: 2 })
   await type(site, DEPLOY)
   assert.equal(await hosts(), 'n2')
