@@ -1,10 +1,4 @@
-/** A time of day on the wall clock of a zone. */
-export interface ZonedTime {
-  readonly hour: number
-  readonly minute: number
-  /** A name of the IANA database, such as `Europe/Berlin`. */
-  readonly timeZone: string
-}
+import type { ZonedTime } from './time-zone.ts'
 
 /** The times `anchorMs + n * everyMs`, in milliseconds since 1970. */
 export interface TaskSchedule {

@@ -22,7 +22,7 @@
  */
 
 import type { Retention } from '../../../restic/snapshot.ts'
-import type { ZonedTime } from '../../../schedules/interval.ts'
+import type { ZonedTime } from '../../../schedules/time-zone.ts'
 
 /** How a target is reached. It holds no secret. */
 export interface TargetAccess {

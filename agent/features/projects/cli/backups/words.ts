@@ -1,5 +1,6 @@
 import type { Retention } from '../../../../../providers/restic/snapshot.ts'
-import { scheduledAfter, type ZonedTime } from '../../../../../providers/schedules/interval.ts'
+import { scheduledAfter } from '../../../../../providers/schedules/interval.ts'
+import type { ZonedTime } from '../../../../../providers/schedules/time-zone.ts'
 import { counted, listed } from '../../../../../runtime/words.ts'
 import type { BackupTaskStatus } from '../../api/backups/answers.ts'
 
