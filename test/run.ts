@@ -166,6 +166,8 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   let tap = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     tap += text
+    // The limit is that of one file, however many share the process.
+    if (text.includes('# file: ')) killed.refresh()
   })
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once('error', reject)
