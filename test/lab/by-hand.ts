@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { type Host, PATH } from '../real/hosts/host.ts'
+import { Nas, S3, SFTP } from './backups/nas.ts'
 import { type Lab, quoted } from './lab.ts'
 import { makeImages } from './machines/images.ts'
 import { AS_LAPTOP_USER } from './machines/laptop.ts'
@@ -63,6 +64,7 @@ export async function keepUp(
     ['plug HOST', 'plug it in again', (name = '') => lab.host(name).plugCable()],
     ['cut HOST', 'cut its power', (name = '') => lab.host(name).cutPower()],
     ['off HOST', 'shut it down in order', (name = '') => lab.host(name).powerOff()],
+    ['wipe HOST', 'cut its power, and give it empty disks', (name = '') => lab.host(name).wipe()],
     ['boot HOST [ADDRESS]', 'switch it on, perhaps as 10.0.0.12', (name = '', to) => lab.host(name).boot(to)],
     ['loss PERCENT', 'drop packets between the hosts', (share) => lab.network.losePackets(Number(share))],
     ['visits [SECONDS]', 'what the visitor met lately', (last) => outageOf(lab.visitor.between(since(last)))],
@@ -71,6 +73,11 @@ export async function keepUp(
       'images HOST NAME...',
       'create images there: gitea, postgres, mariadb, redis, busybox, miniflux, rabbitmq',
       (name = '', ...images) => makeImages(lab.host(name), ...images),
+    ],
+    [
+      'nas',
+      'boot a machine for backups, and print its targets and their keys',
+      async () => ({ s3: S3.address, sftp: SFTP.address, ...(await Nas.of(lab)).secrets }),
     ],
     ['whole', 'wait until all is well', () => lab.whole()],
     ['row NAME', 'play one round of a row', (name = '') => play(name)],
