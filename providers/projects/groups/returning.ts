@@ -74,7 +74,7 @@ function advanced(
   const failure = isCut
     ? 'it has ended in another group'
     : results.find(({ move }) => move === null)?.outcomes.at(-1)?.text
-  if (failure !== undefined) return failedTogether(all, due, failure, viewOf)
+  if (failure !== undefined) return stoppedTogether(all, due, failure, viewOf)
   if (results.every(({ move }) => move?.step === 'starting')) return tried
   return new Map([...tried].filter(([each, next]) => next !== each && next.move?.step !== 'starting'))
 }
@@ -84,7 +84,7 @@ function advanced(
  * fit those, so the whole project stops.
  * @param due the names of the groups that should have gone back
  */
-function failedTogether(
+function stoppedTogether(
   all: readonly Project[],
   due: readonly string[],
   failure: string,
