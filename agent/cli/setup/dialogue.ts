@@ -34,10 +34,10 @@ export class Dialogue {
 }
 
 /**
- * Shows a warning before a destructive command, and asks the user to type `name`. Returns whether the user has typed it.
- * @throws CliError `CLI_USAGE` without a terminal
+ * Shows a warning before a destructive command, and asks the user to type `name`.
+ * @throws CliError `CLI_USAGE` without a terminal; `CLI_ABORTED` for any other answer
  */
-export async function confirmsByName(io: CliIo, name: string, warning: readonly string[]): Promise<boolean> {
+export async function confirmByName(io: CliIo, name: string, warning: readonly string[]): Promise<void> {
   using dialogue = Dialogue.on(io)
   if (dialogue === null) {
     io.note(warning)
@@ -45,5 +45,6 @@ export async function confirmsByName(io: CliIo, name: string, warning: readonly 
       remedy: 'add --yes to go ahead without a terminal',
     })
   }
-  return (await dialogue.ask([...warning, `Type "${name}" to go ahead.`])) === name
+  if ((await dialogue.ask([...warning, `Type "${name}" to go ahead.`])) !== name)
+    throw new CliError('CLI_ABORTED', 'that is not its name, so nothing has changed')
 }

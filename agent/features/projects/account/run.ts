@@ -3,7 +3,7 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { confirmsByName } from '../../../cli/setup/dialogue.ts'
+import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { STALE_NOTE } from '../../../cli/table.ts'
 import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf } from '../cli/calls.ts'
 import type { DataAccount } from './answers.ts'
@@ -49,7 +49,7 @@ export async function runData(io: CliIo, name: string, options: DataOptions): Pr
       ...placeSection('Deletes', chosen),
       ...keptLines,
     ]
-    if (!(await confirmsByName(io, name, lines))) throw new CliError('CLI_ABORTED', 'nothing has changed')
+    await confirmByName(io, name, lines)
   }
   for (const { id, node, place } of chosen) {
     await call(api, pathOf(name, `data/${id}`), { method: 'DELETE', timeoutMs: DELETE_MS })

@@ -112,7 +112,7 @@ interface RestoreFailure {
 
 /** Returns why the restore of one record has failed; null if it has got healthy. */
 async function awaitRestore(
-  { store }: BackupsContext,
+  { store, node }: BackupsContext,
   record: Project,
   { tell, signal }: RunContext,
 ): Promise<RestoreFailure | null> {
@@ -135,9 +135,11 @@ async function awaitRestore(
         isUnhealthy,
       }
     }
-    tell(
-      `on ${move.to}: ${now.move?.step === 'preparing' ? (store.moves.values.get(name)?.text ?? 'restoring') : 'starting the restored copy'}`,
-    )
+    const step =
+      now.move?.step === 'preparing'
+        ? (store.moves.values.get(name)?.text ?? 'restoring')
+        : 'starting the restored copy'
+    tell(move.to === node ? step : `on ${move.to}: ${step}`)
   }
 }
 

@@ -1,8 +1,7 @@
 import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
-import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { confirmsByName } from '../../../cli/setup/dialogue.ts'
+import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
 import { placeSection, silentLines } from '../account/lines.ts'
 import { fetchAccount } from '../account/run.ts'
@@ -90,7 +89,7 @@ export async function runMove(io: CliIo, address: string, to: string, options: M
     const project = await call<ProjectDetail>(await connect(options, io), pathOf(name))
     const group = groupIn(project, name) ?? project
     const keepsPlaces = existing && group.summary.hosts.includes(to)
-    await confirm(io, address, [
+    await confirmByName(io, address, [
       `${address} will start on ${to} with ${empty ? 'empty data' : 'the data that lie there, however old'}. Nothing is copied or deleted.`,
       ...dataLines(group, 'Leaves'),
       ...(keepsPlaces ? [] : separationLines(group, from)),
@@ -140,7 +139,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
     : `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. Its backups stay.`
   const lines =
     data.length === 0 ? [] : volumes ? [warning, ...data] : [...data, ...afterRemoval(name, detail)]
-  if (volumes && options.yes !== true) await confirm(io, name, [warning, ...data])
+  if (volumes && options.yes !== true) await confirmByName(io, name, [warning, ...data])
   // An empty list must not be taken for none, which would allow everything.
   const query = {
     volumes: volumes && 'true',
@@ -186,10 +185,5 @@ export async function warnAndConfirm(
   lines: readonly string[],
 ): Promise<void> {
   if (yes === true) io.note(lines)
-  else await confirm(io, name, lines)
-}
-
-/** @throws CliError unless the person at the terminal types the name */
-async function confirm(io: CliIo, name: string, lines: readonly string[]): Promise<void> {
-  if (!(await confirmsByName(io, name, lines))) throw new CliError('CLI_ABORTED', 'nothing has changed')
+  else await confirmByName(io, name, lines)
 }

@@ -3,7 +3,7 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { confirmsByName } from '../../../cli/setup/dialogue.ts'
+import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { DrillPlan, DrillReport, DrillState } from './answers.ts'
@@ -31,8 +31,7 @@ export async function runDrill(node: string, options: DrillOptions, io: CliIo): 
   const forecast = await forecastOf(api, plan.node)
   const lines = planLines(plan, forecast, seconds)
   if (options.yes === true) io.note(lines)
-  else if (!(await confirmsByName(io, plan.node, lines)))
-    throw new CliError('CLI_ABORTED', 'nothing has changed')
+  else await confirmByName(io, plan.node, lines)
 
   await untilSignal(async ({ signal }) => {
     const { id } = (await api.expectJson(PATH, { ...order, method: 'PUT' })) as DrillState

@@ -2,9 +2,8 @@ import { short } from '../../../../providers/sources/source.ts'
 import { counted, listed } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
-import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { confirmsByName } from '../../../cli/setup/dialogue.ts'
+import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import type { RollbackAnswer, SourceDetail } from '../api/answers.ts'
 import { call, pathOf, refusalOf } from './calls.ts'
 import { fetchedToAllHosts, onAllHosts, type SourceWatchGoal } from './goals.ts'
@@ -64,11 +63,9 @@ export async function runRemove(io: CliIo, name: string, options: SourceRemoveOp
   const { origin, revision, hosts, usedBy } = source
   // The agent refuses a source that is in use, so nobody is asked in vain.
   if (origin === null && revision !== null && usedBy.length === 0 && options.yes !== true)
-    await confirm(
-      io,
-      name,
+    await confirmByName(io, name, [
       `${name} was pushed, so it cannot be fetched again. This deletes its ${counted(source.history.length, 'revision')} for good; the current one has ${contentText(revision)}.`,
-    )
+    ])
   await call(api, pathOf(name), { method: 'DELETE' })
   const folders = hosts.flatMap(({ node, targets }) => targets.map(({ folder }) => ({ node, folder })))
   const named = listed(folders.map(({ node, folder }) => `${folder} on ${node}`))
@@ -90,10 +87,4 @@ export async function finish(
   if (options.detach !== true) await watchSource(io, api, name, options, more, goal)
   else if (options.json === true) io.writeJson({ name, ...more })
   else io.print(`The cluster goes on by itself; \`constellation files list ${name}\` shows how far it is.`)
-}
-
-/** @throws CliError unless the person at the terminal types the name */
-async function confirm(io: CliIo, name: string, warning: string): Promise<void> {
-  if (!(await confirmsByName(io, name, [warning])))
-    throw new CliError('CLI_ABORTED', 'that is not its name, so nothing has changed')
 }

@@ -5,7 +5,7 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { BackupStatusAnswer, BackupTaskStatus } from '../../api/backups/answers.ts'
 import { call } from '../calls.ts'
-import { COUNTING_MS } from '../watching/progress.ts'
+import { SLOW_COUNTING_MS } from '../watching/progress.ts'
 import {
   absenceOf,
   EXIT_CODES,
@@ -111,6 +111,7 @@ export async function followTasks(
     return { result: tasks.every(({ last }) => last?.isOk) ? result : 'failed', text, tasks }
   }
   const tellNews = newsTeller(tell)
+  const firstStarts = new Map<string, string | undefined>()
   for (let activeMs = performance.now(); !signal.aborted; await pause(pollMs, signal)) {
     if (performance.now() - activeMs > awayMs)
       return end('open', `nothing has happened for ${lasting(awayMs)}, and the request stays`)
@@ -125,18 +126,22 @@ export async function followTasks(
     if (ended.size === keys.length) return end('done', null)
     if (pending.length === 0) return end('failed', 'somebody has removed the target or the project')
     if (status.running !== null) activeMs = performance.now()
-    tellNews(progressLines(pending, status))
+    // A request that arrives during a run gets a run of its own, so that it saves all earlier writes.
+    const isRepeated = (key: string): boolean =>
+      firstStarts.getOrInsert(key, status.running?.since) !== status.running?.since
+    tellNews(progressLines(pending, status, isRepeated))
   }
   return end('open', 'only the watching has stopped, and the cluster goes on')
 }
 
 /** Returns a function that tells the lines that have changed, and changes of mere numbers only now and then. */
 function newsTeller(tell: (lines: readonly string[]) => void): typeof tell {
-  const wordsOf = (lines: readonly string[]): string => lines.join().replace(/ [\d.]+ /g, '')
+  const wordsOf = (lines: readonly string[]): string =>
+    lines.join('\n').replace(/: [\d.]+ \w?B.*| [\d.]+ /g, '')
   let told: readonly string[] = []
   let toldMs = 0
   return (lines) => {
-    if (wordsOf(lines) === wordsOf(told) && performance.now() - toldMs < COUNTING_MS) return
+    if (wordsOf(lines) === wordsOf(told) && performance.now() - toldMs < SLOW_COUNTING_MS) return
     tell(lines.filter((line) => !told.includes(line)))
     told = lines
     toldMs = performance.now()
@@ -146,13 +151,16 @@ function newsTeller(tell: (lines: readonly string[]) => void): typeof tell {
 function progressLines(
   pending: readonly BackupTaskStatus[],
   { running }: BackupStatusAnswer,
+  isRepeated: (key: string) => boolean,
 ): readonly string[] {
   return [
     ...pending.flatMap((task) => {
       const obstacle =
         task.obstacle ?? (task.state === 'requested' && running ? 'another run is under way' : null)
       return [
-        ...(task.state === 'running' ? [`Running the ${taskName(task)}`] : []),
+        ...(task.state === 'running'
+          ? [`Running the ${taskName(task)}${isRepeated(task.key) ? ' again, with the latest data' : ''}`]
+          : []),
         ...(obstacle === null ? [] : [`The ${taskName(task)} is held up: ${obstacle}`]),
       ]
     }),

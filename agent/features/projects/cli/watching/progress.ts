@@ -4,13 +4,13 @@ import type { ProjectDetail, RecordDetail } from '../../api/answers.ts'
 import { shortDigests } from '../words.ts'
 
 /** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
-export const COUNTING_MS = 5_000
+const COUNTING_MS = 5_000
 /** A status that every host passes through at each step is news only after this long. */
 const PASSING_MS = 10_000
 /** With the detail `waits`, a step is news after this long. By then a host has reported that it waits for a container. */
 const WAIT_MS = 7_000
 /** As `COUNTING_MS`, with the detail `waits`. */
-const SLOW_COUNTING_MS = 20_000
+export const SLOW_COUNTING_MS = 20_000
 
 /** How much progress is shown: what hosts wait for, each of their steps, or also the logs of containers that merely start slowly. */
 export type WatchDetail = 'waits' | 'steps' | 'logs'
