@@ -115,9 +115,15 @@ class ProjectBackup {
     const still = { doing: 'saving', atMs: host.wall(), isLive: false, isUrgent: false }
     if (isPooled(project)) {
       tell('taking a snapshot')
+      // The export of the images takes long enough for a switchover.
+      await this.#requireUnchanged()
       return withSnapshotPlaces(host, project, signal, async (places) => {
         await this.#requireUnchanged()
         await this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, places)) }, signal)
+      }).catch(async (error) => {
+        // A pool refuses an outdated record with words about newer data, which would alarm users without cause.
+        await this.#requireUnchanged()
+        throw error
       })
     }
     if (home === undefined)

@@ -1,0 +1,47 @@
+import t from 'tap'
+import { saveProject } from '../../../../providers/projects/backups/save/project-backup.ts'
+import { stopped } from '../../../../providers/projects/schedule/commands.ts'
+import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
+import { StandbyModel } from '../schedule/standby/model.ts'
+
+/** Has the standby make a backup whose snapshot is refused. The project changes at the step that `changesAt` names. */
+async function backUp(changesAt: 'images' | 'snapshot' | 'never') {
+  const model = new StandbyModel().deploy('good', { isWanted: true }).pass(20)
+  const steps: string[] = []
+  const reach = async (step: string) => {
+    steps.push(step)
+    if (step === changesAt) model.command(stopped)
+    if (step === 'snapshot') throw new Error('the holder refuses')
+  }
+  const host = {
+    node: 'n2',
+    wall: () => 0,
+    spoolRoots: { durable: t.testdir() },
+    store: {
+      secretValue: () => 'p',
+      refresh: async () => {},
+      projects: { values: { get: () => model.record } },
+    },
+    restic: { open: () => ({ resticSnapshots: async () => [] }) },
+    engineImages: { platform: async () => 'linux/amd64', save: async () => [] },
+    images: { fetch: () => reach('images') },
+    standbys: () => ({ keeperOf: () => ({ receiver: { pull: () => reach('snapshot') } }) }),
+  }
+  const outcomes = await saveProject(
+    host,
+    [model.record],
+    { name: model.record.name, dumps: [], excludes: [] },
+    [{ key: 'a', copy: '', target: { address: 'n3', secret: null } }],
+    { id: 'ab', state: NEW_QUEUE, signal: new AbortController().signal, tell: () => {} },
+  )
+  return [steps.at(-1), outcomes.get('a')?.text]
+}
+
+t.test(
+  'a backup leaves the pool alone once its project has changed, and names that as its cause',
+  async (t) => {
+    t.match(await backUp('images'), ['images', /a change of the project has interrupted it/])
+    t.match(await backUp('snapshot'), ['snapshot', /a change of the project has interrupted it/])
+    t.match(await backUp('never'), ['snapshot', /the holder refuses/])
+  },
+)
