@@ -134,7 +134,7 @@ export class Host {
 
   /** Ends the host at once and deletes its disks. At the next `boot` it has only the files of its model. */
   async wipe(): Promise<void> {
-    await this.cutPower()
+    if (this.isOn) await this.cutPower()
     await this.#cords.erase()
     this.powerCuts.length = 0
   }
