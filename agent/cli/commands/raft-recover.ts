@@ -71,7 +71,7 @@ function found(finding: RecoveryFinding): readonly string[] {
   )
 }
 
-function warnings({ clusterId, dataDir, lost, lastTerm, lastIndex }: RecoveryFinding): readonly string[] {
+function warnings({ clusterId, lost, lastTerm, lastIndex }: RecoveryFinding): readonly string[] {
   const text = `Nothing was changed. Recovering makes a new cluster of this node alone, out of all its entries, committed or not.
 
 - Only for when a majority of the voters is gone for good. If they can come back, wait for them: nothing is lost then.
@@ -79,10 +79,9 @@ function warnings({ clusterId, dataDir, lost, lastTerm, lastIndex }: RecoveryFin
 - Do this with every survivor first and take the one with the highest term of the last entry (here ${lastTerm}), and of
   those with the same term the highest index (here ${lastIndex}). Writes that another survivor has beyond it, or that only
   the dead nodes had, are lost although they were confirmed.
-- The ${lost.length} other ${lost.length === 1 ? 'node' : 'nodes'} of the old cluster cannot come back with what they have stored. Move their whole data
-  directories away, identity.key included, and start them: they join as new nodes.
+- The ${lost.length} other ${lost.length === 1 ? 'node' : 'nodes'} of the old cluster can come back only with a new invitation, and "join --replace".
 
-To do it: constellation raft recover --data-dir ${dataDir} --confirm ${clusterId}`
+To do it, repeat this command with --confirm ${clusterId}`
   return text.split('\n')
 }
 

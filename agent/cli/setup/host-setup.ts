@@ -163,7 +163,7 @@ export class HostSetup implements SetupHooks {
     const waiting = cluster.changes.filter((change) => change.needsRestart).map(({ name }) => name)
     if (!isFounding && waiting.length > 0)
       this.#setup.say(
-        `Repeat this command on the other hosts, one at a time: ${waiting.join(' and ')} waits for that.`,
+        `If there are other hosts, repeat this command on them, one at a time: ${waiting.join(' and ')} waits for that.`,
       )
   }
 

@@ -7,6 +7,6 @@ export function outageWarning({ node, onlyCopies = [] }: RebootLockState): reado
   const names = listed(onlyCopies.map((name) => `"${name}"`))
   const [has, it] = onlyCopies.length === 1 ? ['has', 'It'] : ['have', 'Each']
   return [
-    `warning: ${names} ${has} no other copy. ${it} serves until it stops, and is then down until ${node} or another host runs it again`,
+    `warning: ${names} ${has} no other running copy. ${it} serves until it stops, and is then down until ${node}, a standby or another host runs it again`,
   ]
 }

@@ -68,7 +68,13 @@ function newestCopyOf(
     })
   const standby = remains(record.standby?.node ?? '') ? standbyCopyOf(record, present) : []
   const [newest] = [...standby, ...backups].sort((a, b) => a.ms - b.ms)
-  return newest ?? { remains: 'nothing', ms: Infinity, lacks: 'all its data there, since no backup remains' }
+  return (
+    newest ?? {
+      remains: 'nothing',
+      ms: Infinity,
+      lacks: 'all its data there, since no backup remains that this cluster has made',
+    }
+  )
 }
 
 function standbyCopyOf(record: Project, present: Present): readonly RemainingCopy[] {

@@ -38,9 +38,14 @@ export function backupRemedy(record: Project, { cluster }: DryRun): Remedy {
     others.find((name) => zoneOf(cluster, name) !== zoneOf(cluster, dataHolderOf(record))) ??
     others[0] ??
     hosts[0]
+  const text = target === undefined ? 'back it up to S3 or SFTP' : 'back it up to another host'
+  const [main = record] = groupsOf(projectOf(record), cluster.projects)
+  const to = target ?? 'TARGET'
+  if (main.declared === undefined)
+    return { text, command: `sudo constellation projects backup ${projectOf(record)} --to ${to}` }
   return {
-    text: target === undefined ? 'back it up to S3 or SFTP' : 'back it up to another host',
-    command: `sudo constellation projects backup ${projectOf(record)} --to ${target ?? 'TARGET'}`,
+    text: `${text}: add \`{ to: ${to} }\` to \`backup:\` in the file (${main.declared.where})`,
+    command: deployCommandOf(main, []),
   }
 }
 

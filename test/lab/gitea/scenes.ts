@@ -58,7 +58,7 @@ export const GITEA: readonly Scene<ProjectSite>[] = [
     play: (site) =>
       failsNothing(site, 'reboot', async () => {
         const said = await site.command('reboot -- systemctl restart constellation 2>&1', site.lab.hosts[2])
-        if (!said.includes('warning: "server-gitea" has no other copy'))
+        if (!said.includes('warning: "server-gitea" has no other running copy'))
           throw new Error(`no warning in: ${said}`)
       }),
   },

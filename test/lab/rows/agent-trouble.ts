@@ -53,7 +53,7 @@ export const AGENT_TROUBLE: readonly Row[] = [
   {
     ...withOnlyCopy('other', async (host) => {
       const said = await host.must('constellation reboot --pause 2s -- systemctl restart constellation 2>&1')
-      if (!/^warning: "web-admin" has no other copy.*^draining:/ms.test(said))
+      if (!/^warning: "web-admin" has no other running copy.*^draining:/ms.test(said))
         throw new Error(`reboot does not warn first:\n${said}`)
     }),
     name: 'reboot-only',

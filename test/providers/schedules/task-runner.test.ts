@@ -154,7 +154,7 @@ t.test('a run fails and is repeated when its agent restarts or its host is lost'
   t.match(state().tasks.k?.last?.text, 'the agent on n1 has restarted')
   Object.assign(world, { lost: ['n1'], tasksSeenBy: () => [{ node: 'n2' }] })
   await pass(0.5)
-  t.match(state().tasks.k?.last?.text, 'n1 is away')
+  t.match(state().tasks.k?.last?.text, 'n1 went away')
   t.equal(world.aborted, 2, 'the host that was written off ends its run')
   await pass(5)
   t.has(runs, [{ node: 'n1' }, { node: 'n1' }, { node: 'n2' }])

@@ -71,7 +71,9 @@ export function requirePolicy(policy: BackupPolicy | undefined, name: string): B
   throw new ProjectError(
     'PRJ_NOT_FOUND',
     `${name === CLUSTER_POLICY ? 'the cluster' : `"${name}"`} has no target for backups`,
-    { remedy: 'add a target with --to' },
+    {
+      remedy: `add a target with --to${name === CLUSTER_POLICY ? '' : ', or with `backup:` if the settings are in the file'}`,
+    },
   )
 }
 

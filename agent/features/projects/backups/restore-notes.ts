@@ -131,7 +131,7 @@ function notesOfRecord(
       !isDeepStrictEqual(project.placement, manifest.placement) &&
       'Its former --on does not fit, and is dropped.',
     policy !== null &&
-      `No backups are scheduled until you deploy a file with "backup", or run \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
+      `The restore schedules no backups. A deploy of a file with "backup" does, and so does \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
 }

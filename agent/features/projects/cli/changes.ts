@@ -45,7 +45,12 @@ export async function runChange(
   const api = await connect(options, io)
   const project = await call<ProjectDetail>(api, pathOf(name, verb), { method: 'POST', json })
   const { nextDeploy } = project
-  if (nextDeploy && options.json !== true) io.print(nextDeploy.text)
+  const isRollback = verb === 'rollback' && project.move === null && project.rollout?.step !== 'rolling-back'
+  const version = isRollback && project.history.find(({ number }) => number === project.rollout?.to)
+  if (options.json !== true) {
+    if (nextDeploy) io.print(nextDeploy.text)
+    if (version) io.print(`Version ${version.number}: ${version.cause}`)
+  }
   // Trouble in another group is no failure of `scale`.
   const concerned = (detail: ProjectDetail): ProjectDetail =>
     (verb === 'scale' && groupIn(detail, name)) || detail

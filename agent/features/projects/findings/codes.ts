@@ -336,7 +336,7 @@ export const PROJECT_CODES = {
     meaning:
       'The newest backup of a project could not be restored, or did not get healthy although an earlier one did, or its scheduled verification is overdue.',
     remedy:
-      '`constellation projects backups NAME` says why. Correct that, create a new backup, and run `sudo constellation projects backup NAME --verify`. If no host has room for a copy, `--verify-every never` turns verifications off.',
+      '`constellation projects backups NAME` says why. If the backup is at fault, correct that and create a new one. Then run `sudo constellation projects backup NAME --verify`. If no host has room for a copy, `--verify-every never` turns verifications off.',
   },
   'project-backup-unreadable': {
     check: 'projects',

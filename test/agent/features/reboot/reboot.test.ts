@@ -108,7 +108,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     const passing = async (node: LocalNode, name: string) =>
       (await get(node, `/v1/health/service/${name}?passing`)).length
     for (const node of [n1, n2]) await until(async () => (await passing(node, 'pair')) === 2)
-    t.match((await n1.run('reboot', '--status')).out, /^warning: "single" has no other copy/m)
+    t.match((await n1.run('reboot', '--status')).out, /^warning: "single" has no other running copy/m)
     const command = gate(t)
     const run = reboot(n1, command.script)
     await command.began()
@@ -120,8 +120,8 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
       why: 'the drain of an operator exempts nothing',
     })
     command.end()
-    t.match(await run, { code: 0, err: /^warning: "single" has no other copy.*\ndraining:/m })
-    t.notMatch((await reboot(n1, 'true')).err, /no other copy/, 'nor does a reboot after that drain')
+    t.match(await run, { code: 0, err: /^warning: "single" has no other running copy.*\ndraining:/m })
+    t.notMatch((await reboot(n1, 'true')).err, /no other running copy/, 'nor does a reboot after that drain')
     await n1.run('uncordon', 'n1')
   },
 

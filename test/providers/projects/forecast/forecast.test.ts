@@ -57,6 +57,15 @@ t.test('the remedy names the line if the file has the settings', async (t) => {
   t.same(forecastsOf(cluster, ['n1'])[0].remedies, [
     { text: 'let it run on any host: write `on: any` in the file (compose.yaml:9)', command: DEPLOY },
   ])
+  const { declared } = cluster.projects[0]
+  const withData = running({}, content('a', { data: [VOLUME] })).command((project) => ({
+    ...project,
+    declared,
+  }))
+  t.match(forecastsOf(withData.cluster, ['n1'])[0].remedies.at(-1), {
+    text: 'add `{ to: n2 }` to `backup:`',
+    command: DEPLOY,
+  })
 })
 
 t.test('the remedy for a copy without another host fits the obstacle', async (t) => {

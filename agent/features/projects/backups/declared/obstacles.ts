@@ -35,7 +35,7 @@ export function obstacleOf(
   return {
     refusal: {
       where: lines.to.where,
-      message: `${address} has backups of "${order.name}", the newest from ${lasting(Math.max(0, nowMs - newest.atMs))} ago, and the project would start ${start}`,
+      message: `${address} has backups of "${order.name}", the newest from ${lasting(Math.max(0, nowMs - newest.atMs))} ago; without a restore the project would start ${start}`,
       remedy: `${restoreAdvice(order, examined, !isKnown)}; to start without them, deploy with --no-restore`,
     },
     found: {

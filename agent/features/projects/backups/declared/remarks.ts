@@ -55,7 +55,7 @@ export function backupNotes(
           ? firstData !== undefined
           : (firstData !== undefined || lacks(old, address)) &&
             backups.some(({ method }) => method !== 'version')) &&
-        `the earlier backups in ${address} are not restored, and expire as new ones follow`,
+        `the earlier backups in ${address} ${firstData === undefined ? '' : 'are not restored, and '}expire by "keep" as new ones follow`,
     ),
     ...new Set(withData.flatMap(({ hosts }) => (hosts.length === 1 ? hosts : [])))
       .values()

@@ -57,7 +57,7 @@ function afterScale({ record, lines, path, written, applied }: Outlook): NextDep
   const { copies, cpu } = record.placement
   const { where } = lines.copies ?? lines
   const differs = (other: Placement): boolean => !isDeepStrictEqual([copies, cpu], [other.copies, other.cpu])
-  if (!differs(written)) return { undoes: false, where, text: `${KEEPS}.` }
+  if (!differs(written)) return { undoes: false, where, text: `${KEEPS} number of copies.` }
   const edits = [
     `write \`${settingLine(SETTINGS.copies, copies)}\``,
     ...(cpu === null ? [] : [`and \`${settingLine(SETTINGS.cpu, cpu)}\``]),
@@ -72,14 +72,14 @@ function afterMove({ record, lines, written, applied }: Outlook): NextDeploy {
   const { where } = lines.on ?? lines
   const excludes = ({ on }: Placement): boolean =>
     move !== null && on.kind === 'nodes' && !on.nodes.includes(move.to)
-  if (move === null || !excludes(written)) return { undoes: false, where, text: `${KEEPS}.` }
+  if (move === null || !excludes(written)) return { undoes: false, where, text: `${KEEPS} move.` }
   const { on } = withHostReplaced(record, move.from, move.to).placement
   const edit = `write \`${settingLine(SETTINGS.on, on)}\` at ${where}`
   if (homes.length === 0) return undone(excludes(applied), where, edit)
   return {
     undoes: false,
     where,
-    text: `${KEEPS}, since a deploy moves no data. For the file to say so, ${edit}.`,
+    text: `${KEEPS} move, since a deploy moves no data. For the file to say so, ${edit}.`,
   }
 }
 

@@ -36,7 +36,7 @@ export function policyFindings(
   return [
     ...records.tasks.flatMap((task) => taskFinding(policy, task, records.queue, cluster) ?? []),
     ...unreadable(policy, records),
-    ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy)),
+    ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy, cluster)),
   ].map((each) => withNames(each, policy.name))
 }
 
@@ -152,14 +152,22 @@ function unreadable({ name, targets }: BackupPolicy, records: BackupRecords): re
   })
 }
 
-function besideData({ name, homes }: Project, { targets }: BackupPolicy): readonly Finding[] {
+function besideData(
+  { name, homes }: Project,
+  policy: BackupPolicy,
+  { projects }: Cluster,
+): readonly Finding[] {
+  const isInFile = projects.some((each) => each.name === policy.name && each.declared)
   return homes
-    .filter(({ node }) => areAllOn(node, targets))
+    .filter(({ node }) => areAllOn(node, policy.targets))
     .map(({ node }) =>
       finding('project-backup-same-host', {
         node: null,
         subject: name,
         seen: `${node} has both the data of the project "${name}" and all its backups`,
+        ...(isInFile && {
+          remedy: 'Add a target elsewhere to `backup:` in the file and deploy it, or move the project.',
+        }),
       }),
     )
 }

@@ -432,6 +432,8 @@ t.test('failed, overdue and unverified backups, and those beside their data', as
   t.match(found(ran('backup', false), policyOf({}, '_cluster')), [{ code: 'cluster-backup-failed' }])
   t.same(found(ran('backup', false), policyOf({}, 'removed')), [])
   t.match(found(good, policyOf({ address: `${home}:/mnt` })), [{ code: 'project-backup-same-host' }])
+  world.project = { ...world.project, declared: { bundle: 'a', where: 'compose.yaml:9' } }
+  t.match(found(good, policyOf({ address: home })), [{ remedy: /`backup:` in the file/ }])
   world.nowMs += DAY + 60 * MINUTE
   t.same(found(good), [], 'a backup may wait for its turn')
   world.nowMs += 120 * MINUTE

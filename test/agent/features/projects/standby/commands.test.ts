@@ -104,6 +104,13 @@ t.test("restore shows its choice, and takes only the holder's snapshots", async 
   t.match(record().move, { kind: 'restore', snapshot: EARLY })
 })
 
+t.test('a rollback names the version that it returns to', async (t) => {
+  const { run, cli } = await site(t)
+  await run(requestOf(WITH_DB))
+  await run(requestOf(WITH_DB.replace('postgres', 'postgres:2')))
+  t.match(await cli('projects rollback shop -d'), { code: 0, out: /^Version 3: rollback to 1$/m })
+})
+
 t.test('rollback --with-data restores the snapshot that it has shown', async (t) => {
   const { protect, run, cli, root, world, record } = await site(t)
   await protect()
