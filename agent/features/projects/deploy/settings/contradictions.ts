@@ -104,7 +104,11 @@ function compared<Entry extends Setting>(
   if (asked === undefined || isDeepStrictEqual(asked, line?.value ?? implied)) return []
   const wanted = asked === null ? null : `\`${settingLine(setting, asked)}\``
   const has = line ? `says \`${settingLine(setting, line.value)}\`` : `has no \`${key}:\``
-  const edit = !line ? `add ${wanted} under ${path}` : wanted ? `write ${wanted} there` : 'delete that line'
+  const edit = !line
+    ? `add ${wanted} under ${path}`
+    : wanted
+      ? `write ${wanted} in the file`
+      : `delete \`${key}:\` from the file`
   return [
     {
       where: line?.where ?? where,

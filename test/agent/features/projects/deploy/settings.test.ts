@@ -86,17 +86,17 @@ t.test('the key makes the lines of services binding', async (t) => {
 t.test('a flag that contradicts the file is refused with the line to write', async (t) => {
   const { deploy } = await site(t)
   const cases = [
-    ['copies: 2', '--copies 3', 'write `copies: 3` there'],
+    ['copies: 2', '--copies 3', 'write `copies: 3` in the file'],
     ['', '--standby', 'add `standby: true` under x-constellation.deploy'],
-    ['standby: true', '--standby-on n3', 'write `standby: n3` there'],
-    ['standby: n2', '--no-standby', 'write `standby: false` there'],
+    ['standby: true', '--standby-on n3', 'write `standby: n3` in the file'],
+    ['standby: n2', '--no-standby', 'write `standby: false` in the file'],
     ['standby: n2', '--takeover manual', 'add `takeover: manual`'],
     ['standby: n2', '--standby-include /srv', 'add `standby_include: [/srv]`'],
     ['', '--copies web=1', 'add `copies: 1` under x-constellation.services.web'],
     ['', '--once', 'add `once: true`'],
-    [ALL, '--domain b.example.com', 'write `domains: [a.example.com, b.example.com]` there'],
-    [ALL, '--remove-domain all', 'delete that line'],
-    [ALL, '--no-auto-update', 'delete that line'],
+    [ALL, '--domain b.example.com', 'write `domains: [a.example.com, b.example.com]` in the file'],
+    [ALL, '--remove-domain all', 'delete `domains:` from the file'],
+    [ALL, '--no-auto-update', 'delete `auto_update:` from the file'],
     [ALL, '--no-unpublish', 'write `unpublish: false`'],
     [ALL, '--healthy-within 90s', 'write `healthy_within: 1m30s`'],
   ]
