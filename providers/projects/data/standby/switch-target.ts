@@ -107,7 +107,7 @@ export function restore(attempt: PoolMoveAttempt): MoveSteps {
   return {
     async check() {
       await requirePoolUnused(pool.host, project, 'replace', signal)
-      return pool.alone(signal, () => progressOf('checked', wanted()))
+      return pool.alone(signal, () => progressOf('checked', `has the snapshot ${wanted()}`))
     },
     copy: () => pool.alone(signal, offer),
   }
