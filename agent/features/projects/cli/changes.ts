@@ -7,6 +7,7 @@ import { placeSection, silentLines } from '../account/lines.ts'
 import { fetchAccount } from '../account/run.ts'
 import { separationLines } from '../account/separation.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
+import { unreadableWarning } from '../api/backups/unreadable.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
 import { call, pathOf } from './calls.ts'
 import { groupIn, resolveGroup } from './groups.ts'
@@ -139,9 +140,11 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
           ...silentLines(account.silent),
         ]
       : dataLines(detail, volumes ? 'Deletes' : 'Keeps')
+  const unreadable = unreadableWarning(detail.backups?.tasks ?? [])
+  const backups = `Its backups stay${unreadable ? `, but ${unreadable}` : ''}.`
   const warning = account
-    ? `This deletes these data of ${name} for good, and the snapshots in its pools. Its backups stay.`
-    : `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. Its backups stay.`
+    ? `This deletes these data of ${name} for good, and the snapshots in its pools. ${backups}`
+    : `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. ${backups}`
   const lines =
     data.length === 0 ? [] : volumes ? [warning, ...data] : [...data, ...afterRemoval(name, detail)]
   if (volumes && options.yes !== true) await confirmByName(io, name, [warning, ...data])

@@ -7,6 +7,8 @@ import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
+import { backupStatusOf } from '../api/backups/status.ts'
+import { unreadableWarning } from '../api/backups/unreadable.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
 import type { DeclaredBackupsOrder, DeployedGroup } from '../backups/declared/order.ts'
@@ -117,18 +119,20 @@ export function withTargetsLast(cluster: Cluster, { name, analysis }: DeployInqu
 
 /** Says what the backups of a project with local data lack after a deploy; null if nothing. */
 export function backupGapAfter(
-  { store }: ProjectsContext,
+  context: ProjectsContext,
   project: string,
   { declared }: Analysis,
 ): string | null {
-  const before = backupGapOf(store.backups.values.get(project), project)
-  if (declared === undefined) return before
+  const policy = context.store.backups.values.get(project)
+  const before = backupGapOf(policy, project)
+  const unreadable = unreadableWarning(backupStatusOf(context, policy).tasks)
+  if (declared === undefined) return unreadable ?? before
   if (declared.backup === undefined)
     return `the data have no backup; add \`backup: { to: TARGET }\` at ${declared.where}`
   const targets = declared.backup.targets.map((lines) => ({ address: lines.to.value, ...schedulesOf(lines) }))
   const gap = backupGapOf({ targets }, project)
   // The user has chosen these targets, so one warning is enough, and `every: never` needs none.
-  return gap !== before && targets.some(({ everyMs }) => everyMs !== null) ? gap : null
+  return unreadable ?? (gap !== before && targets.some(({ everyMs }) => everyMs !== null) ? gap : null)
 }
 
 /** Returns the records on which the answers of the targets rest. */

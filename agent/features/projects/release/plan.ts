@@ -3,6 +3,8 @@ import type { Project } from '../../../../providers/projects/model/project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../../../../providers/projects/model/record.ts'
 import type { Release, ReleaseInspection } from '../../../../providers/projects/model/release.ts'
 import { byKey } from '../../../../runtime/text.ts'
+import { backupStatusOf } from '../api/backups/status.ts'
+import { unreadableWarning } from '../api/backups/unreadable.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { ReleasePlan } from './answers.ts'
 
@@ -16,6 +18,8 @@ export function releasePlan(
   const [elsewhere] = files === undefined ? [] : Object.entries(folders).filter(([host]) => host !== node)
   const hasUnnamed = Object.keys(places).some((key) => key.startsWith('anonymous:'))
   const unsent = [...clusterOf().poolsOf(name).values()].filter((pool) => pool.unsent.length > 0)
+  const backups = backupStatusOf({ store, clusterOf }, store.backups.values.get(name))
+  const unreadable = unreadableWarning(backups.tasks)
   return {
     ...{
       node,
@@ -28,8 +32,9 @@ export function releasePlan(
     data: Object.entries(places)
       .sort(byKey)
       .map(([key, place]) => ({ key, place })),
-    lacks: lacksOf(groups, node, (store.backups.values.get(name)?.targets.length ?? 0) > 0),
+    lacks: lacksOf(groups, node, backups.targets.length > 0),
     notes: [
+      ...(unreadable ? [unreadable] : []),
       ...notes,
       ...unsent.map(
         (pool) =>
