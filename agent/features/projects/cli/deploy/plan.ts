@@ -1,5 +1,6 @@
 import type { Strategy } from '../../../../../providers/projects/model/project.ts'
 import { dataName } from '../../../../../providers/projects/model/version.ts'
+import { BACKUP_SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
 import { formatGoDuration } from '../../../../../runtime/duration.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import { section } from '../../../../cli/table.ts'
@@ -90,7 +91,10 @@ function rowsOf({ services }: GroupPlan, lines: readonly string[]): readonly str
 
 /** Describes a changed setting in the words of the file, such as `copies: 3 (was 2)`. */
 export function settingText({ key, service, from, to }: SettingChange): string {
-  return `${key}${service ? ` of ${service}` : ''}: ${to ?? 'removed'}${from === null ? '' : ` (was ${from})`}`
+  // A schedule that returns to its default must not look as if it had ended.
+  const { every, keep, verifyEvery } = BACKUP_SETTINGS
+  const schedule = [every, keep, verifyEvery].find((each) => key.endsWith(`.${each.key}`))
+  return `${key}${service ? ` of ${service}` : ''}: ${to ?? schedule?.byDefault ?? 'removed'}${from === null ? '' : ` (was ${from})`}`
 }
 
 /** Returns a row for each source that a project follows or mounts. */

@@ -191,3 +191,12 @@ t.test('a restore applies no settings of the old file, and a copy ignores them',
   )
   t.same([...store.backups.values.values()], [present])
 })
+
+t.test('the plan shows the default to which a deleted schedule returns', async (t) => {
+  const { deploy, command } = await declaredSite(t)
+  await deploy(fileWith('backup: { to: n3, every: never }'), RIGHT)
+  t.match(
+    (await command(fileWith('backup: { to: n3 }'), ['--dry-run'])).shown,
+    'backup.every: 1d (was never)',
+  )
+})
