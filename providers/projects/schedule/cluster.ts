@@ -39,8 +39,10 @@ export interface Cluster {
   readonly nodes: readonly Node[]
   /** False shortly after a start or a long time without a leader, when members may be missing from `nodes` or only seem dead. */
   readonly isSettled: boolean
-  /** Whether a quorum remains when any one voter is lost. */
+  /** Whether there are enough voters to lose any one. It counts those that are away, so that an outage changes no project's guard. */
   readonly survivesVoterLoss: boolean
+  /** The living voters, if the loss of one more would end the quorum. */
+  readonly neededVoters?: readonly string[]
   /** Whether all members know how to undo a move or a restore whose start fails. */
   readonly undoesFailedStarts?: boolean
   readonly projects: readonly Project[]

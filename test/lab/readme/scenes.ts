@@ -33,6 +33,7 @@ export const README: Group = {
     { what: 'a second host becomes the standby, and receives a backup', play: secondHost },
     { what: 'deploying the output of `projects export` changes nothing', play: exported },
     { what: 'a third host arms the takeover', play: thirdHost },
+    { what: 'no takeover is promised while the third voter is away', play: withoutThirdVoter },
     { what: 'the site survives a power cut, and the next deploy does not move it back', play: powerCut },
     { what: 'the plan with a standby fits 15 lines, and that of a changed variable 6', play: shortPlans },
   ],
@@ -101,6 +102,16 @@ async function thirdHost(site: ProjectSite): Promise<void> {
   await follow(site, storyOf('three'))
   await shows(site, /Standby: +armed: n2/)
   await hasOldData(site, FLOATING_ADDRESS)
+  await site.well()
+}
+
+async function withoutThirdVoter(site: ProjectSite): Promise<void> {
+  const [, , n3] = site.lab.hosts
+  await n3.must('systemctl stop constellation')
+  await shows(site, /Standby: .*cannot take over while a voter is away/)
+  assert.match(await planOf(site), /Survives: +not now/)
+  await n3.must('systemctl start constellation')
+  await shows(site, /Standby: +armed: n2 .*takes over by itself/)
   await site.well()
 }
 

@@ -7,7 +7,7 @@ import type { Project } from '../../../../providers/projects/model/project.ts'
 import { ROUND_MS, type Standby } from '../../../../providers/projects/model/standby.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
-import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
+import { isAutomatic, whyQuorumAtRisk } from '../../../../providers/projects/schedule/standby/takeover.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import type { PlanRisk } from '../api/deploy/answers.ts'
 import type { SurvivalPlan } from '../api/standby-answers.ts'
@@ -42,7 +42,7 @@ export function survivalOf(
     )
   if (isTied || standby) return { ...withoutStandby(change), node: null, isChanged }
   if (items.length === 0) return null
-  const verdict = withoutLocalData(next, cluster)
+  const verdict = withoutLocalData(change, cluster)
   return { ...verdict, brief: verdict.lines, node: null, isChanged }
 }
 
@@ -107,8 +107,8 @@ function includedLines({ old, next }: DeployChange): string[] {
     )
 }
 
-function withoutLocalData(project: Project, cluster: Cluster): SurvivalVerdict {
-  if (!modeOf({ ...project, homes: [] }).isRelocatable)
+function withoutLocalData({ next, hosts }: DeployChange, cluster: Cluster): SurvivalVerdict {
+  if (!modeOf({ ...next, homes: [] }).isRelocatable)
     return {
       takeover: 'none',
       lines: ['no; --on ties each copy to its host. With --on any another host takes over'],
@@ -118,7 +118,11 @@ function withoutLocalData(project: Project, cluster: Cluster): SurvivalVerdict {
       takeover: 'none',
       lines: ['not yet; it has no local data, but a takeover needs three agents, two of which run projects'],
     }
-  return { takeover: 'auto', lines: ['yes; it has no local data, so another host takes over'] }
+  const risk = whyQuorumAtRisk(hosts, cluster)
+  return {
+    takeover: 'auto',
+    lines: [risk ? `not now, since ${risk}` : 'yes; it has no local data, so another host takes over'],
+  }
 }
 
 function withStandby(
@@ -135,13 +139,8 @@ function withStandby(
     ? `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
     : `${standby.node ?? 'the standby'} keeps a copy, but with two hosts a takeover can need \`raft recover\` first`
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
-  const down = standby.node && whyDown(cluster, standby.node)
   const verdict = [
-    down
-      ? `not now, since ${down}; when the standby has caught up, it takes over ${isAuto ? 'by itself' : 'on request'}`
-      : isAuto
-        ? `yes; ${takes} by itself`
-        : `by hand; ${byHand}`,
+    whyNotNow(hosts, standby, cluster) ?? (isAuto ? `yes; ${takes} by itself` : `by hand; ${byHand}`),
     !isAuto &&
       standby.takeover === 'auto' &&
       'a third agent, even without Docker, makes the takeover automatic',
@@ -163,4 +162,13 @@ function withStandby(
     ...(isAuto ? [quorum] : []),
   ]
   return { takeover: isAuto ? 'auto' : 'manual', brief, lines: lines.filter((line) => line !== false) }
+}
+
+/** Returns the verdict while a host that the takeover needs is away; otherwise null. */
+function whyNotNow(hosts: readonly string[], standby: Standby, cluster: Cluster): string | null {
+  const down = standby.node && whyDown(cluster, standby.node)
+  if (down)
+    return `not now, since ${down}; when the standby has caught up, it takes over ${isAutomatic({ standby }, cluster) ? 'by itself' : 'on request'}`
+  const risk = whyQuorumAtRisk(hosts, cluster)
+  return risk && `not now, since ${risk}`
 }

@@ -316,7 +316,7 @@ export const PROJECT_CODES = {
     meaning:
       'The last backup of a project to one of its targets has failed. A scheduled backup is retried after a minute, and then at growing intervals.',
     remedy:
-      '`constellation projects backups NAME` says why. Correct that, and run `sudo constellation projects backup NAME`.',
+      '`constellation projects backups NAME` says why, and when the next attempt is. Unless it was only interrupted, correct that, and run `sudo constellation projects backup NAME`.',
   },
   'project-backup-overdue': {
     check: 'projects',

@@ -101,12 +101,18 @@ export class ClusterView {
     const reports = new Map<string, Map<string, CopyReport>>()
     for (const report of this.#store.reports.values.values())
       reports.set(report.project, (reports.get(report.project) ?? new Map()).set(report.node, report))
+    const voters = new Set(peers.flatMap(({ id, voter }) => (voter ? id : [])))
+    const living = membership
+      .members()
+      .filter(({ id, status }) => voters.has(id) && (status === 'alive' || status === 'suspect'))
+    const hasSpareVoter = etcd !== undefined || living.length - 1 > voters.size / 2
     return {
       nowMs: clock.wall(),
       nodes: this.#presence.nodes(membership.members(), factsOf, clock.now()),
       isSettled: this.#presence.isSettled(clock.now()),
       // With the log in etcd the quorum does not depend on the agents.
-      survivesVoterLoss: etcd !== undefined || peers.filter(({ voter }) => voter).length >= 3,
+      survivesVoterLoss: etcd !== undefined || voters.size >= 3,
+      neededVoters: hasSpareVoter ? [] : living.map(({ name }) => name),
       undoesFailedStarts: levels.refusal(LEVEL.dataNames) === null,
       projects: [...projects.values.values()],
       secrets: secrets.values,

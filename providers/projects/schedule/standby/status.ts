@@ -7,7 +7,7 @@ import { type Cluster, statusOf, troubleOf } from '../cluster.ts'
 import { whyDown } from '../eligibility.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, poolReportOf } from './choosing.ts'
-import { isAutomatic, isStandbyReady } from './takeover.ts'
+import { isAutomatic, isStandbyReady, whyQuorumAtRisk } from './takeover.ts'
 
 /** How well a project is protected, as shown to users. */
 export interface StandbyStatus {
@@ -80,8 +80,12 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   if (project.wanted !== 'running' || standby.takeover === 'manual') return ['manual', byHand]
   if (!isAutomatic(project, cluster))
     return ['manual', `${byHand}; a third agent, even without Docker, makes that automatic`]
+  const risk = whyQuorumAtRisk([dataHolderOf(project)], cluster)
   return isFenced(project)
-    ? ['armed', `${node} has a current copy, and takes over by itself`]
+    ? [
+        'armed',
+        `${node} has a current copy, ${risk ? `but cannot take over while ${risk}` : 'and takes over by itself'}`,
+      ]
     : [
         'filling',
         `${node} has a current copy; the takeover is armed once the project is healthy under its guard`,

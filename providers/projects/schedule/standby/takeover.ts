@@ -19,6 +19,13 @@ export function isAutomatic({ standby }: Pick<PooledProject, 'standby'>, cluster
   return standby.takeover === 'auto' && cluster.survivesVoterLoss
 }
 
+/** Says why nothing could take over from these hosts at present, although the cluster is large enough; otherwise null. */
+export function whyQuorumAtRisk(hosts: readonly string[], cluster: Cluster): string | null {
+  const needed = hosts.find((host) => cluster.neededVoters?.includes(host))
+  if (needed === undefined || !cluster.survivesVoterLoss) return null
+  return `a voter is away, and the loss of ${needed} would end the quorum`
+}
+
 /** Tells whether the standby has a current copy, has the files and images to run it, and has found nothing in their way. */
 export function isStandbyReady(project: PooledProject, cluster: Cluster): boolean {
   const { name, standby, current } = project

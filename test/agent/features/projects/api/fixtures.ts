@@ -66,6 +66,7 @@ export function projectsOver(client: ConsensusClient) {
     /** The levels that were required. */
     levels: [] as number[],
     survivesVoterLoss: true,
+    neededVoters: [] as string[],
     dataBytes: 0,
     /** What hosts have of projects, and which hosts do not tell. */
     account: { inventories: [], silent: [] } as Inventories,
@@ -125,6 +126,7 @@ export function projectsOver(client: ConsensusClient) {
       nodes: world.nodes,
       isSettled: true,
       survivesVoterLoss: world.survivesVoterLoss,
+      neededVoters: world.neededVoters,
       undoesFailedStarts: world.older === null,
       poolsOf: () => new Map(world.poolReports.map((each) => [each.node, each])),
       projects: [...store.projects.values.values()],

@@ -128,6 +128,15 @@ t.test('a deploy is done only when the standby could take over', async (t) => {
   ])
 })
 
+t.test('the plan promises no takeover that would lack a quorum', async (t) => {
+  const { run, plan, world } = await site(t)
+  await run(requestOf(WITH_DB, WANTED), AT_N1)
+  world.neededVoters = ['n2', 'n3']
+  t.match((await plan(WITH_DB)).survival?.brief[0], /^yes/, 'its own host has no vote')
+  world.neededVoters = ['n1', 'n2']
+  t.match((await plan(WITH_DB)).survival?.brief[0], /^not now, .* n1 would end the quorum/)
+})
+
 t.test('the plan promises no takeover by a standby that is down', async (t) => {
   const { run, plan, world } = await site(t)
   await run(requestOf(WITH_DB, WANTED), AT_N1)
