@@ -40,6 +40,8 @@ export function backupNotes(
     !targets.some((each) => each.address === address)
   const withData = groups.filter(({ keys }) => keys.length > 0)
   const isFirst = old.targets.length === 0 && next.targets.length > 0
+  // A restore on a new cluster leaves a target without a schedule.
+  const isScheduled = ({ targets }: BackupPolicy): boolean => targets.some(({ everyMs }) => everyMs !== null)
   const stops = withData.some(
     (group) => !group.hasStandby && !next.dumps.some((dump) => groupOfDump(dump, groups) === group),
   )
@@ -69,7 +71,7 @@ export function backupNotes(
   const methods = [
     stops &&
       next.targets.length > 0 &&
-      (isFirst || old.dumps.length > next.dumps.length) &&
+      (isFirst || (isScheduled(next) && !isScheduled(old)) || old.dumps.length > next.dumps.length) &&
       'each backup stops the project for a last short pass; a standby or "dump" avoids that',
     ...next.dumps.map(
       (dump) =>

@@ -197,6 +197,6 @@ t.test('the plan shows the default to which a deleted schedule returns', async (
   await deploy(fileWith('backup: { to: n3, every: never }'), RIGHT)
   t.match(
     (await command(fileWith('backup: { to: n3 }'), ['--dry-run'])).shown,
-    'backup.every: 1d (was never)',
+    /backup.every: 1d \(was never\).*each backup stops the project/s,
   )
 })
