@@ -79,7 +79,7 @@ function warnings({ clusterId, lost, lastTerm, lastIndex }: RecoveryFinding): re
 - Do this with every survivor first and take the one with the highest term of the last entry (here ${lastTerm}), and of
   those with the same term the highest index (here ${lastIndex}). Writes that another survivor has beyond it, or that only
   the dead nodes had, are lost although they were confirmed.
-- The ${lost.length} other ${lost.length === 1 ? 'node' : 'nodes'} of the old cluster can come back only with a new invitation, and "join --replace".
+- The ${lost.length} other ${lost.length === 1 ? 'node' : 'nodes'} of the old cluster cannot simply be started again. Use a new invitation, and "join --replace".
 
 To do it, repeat this command with --confirm ${clusterId}`
   return text.split('\n')
