@@ -16,3 +16,8 @@ export type DockerErrorCode =
 export class DockerError extends CodedError<DockerErrorCode> {
   override name = 'DockerError'
 }
+
+/** Tells whether the engine has not answered a request in time. It may still carry the request out. */
+export function isTimeout(error: unknown): boolean {
+  return error instanceof DockerError && error.code === 'DKR_TIMEOUT'
+}

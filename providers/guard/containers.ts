@@ -56,6 +56,11 @@ export class GuardContainers {
     await keepResident(this.#containers, await this.#define(signal), signal)
   }
 
+  /** Tells whether a guard computes, as one does that is still starting. */
+  isBusy(name: string, signal: AbortSignal): Promise<boolean> {
+    return this.#containers.isBusy(name, signal)
+  }
+
   remove(name: string, signal: AbortSignal): Promise<void> {
     return this.#containers.remove(name, signal, { withImageVolumes: true })
   }

@@ -4,6 +4,9 @@ import type { Timers } from '../../runtime/clock.ts'
 import { messageOf } from '../../runtime/errors.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { Loop } from '../../runtime/loop.ts'
+import { overloadClause } from '../../runtime/overload.ts'
+import { Patience } from '../../runtime/patience.ts'
+import { isTimeout } from '../docker/errors.ts'
 import type { DockerSource } from '../docker/source.ts'
 import type { GuardContainers } from './containers.ts'
 import { type DeadlineFolder, SILENT_MS } from './deadlines.ts'
@@ -13,7 +16,7 @@ import type { RunningContainer } from './overdue.ts'
 
 interface GuardCollaborators {
   readonly deadlines: DeadlineFolder
-  readonly containers: Pick<GuardContainers, 'names' | 'name' | 'start' | 'remove'>
+  readonly containers: Pick<GuardContainers, 'names' | 'name' | 'start' | 'isBusy' | 'remove'>
   readonly source: Pick<DockerSource, 'fates' | 'standing' | 'onChange'>
   readonly timers: Timers
   readonly log: Logger
@@ -22,7 +25,7 @@ interface GuardCollaborators {
 const LISTEN_MS = 250
 /** The deadlines are written this often even if none moves, which mends a damaged file. */
 const WRITE_MS = 1_000
-/** How long a guard that was started may take for its first heartbeat. */
+/** How long a guard that was started usually gets for its first heartbeat. */
 const START_MS = 12_000
 /** How long copies run on without a guard while it is replaced. The agent still stops them if it loses their lease. */
 const LOST_MS = 30_000
@@ -40,11 +43,13 @@ export class Guard {
   /** The files and the container each have a loop, so that a slow engine delays no deadline. */
   readonly #files: Loop
   readonly #container: Loop
+  readonly #patience: Patience
   #problem: string | null = null
+  #isLate = false
   #failures = 0
   #retryAtMs = Number.NEGATIVE_INFINITY
-  /** When the container was told to start, until its first heartbeat. */
-  #startedAtMs: number | null = null
+  /** The container was started, and its first heartbeat is awaited. */
+  #isStarting = false
   #neededAtMs = Number.NEGATIVE_INFINITY
   #wroteAtMs = Number.NEGATIVE_INFINITY
   /** When a guard was last at work, or there was no reason to expect that. */
@@ -55,6 +60,7 @@ export class Guard {
     const { deadlines, source, timers, log } = collaborators
     this.deadlines = deadlines
     this.#with = collaborators
+    this.#patience = new Patience(START_MS, timers)
     const watch = (wake: () => void) => [source.onChange(wake)]
     const failed = (error: unknown) =>
       log.debug({ err: error }, 'the deadlines of the guard were not written')
@@ -105,6 +111,11 @@ export class Guard {
     return this.isAtWork || !this.#isNeeded() ? null : this.#problem
   }
 
+  /** Whether `problem` is a missed time limit, and no refusal. */
+  get isLate(): boolean {
+    return this.#isLate
+  }
+
   /** No guard has been at work for so long that what relies on one must stop. */
   get isLost(): boolean {
     return !this.isAtWork && this.#with.timers.now() - this.#fineAtMs >= LOST_MS
@@ -151,8 +162,7 @@ export class Guard {
     if (this.isAtWork || !source.standing.connected || this.#fineAtMs > now) this.#fineAtMs = now
     if (source.standing.connected) this.deadlines.sweep(this.#running())
     this.#tell()
-    if (this.problem !== null && this.#startedAtMs === null && containers.names().length === 0)
-      return SILENT_MS
+    if (this.problem !== null && !this.#isStarting && containers.names().length === 0) return SILENT_MS
     if (now - this.#wroteAtMs >= WRITE_MS) await this.write()
     return LISTEN_MS
   }
@@ -161,7 +171,7 @@ export class Guard {
     const { source, containers, timers, log } = this.#with
     const now = timers.now()
     if (!source.standing.connected) {
-      this.#startedAtMs = null
+      this.#isStarting = false
       return Number.POSITIVE_INFINITY
     }
     if (now < this.#retryAtMs) return this.#retryAtMs - now
@@ -174,37 +184,48 @@ export class Guard {
     const name = await containers.name(signal)
     const isRunning = this.#running().some((container) => container.name === name)
     if (isRunning && this.deadlines.isAtWork(name)) {
-      if (this.#startedAtMs !== null) log.info({ container: name }, 'the guard is at work')
+      if (this.#isStarting) log.info({ container: name }, 'the guard is at work')
       this.#settle()
       // An older guard is removed only now that the new one works, so that an upgrade leaves no copy unguarded.
       await this.#removeOthers(name, signal)
       return WRITE_MS
     }
-    if (this.#startedAtMs === null) {
+    if (!this.#isStarting) {
       await this.deadlines.prepare(name)
       await containers.start(signal)
-      this.#startedAtMs = timers.now()
+      this.#isStarting = true
+      this.#patience.begin()
       this.#files.wake()
-    } else if (now - this.#startedAtMs >= START_MS) {
-      const problem = this.deadlines.problemOf(name) ?? 'it gives no sign of life'
+    } else if (await this.#patience.isOver(() => containers.isBusy(name, signal))) {
+      // The heartbeat may have come while the engine was asked.
+      if (isRunning && this.deadlines.isAtWork(name)) return LISTEN_MS
+      const problem = this.deadlines.problemOf(name)
       await this.#remove(name, signal)
-      throw new GuardError('GRD_SILENT', `its container was started, but ${problem}`)
+      const overload = overloadClause()
+      // On an overloaded host, the guard's own requests to the engine time out too.
+      const code = problem === null || overload !== '' ? 'GRD_SILENT' : 'GRD_UNSUPPORTED'
+      throw new GuardError(
+        code,
+        `its container was started, but ${problem ?? 'it gives no sign of life'}${overload}`,
+      )
     }
     return LISTEN_MS
   }
 
   /** No attempt is under way, and the failed ones no longer count. */
   #settle(): void {
-    this.#startedAtMs = null
+    this.#isStarting = false
     this.#problem = null
     this.#failures = 0
+    this.#patience.succeeded()
   }
 
   #failed(error: unknown): void {
     const problem = messageOf(error)
     if (problem !== this.#problem) this.#with.log.warn(`the guard could not be set up: ${problem}`)
     this.#problem = problem
-    this.#startedAtMs = null
+    this.#isLate = isTimeout(error) || (error instanceof GuardError && error.code === 'GRD_SILENT')
+    this.#isStarting = false
     this.#retryAtMs = this.#with.timers.now() + backoffMs(RETRY, this.#failures++)
     this.#tell()
   }

@@ -1,13 +1,19 @@
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type Docker from 'dockerode'
+import { backoffMs } from '../../runtime/backoff.ts'
+import { isOverloaded } from '../../runtime/overload.ts'
 import { TAR_END } from '../../runtime/tar-header.ts'
 import { pause } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { unlessStatus } from '../docker/engine/refusals.ts'
 import { EMPTY_IMAGE, type HelperDefinition } from './definition.ts'
 
-const LOOK_MS = 20
+const LOOKS = { firstMs: 20, maxMs: 500 }
+/** The processor time of a container is compared over this time. */
+const SAMPLE_MS = 1000
+/** A helper that only waits uses less than this in that time. */
+const BUSY_MS = 100
 
 /** The calls to the engine from which the life cycles of helpers are built. An `id` may be a name. All methods throw DockerError. */
 export class HelperContainers {
@@ -67,9 +73,30 @@ export class HelperContainers {
   async removeAndWait(id: string, signal: AbortSignal): Promise<void> {
     await this.remove(id, signal)
     await this.call(signal, async (docker, abortSignal) => {
-      while ((await docker.getContainer(id).inspect({ abortSignal }).catch(unlessStatus(404))) !== null)
-        await pause(LOOK_MS, abortSignal)
+      for (
+        let looks = 0;
+        await docker.getContainer(id).inspect({ abortSignal }).catch(unlessStatus(404));
+        looks++
+      )
+        await pause(backoffMs(LOOKS, looks), abortSignal)
     })
+  }
+
+  /** Tells whether a container computes, as one does that is still starting. On an overloaded host, any processor time counts. */
+  async isBusy(id: string, signal: AbortSignal): Promise<boolean> {
+    const usedMs = (): Promise<number> =>
+      this.call(signal, async (docker, abortSignal) => {
+        const options = { stream: false, 'one-shot': true, abortSignal } as const
+        const stats = await docker
+          .getContainer(id)
+          .stats(options)
+          .catch(unlessStatus(403, 404, 409, 500))
+        return (stats?.cpu_stats?.cpu_usage?.total_usage ?? 0) / 1e6
+      })
+    const before = await usedMs()
+    if (before === 0) return false
+    await pause(SAMPLE_MS, signal)
+    return (await usedMs()) - before > (isOverloaded() ? 0 : BUSY_MS)
   }
 
   /** Makes any other call, with the same time limit. */

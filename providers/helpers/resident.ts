@@ -29,7 +29,7 @@ export function residentName(kind: string, spec: HelperSpec, ...inputs: readonly
 
 /**
  * Makes a resident helper run: creates, unpauses or starts it, as far as necessary. The containers that it replaces are removed only
- * after the engine has accepted the new definition.
+ * after the engine has accepted the new definition. Returns whether the container is new.
  * @throws DockerError
  */
 export async function keepResident(
@@ -37,9 +37,14 @@ export async function keepResident(
   definition: HelperDefinition,
   signal: AbortSignal,
   { replaces = [], prepare }: Succession = {},
-): Promise<void> {
+): Promise<boolean> {
   const { name } = definition
-  const found = await containers.inspect(name, signal)
+  let found = await containers.inspect(name, signal)
+  // The engine goes on with a removal whose request has timed out, and never starts that container again.
+  if (found !== null && ['removing', 'dead'].includes(found.State.Status)) {
+    await containers.removeAndWait(name, signal)
+    found = null
+  }
   if (found === null) await containers.create(definition, signal)
   if (!found?.State.Running) await prepare?.(found)
   for (const { Id, Names } of replaces)
@@ -48,4 +53,5 @@ export async function keepResident(
     await containers.call(signal, (docker, abortSignal) => docker.getContainer(name).unpause({ abortSignal }))
   // The engine may report a container as running although its process has just died, so the start is always requested.
   await containers.start(name, signal)
+  return found === null || found.State.Status === 'created'
 }

@@ -24,13 +24,16 @@ export class LinkContainers {
     this.#containers = new HelperContainers(engine, CHANGE_MS)
   }
 
-  /** Makes the link of a network run, in place of the link of another release. @param folder the folder of its `LinkSocket` */
-  async keep(network: HeldNetwork, folder: string, signal: AbortSignal): Promise<void> {
+  /**
+   * Makes the link of a network run, in place of the link of another release. Returns whether its container is new.
+   * @param folder the folder of its `LinkSocket`
+   */
+  async keep(network: HeldNetwork, folder: string, signal: AbortSignal): Promise<boolean> {
     this.#program ??= ownProgram(undefined, 'providers/networks', 'discovery/dns')
     const spec = specOf(network, folder, this.#program)
     // The inode is part of the name, because a running link would not see a folder that was deleted and created again.
     const name = residentName('link', spec, this.#program.revision, (await stat(folder)).ino)
-    await keepResident(this.#containers, helperDefinition(name, spec), signal, {
+    return keepResident(this.#containers, helperDefinition(name, spec), signal, {
       replaces: await this.#linksOf(network.name, signal),
       prepare: async (found) => {
         // A member of an internal network may have another network, and then asks this link for outside names.
@@ -41,7 +44,14 @@ export class LinkContainers {
   }
 
   async remove(network: string, signal: AbortSignal): Promise<void> {
-    for (const { Id } of await this.#linksOf(network, signal)) await this.#containers.remove(Id, signal)
+    for (const { Id } of await this.#linksOf(network, signal))
+      await this.#containers.removeAndWait(Id, signal)
+  }
+
+  /** Tells whether the link of a network computes, as one does that is still starting. */
+  async isBusy(network: string, signal: AbortSignal): Promise<boolean> {
+    const [link] = await this.#linksOf(network, signal)
+    return link !== undefined && this.#containers.isBusy(link.Id, signal)
   }
 
   #linksOf(network: string, signal: AbortSignal): Promise<Docker.ContainerInfo[]> {

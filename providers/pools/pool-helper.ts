@@ -4,9 +4,13 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type Docker from 'dockerode'
 import type { Logger } from 'pino'
+import { overloadClause } from '../../runtime/overload.ts'
+import { Patience } from '../../runtime/patience.ts'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
-import { abortable, pause } from '../../runtime/wait.ts'
+import { abortable, deadline, pause } from '../../runtime/wait.ts'
+import { lasting } from '../../runtime/words.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
+import { isTimeout } from '../docker/errors.ts'
 import { HelperContainers } from '../helpers/containers.ts'
 import { HelperError } from '../helpers/errors.ts'
 import { connectHelper, exchange, resultOf } from '../helpers/exchange.ts'
@@ -47,6 +51,7 @@ export class PoolHelper {
   readonly #socketFolder: string
   readonly #changes = new SerialQueue()
   readonly #stopping = new AbortController()
+  readonly #patience = new Patience(START_MS)
   #program: HelperProgram | null = null
   /** The folder of pools for which the right helper is known to run. */
   #servedRoot: string | null = null
@@ -131,8 +136,10 @@ export class PoolHelper {
     try {
       // Two helpers must not work on one pool. The pools stay mounted meanwhile, because their mounts belong to the host.
       await keepResident(this.#containers, definition, signal, { replaces: await this.#existing(signal) })
-      await this.#awaitAnswer(signal)
+      await this.#awaitAnswer(definition.name, signal)
     } catch (error) {
+      // A slow engine may still start the container, and the next call finds it.
+      if (isTimeout(error)) throw error
       // The next call begins with a new container.
       await this.#removeAll(signal)
       if (isFirst) await rm(this.#socketFolder, { recursive: true, force: true })
@@ -142,16 +149,20 @@ export class PoolHelper {
     this.#retirement ??= setInterval(() => void this.#retire(signal), RETIRE_EVERY_MS).unref()
   }
 
-  async #awaitAnswer(signal: AbortSignal): Promise<void> {
-    const late = AbortSignal.timeout(START_MS)
-    while ((await this.#countPools(AbortSignal.any([signal, late]))) === null) {
+  async #awaitAnswer(name: string, signal: AbortSignal): Promise<void> {
+    this.#patience.begin()
+    for (;;) {
+      const late = deadline(START_MS, () => new Error('no answer'))
+      const pools = await this.#countPools(AbortSignal.any([signal, late.signal])).finally(late.cancel)
+      if (pools !== null) return this.#patience.succeeded()
       signal.throwIfAborted()
-      if (late.aborted)
+      if (await this.#patience.isOver(() => this.#containers.isBusy(name, signal)))
         throw new PoolError(
           'POOL_AWAY',
-          `the helper container for pools has not answered within ${START_MS / 1000} s`,
+          `the helper container for pools has not answered within ${lasting(this.#patience.waitedMs)}${overloadClause()}`,
         )
-      await pause(50, signal)
+      // Frequent looks would take the processor from a helper that is slow already.
+      await pause(this.#patience.waitedMs < 2000 ? 50 : 500, signal)
     }
   }
 

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import type { DockerErrorCode } from '../../../providers/docker/errors.ts'
 import type { DockerProblem } from '../../../providers/docker/labels/problem.ts'
 import type { DockerSource } from '../../../providers/docker/source.ts'
+import { isOverloaded, OVERLOAD_REMEDY } from '../../../runtime/overload.ts'
 import { counted } from '../../../runtime/words.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
@@ -48,6 +49,8 @@ export function dockerFindings(node: string, { error, containers }: Engine): rea
       node,
       seen: error.message,
       ...(remedy && { remedy }),
+      ...(error.code === 'DKR_TIMEOUT' &&
+        isOverloaded() && { remedy: `${OVERLOAD_REMEDY} If Docker still does not answer, restart it.` }),
     }),
     ...labels,
   ]

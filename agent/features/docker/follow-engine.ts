@@ -7,6 +7,7 @@ import { DockerRestarter } from '../../../providers/docker/restarts/restarter.ts
 import { DockerRunOnce } from '../../../providers/docker/run-once/run-once.ts'
 import { DockerSource } from '../../../providers/docker/source.ts'
 import { withoutCopy } from '../../../providers/projects/runner/known-secrets.ts'
+import { overloadClause } from '../../../runtime/overload.ts'
 import type { Host } from '../../contract/host.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
 import { hasTunnels } from '../reach/settings.ts'
@@ -21,6 +22,7 @@ export function followEngine(host: Host, settings: DockerConfig): () => DockerRe
   const { node, client, membership, health, clock, log, metrics } = host
   const engine = new DockerEngine({
     address: settings.socket,
+    overloadClause,
     // A host that runs no projects any more may still have their containers.
     secretsOf: (container) => (host.views.projectSecrets ?? withoutCopy)(container),
   })

@@ -7,6 +7,7 @@ import { type Container, readContainer, type SecretsOf } from './container.ts'
 import { type EngineEvent, LineSplitter, readEvent } from './events.ts'
 import { ownContainerId } from './own-container.ts'
 import { refusalIn, unlessStatus } from './refusals.ts'
+import { RequestLimits } from './request-limits.ts'
 import type { ContainerEngine, EngineAddress, EngineInfo, EventStream } from './types.ts'
 
 /** Settings of the client of an engine. */
@@ -16,6 +17,8 @@ interface DockerEngineOptions {
   readonly timeoutMs?: number
   /** For the masks of containers. Default: they have no secrets but those that an inspection shows. */
   readonly secretsOf?: SecretsOf
+  /** As in `runtime/overload.ts`. With it, the time limits grow on an overloaded host. */
+  readonly overloadClause?: () => string
 }
 
 /** The types of dockerode lack the options of this call. */
@@ -42,12 +45,24 @@ export class DockerEngine implements ContainerEngine {
   readonly #address: EngineAddress
   readonly #timeoutMs: number
   readonly #secretsOf: SecretsOf | undefined
+  readonly #overloadClause: () => string
+  readonly #limits = new RequestLimits({
+    isOverloaded: () => this.#overloadClause() !== '',
+    probe: () => this.#probe(),
+  })
   #client: Docker | null = null
+  #isProbing = false
 
   constructor(options: DockerEngineOptions) {
     this.#address = options.address
     this.#timeoutMs = options.timeoutMs ?? TIMEOUT_MS
     this.#secretsOf = options.secretsOf
+    this.#overloadClause = options.overloadClause ?? (() => '')
+  }
+
+  /** When the engine has last answered any request, by `performance.now`. */
+  get answeredAtMs(): number {
+    return this.#limits.answeredAtMs
   }
 
   async connect(signal: AbortSignal): Promise<EngineInfo> {
@@ -61,19 +76,13 @@ export class DockerEngine implements ContainerEngine {
   async events(onEvent: (event: EngineEvent) => void, signal: AbortSignal): Promise<EventStream> {
     const client = await this.#connected(signal)
     const closing = new AbortController()
-    const opened = AbortSignal.timeout(this.#timeoutMs)
-    const giveUp = () => closing.abort(opened.reason)
-    opened.addEventListener('abort', giveUp, { once: true })
-    const stream = await this.#call(
-      signal,
-      () =>
-        client.getEvents({
-          // Labels and actions are filtered here, because Podman filters before it translates its actions into Docker's.
-          filters: { type: ['container', 'network'] },
-          abortSignal: AbortSignal.any([signal, closing.signal]),
-        }),
-      Number.POSITIVE_INFINITY,
-    ).finally(() => opened.removeEventListener('abort', giveUp))
+    const stream = await this.#call(signal, (opening) =>
+      client.getEvents({
+        // Labels and actions are filtered here, because Podman filters before it translates its actions into Docker's.
+        filters: { type: ['container', 'network'] },
+        abortSignal: AbortSignal.any([opening, closing.signal]),
+      }),
+    )
     const splitter = new LineSplitter()
     const ended = Promise.withResolvers<Error>()
     const end = (cause?: unknown) =>
@@ -174,17 +183,39 @@ export class DockerEngine implements ContainerEngine {
     call: (abortSignal: AbortSignal) => Promise<T>,
     timeoutMs = this.#timeoutMs,
   ): Promise<T> {
-    const timeout = Number.isFinite(timeoutMs) ? AbortSignal.timeout(timeoutMs) : new AbortController().signal
+    const { signal: timeout, cancel } = this.#limits.begin(timeoutMs)
     try {
-      return await call(AbortSignal.any([signal, timeout]))
+      const answer = await call(AbortSignal.any([signal, timeout]))
+      this.#limits.noteAnswer()
+      return answer
     } catch (error) {
+      if (refusalIn(error) !== null) this.#limits.noteAnswer()
       signal.throwIfAborted()
       if (error instanceof DockerError) throw error
       if (timeout.aborted || (error instanceof Error && error.name === 'AbortError')) {
-        throw new DockerError('DKR_TIMEOUT', `${this.#name} does not answer`, { cause: error })
+        throw new DockerError('DKR_TIMEOUT', `${this.#name} does not answer${this.#overloadClause()}`, {
+          cause: error,
+        })
       }
       throw this.#failure(error)
+    } finally {
+      cancel()
     }
+  }
+
+  #probe(): void {
+    if (this.#client === null || this.#isProbing) return
+    this.#isProbing = true
+    // Unlike a request for the version, this one makes the engine start no program.
+    void this.#client
+      .listContainers({ limit: 1, abortSignal: AbortSignal.timeout(this.#timeoutMs) })
+      .then(
+        () => this.#limits.noteAnswer(),
+        () => {},
+      )
+      .finally(() => {
+        this.#isProbing = false
+      })
   }
 
   #failure(cause: unknown): DockerError {

@@ -6,7 +6,7 @@ import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { LineSplitter } from '../../docker/engine/events.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
-import { DockerError } from '../../docker/errors.ts'
+import { DockerError, isTimeout } from '../../docker/errors.ts'
 import type { RegistryLogin } from '../model/version.ts'
 import { type LocalImage, readImage, textsOf } from './local-image.ts'
 import { authOf, type RegistryAnswer, readDistribution, readFailure, reasonOf } from './registry-answer.ts'
@@ -64,13 +64,15 @@ export class EngineImages {
     signal: AbortSignal,
   ): Promise<RegistryAnswer> {
     const request = { method: 'GET', path: `/distribution/${name}/json`, authconfig: authOf(login) }
+    // This limit is about the registry, so it does not grow with the load of the host.
+    const late = AbortSignal.timeout(timeoutMs)
     try {
-      return readDistribution(await this.#ask(request, signal, timeoutMs))
+      return readDistribution(await this.#ask(request, AbortSignal.any([signal, late]), timeoutMs))
     } catch (error) {
       signal.throwIfAborted()
       const refusal = refusalIn(error)
       if (refusal !== null) return readFailure(refusal.message, login)
-      const isLate = error instanceof DockerError && error.code === 'DKR_TIMEOUT'
+      const isLate = late.aborted || isTimeout(error)
       const reason = isLate ? `no answer within ${timeoutMs / 1000} s` : reasonOf(messageOf(error), login)
       return { kind: 'unreachable', reason }
     }

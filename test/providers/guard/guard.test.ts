@@ -1,6 +1,30 @@
+import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
+import { guardFindings } from '../../../agent/features/docker/guard/part.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { GuardedHost } from './guarded-host.ts'
+
+t.test('a silent guard stays while it is busy, and its successor gets twice the time', async (t) => {
+  const [host, timers] = [new GuardedHost(), new FakeTimers()]
+  const lives: number[] = []
+  let startedAtMs: number | null = null
+  const guard = host.newGuard(timers, {
+    start: async () => {
+      timers.stall(30_000)
+      startedAtMs = timers.now()
+    },
+    isBusy: async () => lives.length === 0 && timers.now() - Number(startedAtMs) < 30_000,
+    remove: async () => void lives.push(timers.now() - Number(startedAtMs)),
+  })
+  t.teardown(() => guard.stop().then(() => host.close()))
+  await guard.start()
+  guard.need('test', true)
+  for (; lives.length < 2; await setImmediate()) timers.advance(250)
+  t.same(lives, [36_000, 24_000])
+  t.ok(guard.isLate)
+  t.match(guardFindings('n1', guard.problem, true, guard.isLate), [{ remedy: /longer time limits/ }])
+})
 
 t.test('an agent that starts keeps the guard that it finds, although nothing needs one yet', async (t) => {
   const host = new GuardedHost()

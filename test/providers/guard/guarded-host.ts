@@ -2,10 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ContainerFate } from '../../../providers/docker/source.ts'
+import type { GuardContainers } from '../../../providers/guard/containers.ts'
 import { DeadlineFolder } from '../../../providers/guard/deadlines.ts'
 import { Enforcer } from '../../../providers/guard/enforcer.ts'
 import { Guard } from '../../../providers/guard/guard.ts'
-import { systemClock } from '../../../runtime/clock.ts'
+import { systemClock, type Timers } from '../../../runtime/clock.ts'
 import { fixedDelayLoop, type Loop } from '../../../runtime/loop.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { RunOnceHost } from '../docker/run-once/run-once-host.ts'
@@ -29,7 +30,7 @@ export class GuardedHost extends RunOnceHost {
   }
 
   /** The agent's side, for one run of it. */
-  newGuard(timers = systemClock): Guard {
+  newGuard(timers: Timers = systemClock, containers: Partial<GuardContainers> = {}): Guard {
     const { source } = this
     const own = { translation: { container: { id: NAME, name: NAME, state: 'running', labels: {} } } }
     const fates = () => [...source.fates(), ...(this.hasGuard ? [own as ContainerFate] : [])]
@@ -40,7 +41,9 @@ export class GuardedHost extends RunOnceHost {
         names: () => (this.hasGuard ? [NAME] : []),
         name: async () => NAME,
         start: async () => this.#startGuard(),
+        isBusy: async () => false,
         remove: () => this.killGuard(),
+        ...containers,
       },
       timers,
       log: memoryLog().log,

@@ -5,7 +5,7 @@ import type { HelperDefinition } from '../../../providers/helpers/definition.ts'
 
 interface FakeContainer {
   readonly Labels: Record<string, string>
-  readonly State: { Running: boolean; Paused: boolean }
+  readonly State: { Running: boolean; Paused: boolean; Status?: string }
 }
 
 export function refusal(status: number): DockerRefusal {
@@ -18,10 +18,16 @@ export class FakeEngine {
   readonly definitions: HelperDefinition[] = []
   /** The changes so far, such as `start NAME`. */
   readonly changes: string[] = []
+  /** Returns the processor time that a container has used, in nanoseconds. */
+  cpuTime: () => number = () => 0
   /** Is called before each change and inspection, and may throw. */
   before: (call: string) => void = () => {}
 
-  add(name: string, Labels: Record<string, string> = {}, State = { Running: true, Paused: false }): void {
+  add(
+    name: string,
+    Labels: Record<string, string> = {},
+    State: FakeContainer['State'] = { Running: true, Paused: false },
+  ): void {
     this.containers.set(name, { Labels, State })
   }
 
@@ -60,7 +66,9 @@ export class FakeEngine {
         this.before(`inspect ${name}`)
         return find()
       },
+      stats: async () => ({ cpu_stats: { cpu_usage: { total_usage: this.cpuTime() } } }),
       start: async () => {
+        if (find().State.Status === 'removing') throw refusal(409)
         if (find().State.Running) throw refusal(find().State.Paused ? 409 : 304)
         this.#change(`start ${name}`)
         find().State.Running = true

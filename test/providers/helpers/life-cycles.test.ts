@@ -47,6 +47,14 @@ t.test('a resident helper starts only when its predecessor is gone, and is then 
   t.same(engine.changes, ['create new', 'gone old', 'start new'])
 })
 
+t.test('a resident helper that is being removed is created again when it is gone', async (t) => {
+  const engine = new FakeEngine()
+  engine.add('own', OWN, { Running: false, Paused: false, Status: 'removing' })
+  removeSlowly(engine, 'own')
+  await keep(engine, 'own')
+  t.same(engine.changes, ['gone own', 'create own', 'start own'])
+})
+
 t.test('the predecessor stays if the engine refuses the new definition', async (t) => {
   const engine = new FakeEngine()
   engine.add('old', OWN)

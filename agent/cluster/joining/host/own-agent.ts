@@ -6,6 +6,9 @@ import { installed } from '../../../../discovery/keyring/ring.ts'
 import { RingFile } from '../../../../discovery/keyring/ring-file.ts'
 import { MeshError } from '../../../../discovery/mesh/errors.ts'
 import { readClusterKey } from '../../../../discovery/mesh/handshake/cluster-key.ts'
+import { overloadClause } from '../../../../runtime/overload.ts'
+import { Patience } from '../../../../runtime/patience.ts'
+import { lasting } from '../../../../runtime/words.ts'
 import { isWildcard } from '../../../config/host-port.ts'
 import { JoinError, refusal } from '../errors.ts'
 import { call } from '../exchange.ts'
@@ -38,10 +41,10 @@ export async function askOwnAgent<Given extends OperatorRequest>(
   )
 }
 
-/** Waits until the agent of this host is a member and knows a leader. @throws JoinError `JON_LATER` after a minute */
+/** Waits until the agent of this host is a member and knows a leader. @throws JoinError `JON_LATER` after a minute, or later on an overloaded host */
 export async function untilMember(installation: Installation): Promise<JoinStatus> {
-  const deadline = performance.now() + MEMBER_WAIT_MS
-  while (performance.now() < deadline) {
+  const patience = new Patience(MEMBER_WAIT_MS)
+  while (!(await patience.isOver())) {
     const status = await askOwnAgent(installation, { order: 'standing' }).catch((error: unknown) => {
       if (error instanceof JoinError && error.code === 'JON_LATER') return null
       throw error
@@ -51,7 +54,7 @@ export async function untilMember(installation: Installation): Promise<JoinStatu
   }
   throw new JoinError(
     'JON_LATER',
-    'the agent was started, but is no member after a minute. It keeps trying; "constellation doctor" says what is wrong',
+    `the agent was started, but is no member after ${lasting(patience.waitedMs)}${overloadClause()}. It keeps trying; "constellation doctor" says what is wrong`,
   )
 }
 

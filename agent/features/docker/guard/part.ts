@@ -5,6 +5,7 @@ import { GuardContainers } from '../../../../providers/guard/containers.ts'
 import { DeadlineFolder } from '../../../../providers/guard/deadlines.ts'
 import { Guard } from '../../../../providers/guard/guard.ts'
 import { ownProgram } from '../../../../providers/helpers/program.ts'
+import { isOverloaded, OVERLOAD_REMEDY } from '../../../../runtime/overload.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -45,7 +46,7 @@ export function setUpGuard(
   })
   host.run('the guard', guard)
   host.findings.add({
-    find: () => guardFindings(node, guard.problem, guard.isNeededBy(PROJECT_CLAIMS)),
+    find: () => guardFindings(node, guard.problem, guard.isNeededBy(PROJECT_CLAIMS), guard.isLate),
     onChange: (listener) => guard.onChange(listener),
   })
   let forGood: Promise<boolean> | undefined
@@ -58,11 +59,15 @@ export function setUpGuard(
   return { guard, source, client, clock, log, mayReturn }
 }
 
+const LATE_REMEDY =
+  'The agent keeps trying, with longer time limits. Look for a slow disk or a failed start in `journalctl -u docker`.'
+
 /** @param problem why the host has no guard though it needs one; null if all is well */
 export function guardFindings(
   node: string,
   problem: string | null,
   hasProjects: boolean,
+  isLate = false,
 ): readonly Finding[] {
   if (problem === null) return []
   const result = hasProjects
@@ -73,6 +78,7 @@ export function guardFindings(
       node,
       seen: `${result}: ${problem}`,
       ...(hasProjects && { severity: 'fail' }),
+      ...(isLate && { remedy: isOverloaded() ? OVERLOAD_REMEDY : LATE_REMEDY }),
     }),
   ]
 }

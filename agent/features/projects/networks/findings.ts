@@ -1,5 +1,6 @@
 import { TICK_MS } from '../../../../providers/networks/channel.ts'
 import type { ClusterNetworks } from '../../../../providers/networks/networks.ts'
+import { isOverloaded, OVERLOAD_REMEDY } from '../../../../runtime/overload.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { finding } from '../findings/codes.ts'
 
@@ -24,7 +25,13 @@ export function networkFindings(networks: ClusterNetworks): Finding[] {
   for (const network of now.held) {
     const problem = links.problemOf(network)
     if (problem !== null)
-      add('network-link-down', `the link of the network "${network.name}" on ${node} is down: ${problem}`)
+      found.push(
+        finding('network-link-down', {
+          node,
+          seen: `the link of the network "${network.name}" on ${node} is down: ${problem}`,
+          ...(links.isLate(network) && isOverloaded() && { remedy: OVERLOAD_REMEDY }),
+        }),
+      )
     if (!state.isAllocated(network))
       add(
         'network-subnet-clash',

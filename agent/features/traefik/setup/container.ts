@@ -3,6 +3,9 @@ import { stripVTControlCharacters } from 'node:util'
 import { MANAGED_CONTAINER } from '../../../../providers/docker/engine/traefik-container.ts'
 import { releaseOfImage } from '../../../../providers/traefik/releases.ts'
 import { httpRequest } from '../../../../runtime/http-request.ts'
+import { isOverloaded, overloadClause } from '../../../../runtime/overload.ts'
+import { Patience } from '../../../../runtime/patience.ts'
+import { readOrEmpty } from '../../../../runtime/read.ts'
 import { type Printed, runProgram } from '../../../cli/setup/program.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
 import { SECRET_HEADER } from '../../certificates/secret-file.ts'
@@ -20,7 +23,7 @@ const MADE_FROM = 'constellation-setup.made-from'
 /** The image, if the operator chose it. Otherwise the container follows the default of each release. */
 const CHOSEN_IMAGE = 'constellation-setup.image'
 const PULL_MS_MAX = 600_000
-const START_MS_MAX = 60_000
+const START_MS = 60_000
 const PAUSE_MS = 200
 
 /** The managed container as the engine has it. */
@@ -32,7 +35,7 @@ export interface ManagedContainer {
 }
 
 interface Inspected {
-  readonly State: { readonly Status: string }
+  readonly State: { readonly Status: string; readonly Pid: number }
   readonly Image: string
   readonly RestartCount: number
   readonly Config: { readonly Labels: Readonly<Record<string, string>> | null }
@@ -113,34 +116,59 @@ export async function startContainer(): Promise<void> {
   await untilAnswering()
 }
 
-/** Waits until the container answers its ping. @throws JoinError if it ends, or after a minute */
-export async function untilAnswering(): Promise<void> {
-  for (
-    const deadline = performance.now() + START_MS_MAX;
-    performance.now() < deadline;
-    await sleep(PAUSE_MS)
-  ) {
+/** Waits until the container answers its ping. @throws JoinError if it ends, or after a minute in which it makes no progress */
+export async function untilAnswering(patience = new Patience(START_MS)): Promise<void> {
+  let [work, overload] = ['', '']
+  for (;;) {
+    const lookedAtMs = performance.now()
     const isAnswering = await answersPing()
     const found = await inspect(NAME)
     if (found?.State.Status !== 'running' || found.RestartCount > 0) break
     if (isAnswering) return
+    work ||= workOf(found.State.Pid)
+    const isStarting = async (): Promise<boolean> => {
+      const before = work
+      work = workOf(found.State.Pid)
+      return work !== before && (isOverloaded() || (await lastLine()) === '')
+    }
+    if (await patience.isOver(isStarting)) {
+      overload = overloadClause()
+      break
+    }
+    // Each look starts two programs, which must leave a slow processor to Traefik.
+    await sleep(Math.max(PAUSE_MS, performance.now() - lookedAtMs))
   }
+  const advice = overload === '' ? 'Check' : 'Stop what takes the processor, or check'
   throw refusal(
-    `Traefik does not answer at ${PING_URL} (its log: ${await lastWords()}). Check custom.yml and the image, then repeat this command`,
+    `Traefik does not answer at ${PING_URL} (its log: ${await lastWords()})${overload}. ${advice} custom.yml and the image, then repeat this command`,
   )
+}
+
+/** Returns the page faults and the processor time of a process, which change as long as it loads or computes. */
+function workOf(pid: number): string {
+  const stat = readOrEmpty(`/proc/${pid}/stat`)
+  return stat
+    .slice(stat.lastIndexOf(') ') + 2)
+    .split(' ')
+    .slice(7, 13)
+    .join()
 }
 
 /** Whether a Traefik runs on this host that has not been asked to stop. */
 export async function answersPing(): Promise<boolean> {
   // A proxy of the environment must not be asked for loopback.
-  const request = { bytesMax: 4096, timeoutMs: 1000, connection: { agent: false } }
+  const request = { bytesMax: 4096, timeoutMs: isOverloaded() ? 8000 : 1000, connection: { agent: false } }
   return (await httpRequest(PING_URL, request).catch(() => null))?.status === 200
 }
 
 /** The last line in the log of the container, for a message. @throws JoinError */
 export async function lastWords(): Promise<string> {
+  return (await lastLine()) || 'empty'
+}
+
+async function lastLine(): Promise<string> {
   const { out, err } = await docker('logs', '--tail', '1', NAME)
-  return withoutSecrets(stripVTControlCharacters(err || out)).slice(0, 500) || 'empty'
+  return withoutSecrets(stripVTControlCharacters(err || out)).slice(0, 500)
 }
 
 /** At the level DEBUG, one line of Traefik's log is its whole static configuration, with the headers of its polls. */

@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { overloadClause } from '../../../../runtime/overload.ts'
+import { patientTimeout } from '../../../../runtime/patience.ts'
 import { onPath, pathOfAgent } from '../../../../runtime/program.ts'
 import { readUpTo } from '../../../../runtime/read.ts'
 import type { EngineAddress } from '../../../docker/engine/types.ts'
@@ -109,7 +111,7 @@ async function run(
     if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
     process.kill(-child.pid, 'SIGKILL')
   }
-  const timeout = AbortSignal.timeout(RUN_MS_MAX)
+  const { signal: timeout, cancel } = patientTimeout(RUN_MS_MAX)
   const ending = AbortSignal.any([signal, timeout])
   ending.addEventListener('abort', kill)
   const tooLarge = (): Error => new ProjectError('PRJ_FAILED', 'Compose has printed more than 16 MiB')
@@ -122,12 +124,14 @@ async function run(
       readUpTo(child.stderr, OUTPUT_BYTES_MAX, tooLarge),
     ])
     signal.throwIfAborted()
-    if (timeout.aborted) throw new ProjectError('PRJ_FAILED', 'Compose has not ended within 5 minutes')
+    if (timeout.aborted)
+      throw new ProjectError('PRJ_FAILED', `Compose has not ended within 5 minutes${overloadClause()}`)
     // When the agent is stopped or restarted, systemd signals all processes of the unit. That says nothing about the project.
     if (code === null || SIGNALLED.includes(code) || (code !== 0 && err.includes('context canceled')))
       throw new NotYet('Compose was interrupted')
     return { isOk: code === 0, out: out.toString(), err: err.toString() }
   } finally {
+    cancel()
     ending.removeEventListener('abort', kill)
     kill()
   }
