@@ -6,6 +6,7 @@ import { onPath } from '../../../runtime/program.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { diskUsage, resolveOnHost } from '../../helpers/inside/host-paths.ts'
 import { flush, logFailure } from '../../helpers/inside/programs.ts'
+import { HELPER_PATHS } from '../../helpers/mounts.ts'
 import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
 import { POOLS_PATH } from '../invocation.ts'
@@ -13,6 +14,7 @@ import { type PoolSupport, poolBytesFor } from '../pool.ts'
 import { checkedName, POOL_NAME } from '../protocol.ts'
 import { hasDriver } from './devices.ts'
 import { canFreeze } from './freezer.ts'
+import { PoolSlices } from './slices.ts'
 import { allocations, MIB, spareBytes } from './space.ts'
 import { PoolStorage } from './storage.ts'
 import { StoredPool } from './stored-pool.ts'
@@ -42,6 +44,7 @@ export class PoolFolder {
   readonly #open = new Map<string, OpenPool>()
   readonly #changes = new SerialQueue()
   readonly #unfinished = new PoolStorage(UNFINISHED)
+  readonly #slices = new PoolSlices(HELPER_PATHS.host)
 
   /** @param hostRoot the path of the folder of pools on the host */
   constructor(hostRoot: string) {
@@ -139,6 +142,8 @@ export class PoolFolder {
     const known = this.#open.get(name)
     const storage = known?.storage ?? new PoolStorage(join(ROOT, checkedName(name, POOL_NAME)))
     if (!storage.exists) return null
+    // No use of the pool waits for systemd.
+    if (known === undefined) this.#slices.exemptFromShutdown(name).catch(logFailure)
     const open = known ?? {
       storage,
       pool: new StoredPool(storage, this.#hostRoot),
