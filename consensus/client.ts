@@ -3,7 +3,13 @@ import { isAgentSession } from './leases/session-names.ts'
 import { heldLease, whileHeld } from './leases/while-held.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { isOwnOrOrigin, supersedes } from './members/cluster-id.ts'
-import { cordonCommand, cordonExemptions, uncordonCommand } from './members/cordon.ts'
+import {
+  CORDON_BY_SHUTDOWN,
+  cordonCommand,
+  cordonExemptions,
+  cordonedByShutdown,
+  uncordonCommand,
+} from './members/cordon.ts'
 import type { LeaderReport } from './members/server-health.ts'
 import { keyAfter } from './state/key-range.ts'
 import {
@@ -60,9 +66,11 @@ export {
   AUTOPILOT_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,
+  CORDON_BY_SHUTDOWN,
   clusterKeyOf,
   cordonCommand,
   cordonExemptions,
+  cordonedByShutdown,
   DNS_JOURNAL_PREFIX,
   DNS_PREFIX,
   FEATURE_CLAIM_PREFIX,

@@ -177,7 +177,10 @@ uninstall() {
   if systemd_runs && [[ -e $unit ]]; then
     systemctl disable --quiet --now constellation.service || fail 'the service could not be stopped'
   fi
-  rm -f "$unit" "$reboot_unit".{service,timer} "$units"/constellation-{files,template}@.service
+  if systemd_runs && [[ -e $units/constellation-shutdown.service ]]; then
+    systemctl stop constellation-shutdown.service || fail 'the unit for shutdowns could not be stopped'
+  fi
+  rm -f "$unit" "$units/constellation-shutdown.service" "$reboot_unit".{service,timer} "$units"/constellation-{files,template}@.service
   rm -f "$dropin" "$sysusers" "$tmpfiles" "$target"
   if systemd_runs; then systemctl daemon-reload; fi
   say "removed; kept are $etc, $root/var/lib/constellation and the user constellation"

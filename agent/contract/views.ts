@@ -106,6 +106,8 @@ interface ProjectViews {
   leavingProjects?: (node: string) => readonly string[]
   /** The projects that a drained node keeps because their standby is unfit or their switchover has failed, each with the reason. */
   keptProjects?: (node: string) => readonly string[]
+  /** Ends the backups of this host, and returns the further steps of its shutdown. They pass lines for the journal to `tell`. */
+  projectsAtShutdown?: (tell: (line: string) => void) => Promise<ProjectsAtShutdown>
   /** Where each project, or each group of a split project, serves. */
   hostsOfProjects?: () => readonly ProjectHosts[]
   /** All rollouts and moves, and the running jobs and backups that a drain of the node would cut short, as sentences. */
@@ -137,6 +139,18 @@ export interface ProjectHosts {
   /** Another host would take the copy of a drained one. */
   readonly canMove: boolean
   readonly failsBack: boolean
+}
+
+/** What becomes of the projects of a host that shuts down. */
+export interface ProjectsAtShutdown {
+  /** The projects that are on their way to a host that stays, as sentences. */
+  toMove(): readonly string[]
+  /** The projects whose holders must first become independent of the quorum, as sentences. */
+  toDisarm(): readonly string[]
+  /** Stops all projects of this host until the agent's next start. */
+  stop(signal: AbortSignal): Promise<void>
+  /** Sends the last writes of the stopped projects to their standbys. */
+  sendLastWrites(signal: AbortSignal): Promise<void>
 }
 
 /** Set by `features/sources`. */

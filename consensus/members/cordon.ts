@@ -1,6 +1,9 @@
 import { CORDON_PREFIX, keyToText, textToKey } from '../state/keys.ts'
 import type { Command, StateView } from '../state/types.ts'
 
+/** The flags of the cordon that a host gives itself while it shuts down. Reboots and drills use 1 and 2, and operators 0. */
+export const CORDON_BY_SHUTDOWN = 3n
+
 /**
  * The command that cordons or drains a node. The name is stored for people who read the key.
  * @param exempt names of the services that go on receiving traffic there; an agent before 0.3.0 exempts none
@@ -32,6 +35,13 @@ export function drainingNodes(view: Pick<StateView, 'kvList'>): string[] {
     .kvList(textToKey(CORDON_PREFIX))
     .filter(({ value }) => decode(value).drain === true)
     .map(({ key }) => keyToText(key).slice(CORDON_PREFIX.length))
+}
+
+/** Ids of the nodes whose cordon is that of a shutdown. */
+export function cordonedByShutdown(view: Pick<StateView, 'kvList'>): string[] {
+  return cordonedNodes({
+    kvList: (prefix) => view.kvList(prefix).filter(({ flags }) => flags === CORDON_BY_SHUTDOWN),
+  })
 }
 
 /** The names of the services that each cordon exempts, by the id of its node. */

@@ -31,6 +31,7 @@ import type { Project } from './model/project.ts'
 import type { ProjectStore, RecordSwap } from './model/store.ts'
 import { eventsBetween } from './schedule/changes.ts'
 import { type Cluster, statusOf } from './schedule/cluster.ts'
+import { holdsShutdownMark } from './schedule/standby/choosing.ts'
 import { Stopwatch } from './schedule/stopwatch.ts'
 
 interface SchedulerCollaborators {
@@ -136,7 +137,10 @@ export class Scheduler {
     const unknown = new Set(
       [...reports.map(([, { project }]) => project), ...store.moves.values.keys()].filter(isUnknown),
     )
-    const ofGone = reports.filter(([, { node }]) => statusOf(cluster, node) === 'gone')
+    const ofGone = reports.filter(
+      ([, { node, project }]) =>
+        statusOf(cluster, node) === 'gone' && !holdsShutdownMark(projects.values.get(project), node, cluster),
+    )
     const operations = [
       ...[...unknown].map(forget),
       ...ofGone.map(([key]): readonly KvOperation[] => [

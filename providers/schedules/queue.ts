@@ -32,6 +32,8 @@ export interface TaskOutcome {
   readonly isOk: boolean
   /** One line for people. */
   readonly text: string
+  /** The run has failed only because its agent or its host went away. */
+  readonly isInterrupted?: true
   /** What the queue wants to remember about the run. */
   readonly facts?: Readonly<Record<string, string>>
 }
@@ -72,6 +74,8 @@ const NEW_TASK: TaskState = { isRequested: false, last: null, lastOk: null, fail
 const SKEW_MS_MAX = 600_000
 /** How late a task may be before that is a fault: one interval, within these bounds. Tasks take turns, and wait for deploys. */
 const LATE_MS = { min: 120_000, max: 7_200_000 }
+/** An interrupted run says nothing against its task, so the pause after it is at most this long at first. */
+const INTERRUPTED_RETRY_MS = 60_000
 const RUN_MS_MAX = 12 * 3_600_000
 
 export function taskStateOf({ tasks }: QueueState, key: string): TaskState {
@@ -102,10 +106,8 @@ export function nextRunMs(task: QueuedTask, state: TaskState, nowMs: number): nu
   // The times that pass during a long run are skipped. Otherwise such a task would run without a break.
   const scheduledMs = scheduledAfter(schedule, Math.max(last.startedMs, last.endedMs))
   if (last.isOk) return scheduledMs
-  return Math.min(
-    scheduledMs,
-    last.endedMs + backoffMs({ firstMs: retryMs, maxMs: schedule.everyMs }, failures - 1),
-  )
+  const firstMs = last.isInterrupted ? Math.min(retryMs, INTERRUPTED_RETRY_MS) : retryMs
+  return Math.min(scheduledMs, last.endedMs + backoffMs({ firstMs, maxMs: schedule.everyMs }, failures - 1))
 }
 
 /** Tells whether a run has worked on something else than the task would now. An interrupted run has no input, and waits for its retry. */

@@ -104,7 +104,12 @@ export class TaskRunner {
   async #endIfOrphaned(name: string, { id, node }: TaskRun, signal: AbortSignal): Promise<void> {
     if (node !== this.#node && !this.#with.isLost(node)) return
     const text = `it was interrupted, because ${node === this.#node ? `the agent on ${node} has restarted` : `${node} went away`}`
-    await this.#end(name, { id, endedMs: this.#with.clock.wall() }, () => ({ isOk: false, text }), signal)
+    await this.#end(
+      name,
+      { id, endedMs: this.#with.clock.wall() },
+      () => ({ isOk: false, isInterrupted: true, text }),
+      signal,
+    )
   }
 
   #dueIn(queue: TaskQueue, state: QueueState): readonly QueuedTask[] {

@@ -72,11 +72,11 @@ export class LocalNode {
   }
 }
 
-/** Founds a cluster of these nodes, which ends with the test. `settings` are further sections of their configuration. */
+/** Founds a cluster of these nodes, which ends with the test. `settings` are further sections of their configuration, or derive those from the usual ones. */
 export async function localCluster<Name extends string>(
   t: Test,
   names: readonly Name[],
-  settings: object = {},
+  settings: object | ((own: object) => object) = {},
   features = FEATURES,
 ): Promise<Record<Name, LocalNode> & { readonly folder: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'cst-local-'))
@@ -101,7 +101,10 @@ export async function localCluster<Name extends string>(
       http: { listen: await address() },
       dns: { listen: '127.0.0.1:0' },
     }
-    writeFileSync(file, JSON.stringify({ ...own, ...settings }))
+    writeFileSync(
+      file,
+      JSON.stringify({ ...own, ...(typeof settings === 'function' ? settings(own) : settings) }),
+    )
     const node = new LocalNode(
       loadConfig({ file, flags: {}, tables: tablesOf(features), env: {}, hostname }),
       features,

@@ -2,6 +2,7 @@
 
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
+import { SHUTDOWN } from './ordinary/shutdown.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
 import { README } from './readme/scenes.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
@@ -19,6 +20,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...SPEED, groups: SPEED_GROUPS.map((group) => ({ isTimed: true, ...group })) },
   { ...PROJECTS, groups: GROUPS },
   { ...STANDBY, groups: STANDBY_GROUPS },
+  { name: SHUTDOWN.name, what: SHUTDOWN.what, groups: [SHUTDOWN] },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
   { ...TRUST, groups: TRUST_GROUPS },

@@ -7,6 +7,7 @@ import { codeBlocks, page, section } from '../docs/pages.ts'
 
 const FOLDER = join(import.meta.dirname, '../../systemd')
 const UNIT = readFileSync(join(FOLDER, 'constellation.service'), 'utf8')
+const SHUTDOWN_UNIT = join(FOLDER, 'constellation-shutdown.service')
 const EXPOSURE_MAX = 2
 
 const hasAnalyze = spawnSync('systemd-analyze', ['--version'], { stdio: 'ignore' }).status === 0
@@ -41,6 +42,22 @@ t.test('nor about the unit of files sync', { skip }, async (t) => {
   writeFileSync(path, unit.replace('/usr/local/bin/constellation ', '/bin/true '))
   const answer = spawnSync('systemd-analyze', ['verify', '--man=no', path], { encoding: 'utf8' })
   t.equal(answer.stderr + answer.stdout, '')
+})
+
+t.test('nor about the unit for shutdowns', { skip }, async (t) => {
+  const answer = spawnSync('systemd-analyze', ['verify', '--man=no', SHUTDOWN_UNIT], { encoding: 'utf8' })
+  t.equal(answer.stderr + answer.stdout, '')
+})
+
+t.test('that unit hands over only if the host goes down and its agent runs', async (t) => {
+  const script = /^ExecStop=\/bin\/sh -c '(.*)'$/m.exec(readFileSync(SHUTDOWN_UNIT, 'utf8'))?.[1] ?? ''
+  const harmless = script.replaceAll('$$', '$').replace('/usr/local/bin/constellation', 'echo')
+  const run = (state: string, isActive: boolean): string => {
+    const systemctl = `systemctl() { if [ $1 = is-active ]; then ${isActive}; else echo ${state}; fi; }`
+    return execFileSync('sh', ['-c', `${systemctl}; ${harmless}`], { encoding: 'utf8' })
+  }
+  t.same([run('stopping', true), run('running', true), run('stopping', false)], ['__hand-over\n', '', ''])
+  t.match(UNIT, /^Wants=.*constellation-shutdown\.service/m)
 })
 
 t.test('systemd-analyze verify notices a mistake', { skip }, async (t) => {

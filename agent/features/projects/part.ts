@@ -71,6 +71,13 @@ export function setUp(host: Host<ProjectsOptions>): void {
   }
   const ownBackups: (() => OwnBackups) | null =
     data.own && runner && setUpOwnBackups(host, backups, { data: data.own, runner, images })
+  if (data.own && runner) {
+    const parts = { clusterOf: scheduling.clusterOf, runner, standbys: data.own.standbys }
+    host.views.projectsAtShutdown = async (tell) => {
+      if (store.backups.values.size > 0) void ownBackups?.().endRuns()
+      return (await import('./wiring/shutdown.ts')).projectsAtShutdown(host.node, { ...parts, tell })
+    }
+  }
   setUpJobs(host, context, runner)
   setUpExec(host, context, runner, ownBackups && (() => ownBackups().host))
   setUpFigures(host, context, data.ownPools)

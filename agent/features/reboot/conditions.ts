@@ -4,6 +4,7 @@ import type { CheckRunner } from '../../../discovery/health/runner.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import type { FeatureViews } from '../../contract/views.ts'
+import type { ServingHosts } from './moved.ts'
 import { obstacles, VOTERS_MIN } from './obstacles.ts'
 import { countServices, onlyCopies, type ServiceCount, worseServices } from './own-services.ts'
 
@@ -17,7 +18,7 @@ interface ConditionsCollaborators {
   readonly readiness: { reasons(): readonly string[] }
   /** False while the catalog may show containers that no longer run. */
   readonly knowsContainers: () => boolean
-  readonly views?: Pick<FeatureViews, 'leavingProjects'>
+  readonly views?: Pick<FeatureViews, 'leavingProjects' | 'hostsOfProjects'>
 }
 
 /** What each step of a reboot waits for. The answers are sentences for the operator; none means that it can go on. */
@@ -54,9 +55,23 @@ export class RebootConditions {
     return [...readiness.reasons(), ...obstacles({ self, others, servers, absent, draining, catalog })]
   }
 
+  /** What must still leave a drained node, by default this one. */
+  toBeDrained(node: Member = this.#with.membership.local()): readonly string[] {
+    const projects = this.#with.views?.leavingProjects?.(node.name) ?? []
+    return [
+      ...this.heldForCluster(node),
+      ...projects.map((project) => `${node.name} still runs the project ${project}`),
+    ]
+  }
+
+  /** Where the projects serve now. */
+  servingHosts(): ServingHosts {
+    return this.#with.views?.hostsOfProjects?.().map(({ name, hosts }) => ({ name, hosts })) ?? []
+  }
+
   /** What a node, by default this one, still holds for the cluster. It may keep the lead if nobody can take it. */
-  toBeDrained({ id, name }: Member = this.#with.membership.local()): readonly string[] {
-    const { client, leases, views } = this.#with
+  heldForCluster({ id, name }: Member = this.#with.membership.local()): readonly string[] {
+    const { client, leases } = this.#with
     const { leader: leaderId, peers } = client.status()
     // A project that has no other host keeps its lease.
     const held = leases
@@ -65,7 +80,6 @@ export class RebootConditions {
     const hasSuccessor = peers.some(({ leader, connected, cordoned }) => !leader && connected && !cordoned)
     return [
       ...held.map((lease) => `${name} holds ${lease.name}`),
-      ...(views?.leavingProjects?.(name) ?? []).map((project) => `${name} still runs the project ${project}`),
       ...(leaderId === id && hasSuccessor ? [`${name} leads`] : []),
     ]
   }

@@ -8,6 +8,7 @@ import { RebootConditions } from './conditions.ts'
 import { setUpDrills } from './drill/part.ts'
 import { RebootLock } from './reboot-lock.ts'
 import { addRebootRoutes } from './routes.ts'
+import { setUpShutdown } from './shutdown/part.ts'
 
 /** Two polls of a Traefik with its default interval. */
 const PROXY_PAUSE_MS = 10_000
@@ -38,4 +39,5 @@ export function setUp(host: Host): void {
   })
   host.run('the reboot lock', lock)
   setUpDrills(host, conditions)
+  setUpShutdown(host, conditions)
 }

@@ -10,6 +10,7 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { RebootConditions } from './conditions.ts'
 import { LockKeys, type Phase, type RebootAbsence } from './lock-keys.ts'
+import { movedLines, type ServingHosts } from './moved.ts'
 
 /** How often a node looks whether it can finish its reboot. Without one it does not look. */
 const LOOK_MS = 500
@@ -45,6 +46,8 @@ export interface RebootLockState extends RebootLockOptions {
   readonly neededForWrites: boolean
   /** Names of the services that no other node serves. An agent before 0.3.0 does not say. */
   readonly onlyCopies?: readonly string[]
+  /** A line for each project that the drain has moved. An agent before 0.8.0 does not say. */
+  readonly moved?: readonly string[]
 }
 
 interface RebootLockCollaborators {
@@ -75,6 +78,8 @@ export class RebootLock {
   )
   /** Requests under way. Between its two writes, one of them holds the lock without an absence. */
   #requestsUnderWay = 0
+  /** Where the projects served before the last drain. */
+  #servedBefore: ServingHosts = []
 
   constructor(options: RebootLockOptions, collaborators: RebootLockCollaborators) {
     this.#options = options
@@ -94,15 +99,18 @@ export class RebootLock {
   async state(ignored: readonly string[], ticket?: string): Promise<RebootLockState> {
     const keys = await this.#read()
     const absence = ticket === undefined || keys.absence?.ticket === ticket ? keys.absence : null
+    const node = this.#with.membership.local().name
     return {
       ...this.#options,
-      node: this.#with.membership.local().name,
+      node,
       holder: keys.holder?.name ?? null,
       phase: absence?.phase ?? null,
       waitingFor: await this.#waitingFor(keys, absence, ignored),
       cordoned: keys.isCordoned,
       neededForWrites: this.#with.conditions.isNeededForWrites(),
       onlyCopies: this.#with.conditions.onlyCopies(),
+      moved:
+        absence === null ? [] : movedLines(node, this.#servedBefore, this.#with.conditions.servingHosts()),
     }
   }
 
@@ -137,6 +145,7 @@ export class RebootLock {
       before,
       services: [],
     }
+    this.#servedBefore = this.#with.conditions.servingHosts()
     // The visitors of an only copy have nowhere else to go, so it serves them for as long as it runs.
     if (await this.#write(keys.begin(absence, this.#with.conditions.onlyCopies())))
       this.#with.log.info('this node holds the reboot lock')

@@ -17,6 +17,9 @@ const RebootLockSchema = Type.Object({
   cordoned: Type.Boolean(),
   neededForWrites: Type.Boolean({ description: 'The others can write nothing while this node is down' }),
   onlyCopies: Type.Array(Type.String({ description: 'A service that no other node serves' })),
+  moved: Type.Optional(
+    Type.Array(Type.String({ description: 'A line about a project that the drain has moved' })),
+  ),
   bootId: nullable(Type.String()),
   pauseMs: Type.Integer({ description: 'How long traffic may still arrive after the drain' }),
 })

@@ -133,7 +133,8 @@ export class RebootRun {
     const pauseMs = this.#options.pause ?? drained.pauseMs
     if (pauseMs > 0) this.#io.note(`drained: clients have ${formatGoDuration(pauseMs)} to go elsewhere`)
     await delay(pauseMs, undefined, { signal })
-    await this.#reach('running', ({ phase }) => phase === 'running')
+    const { moved = [] } = await this.#reach('running', ({ phase }) => phase === 'running')
+    for (const line of moved) this.#io.note(line)
     signal.throwIfAborted()
   }
 

@@ -18,3 +18,6 @@ export class ProjectError extends CodedError<ProjectErrorCode> {
 export class NotYet extends Error {
   override readonly name = 'NotYet'
 }
+
+/** Why a copy runs nothing from the stop for a shutdown until the next boot. */
+export const SHUTTING_DOWN = 'its host is shutting down'

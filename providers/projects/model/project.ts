@@ -169,6 +169,8 @@ export interface Move {
   readonly sinceMs: number
   /** What the move does with the pool of a project that has a standby. `from` and `to` may then be the same host. */
   readonly kind?: PoolMoveKind
+  /** Of a takeover from a holder that has shut down in order: it switches only if the standby has all writes. */
+  readonly isLossless?: true
   /** Of a restore: the pool snapshot to go back to. */
   readonly snapshot?: string
   /** Of `rollback --with-data`: the version whose rollout waits for the restore. */

@@ -44,6 +44,12 @@ export function snapshotsIn(names: readonly string[]): readonly PoolSnapshot[] {
   return parsed.sort((a, b) => a.epoch - b.epoch || a.atMs - b.atMs)
 }
 
+/** Tells whether a snapshot is the snapshot `other`, or a later one of the same epoch. */
+export function hasWritesOf(name: string, other: string): boolean {
+  const [[own], [wanted]] = [snapshotsIn([name]), snapshotsIn([other])]
+  return own !== undefined && own.epoch === wanted?.epoch && own.atMs >= wanted.atMs
+}
+
 /** Returns the latest snapshot that is not later than a moment. Unsent writes are restored only by name. */
 export function snapshotAt(snapshots: readonly PoolSnapshot[], atMs: number): PoolSnapshot | undefined {
   return snapshots.findLast((each) => each.atMs <= atMs && each.kind !== 'unsent')

@@ -15,6 +15,7 @@
  * - An epoch has one holder, and a host starts containers only on the subvolume of the record's epoch.
  * - An automatic takeover needs a holder that has confirmed the guard, a free lease, and a copy that the standby has confirmed recently
  *   and since its own boot. The new holder starts only under the lease.
+ * - After an orderly shutdown of the holder (`ShutdownMark`), that copy may have any age, and must have all writes instead.
  * - A subvolume of an ended epoch is deleted only once a snapshot has its contents. Only a user deletes a snapshot of unsent writes.
  * - A host whose pool has a later epoch than the record, as after a restore of the cluster, changes nothing in it.
  *
@@ -95,6 +96,15 @@ export interface PoolReport {
   readonly unsent: readonly string[]
   /** The disk has no room for the pool to grow. */
   readonly isTight: boolean
+  /** Of a holder, from its orderly shutdown until it starts the project again. */
+  readonly shutdown?: ShutdownMark
+}
+
+/** A holder's word that it has stopped the project for a shutdown, and has written nothing since. */
+export interface ShutdownMark {
+  readonly epoch: number
+  /** The snapshot that has all writes; null while there is none. */
+  readonly snapshot: string | null
 }
 
 /** The interval between two copies. */

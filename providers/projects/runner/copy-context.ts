@@ -2,7 +2,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { awaitedItems, isBorrowed } from '../data/account/sharing.ts'
 import type { WriterReplacement } from '../data/runner-data.ts'
-import { NotYet, ProjectError } from '../model/errors.ts'
+import { NotYet, ProjectError, SHUTTING_DOWN } from '../model/errors.ts'
 import { projectOf } from '../model/groups.ts'
 import { healthLimitMs } from '../model/health-limit.ts'
 import { isPooled, recoveryLimitMs } from '../model/pooled.ts'
@@ -42,6 +42,8 @@ export class CopyContext {
   readonly with: RunnerCollaborators
   /** While this is true, no container of the copy receives requests. A change takes effect at the next `steer`. */
   isDrained = false
+  /** The host shuts down, so no container of the copy starts any more. */
+  isShutDown = false
   /** The services whose new containers are slow to get healthy. */
   readonly awaited = new Set<string>()
   /** As `CopyReport.troubled`. */
@@ -236,6 +238,7 @@ export class CopyContext {
       const { fence } = this.with
       signal.throwIfAborted()
       if (!isWanted()) return
+      if (this.isShutDown) throw new NotYet(SHUTTING_DOWN)
       if (this.needsLease(container) && fence.standing(this.name) !== 'may-run')
         throw new NotYet(fence.note(this.name))
       await this.containers.start(container, this.#lifetime)

@@ -5,7 +5,7 @@ import { Loop } from '../../../runtime/loop.ts'
 import type { Recipient } from '../../docker/engine/container.ts'
 import type { DatabaseDump, ServerFiles } from '../model/backups/policy.ts'
 import { CopyFailure } from '../model/diagnosis.ts'
-import { ProjectError } from '../model/errors.ts'
+import { ProjectError, SHUTTING_DOWN } from '../model/errors.ts'
 import type { RunEnd } from '../model/job-history.ts'
 import { upgradeReport } from '../model/old-records.ts'
 import { isPooled } from '../model/pooled.ts'
@@ -133,6 +133,26 @@ export class Copy {
     await Promise.all([stopped, this.#interruptions.done, this.#context.oneOffs.close()])
   }
 
+  /**
+   * Stops the containers for a shutdown of the host, dependents first and each with its own signal and grace period. The agent's next
+   * run starts them again, or repeats the task that this interrupts. Returns whether any was running. @throws DockerError
+   */
+  async shutDown(signal: AbortSignal): Promise<boolean> {
+    const context = this.#context
+    context.isShutDown = true
+    this.#onChange()
+    this.#interruptions.abort(SHUTTING_DOWN)
+    // The fencing loop goes on, because the lease must last until the containers have stopped and may be lost before.
+    await Promise.all([this.#loop, this.#supervisor, this.#fitness].map((each) => each.stop()))
+    await context.oneOffs.close()
+    await context.startsEnded
+    const running = (await context.containers.list(signal)).filter(
+      ({ isUp, inputs }) => isUp && inputs !== null,
+    )
+    await context.interrupt(running, signal)
+    return running.length > 0
+  }
+
   /** Accepts a record that a leader has confirmed. If the task has changed, the current attempt is aborted and a new attempt begins. */
   take(project: Project): void {
     const { saved } = this.#context
@@ -200,7 +220,12 @@ export class Copy {
 
   /** Whether a scheduled job can start now. After a reboot the stored report still says `ready`, while the database is only starting. */
   get canRunJob(): boolean {
-    return this.#isChecked && !this.#interruptions.isActive && this.#supervisor.hasStartedAll
+    return (
+      this.#isChecked &&
+      !this.#context.isShutDown &&
+      !this.#interruptions.isActive &&
+      this.#supervisor.hasStartedAll
+    )
   }
 
   /** Runs a scheduled job to its end or its time limit. @throws ProjectError */
@@ -351,6 +376,8 @@ export class Copy {
     const { reached, failed } = this.#context.saved.now
     if (failed?.task === this.#task)
       return upgradeReport({ state: 'failed', text: failed.text, ...failed.diagnosis })
+    if (this.#context.isShutDown && this.#context.assignment?.version != null)
+      return { state: 'working', text: SHUTTING_DOWN }
     if (this.#crashed !== null && failsUpdate(this.#context, this.#crashed))
       return {
         state: 'sick',

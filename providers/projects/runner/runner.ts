@@ -36,6 +36,7 @@ import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
 import { idOf } from './plan/versions.ts'
 import { SavedState } from './saved-state.ts'
+import { stopInOrder } from './stop-order.ts'
 
 /** Where the runner runs. */
 export interface RunnerOptions {
@@ -70,6 +71,7 @@ export class Runner {
   #claimed: ReadonlySet<string> | null = null
   #loads: DumpLoads | null = null
   #isRunning = false
+  #isShutDown = false
   #unsubscribe = (): void => {}
 
   /** @param onChange called when `reports` may have changed */
@@ -94,6 +96,7 @@ export class Runner {
   }
 
   start(): void {
+    if (this.#isShutDown) return
     this.#isRunning = true
     this.#unsubscribe = this.#with.fence.onChange(() => {
       for (const { copy } of this.#copies.values()) if (copy.claims) copy.containersChanged(false)
@@ -108,6 +111,16 @@ export class Runner {
     this.#unsubscribe()
     await this.#queue.idle
     await Promise.all([...this.#copies.values()].map(({ copy }) => copy.stop()))
+  }
+
+  /** Stops all containers for a shutdown of the host, and starts none any more. Returns the result of `Copy.shutDown` for each record. */
+  shutDown(signal: AbortSignal): ReadonlyMap<Project, Promise<boolean>> {
+    this.#isShutDown = true
+    const records = [...this.#copies.values()].map(({ saved }) => saved.now.project)
+    return stopInOrder(
+      records,
+      async ({ name }) => (await this.#copies.get(name)?.copy.shutDown(signal)) ?? false,
+    )
   }
 
   /** Accepts the records of all projects. A leader must have confirmed them, because a node that replays its log sees stale records. */
@@ -219,7 +232,7 @@ export class Runner {
       } else if (this.#concerns(project) && NAME.test(name)) {
         const folders = new Folders(this.#options.roots, name)
         const copy = this.#add(folders, new SavedState(folders.home, { project }, this.#with.log))
-        if (this.#isRunning) copy.start()
+        if (this.#isRunning && !this.#isShutDown) copy.start()
       }
     }
     this.#changed(false)

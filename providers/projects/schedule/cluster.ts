@@ -30,6 +30,8 @@ export interface Node {
   readonly meta: Readonly<Record<string, string>> | null
   /** True for a cordoned or drained node. */
   readonly isCordoned: boolean
+  /** Its host shuts down in order, so it gets no new work. If another host stays, it drains itself a moment later. */
+  readonly isShuttingDown?: boolean
 }
 
 /** A snapshot of everything that decisions about a project depend on, apart from the project's record. */
@@ -104,6 +106,11 @@ export function zoneOf(cluster: Cluster, name: string): string {
 /** Returns the status of a node, or `gone` if it is no longer a member. */
 export function statusOf(cluster: Cluster, name: string): Node['status'] | 'gone' {
   return nodeOf(cluster, name)?.status ?? (cluster.isSettled ? 'gone' : 'away')
+}
+
+/** Tells whether the host of a node has begun an orderly shutdown, and has not booted since. */
+export function isShuttingDown(cluster: Cluster, name: string): boolean {
+  return nodeOf(cluster, name)?.isShuttingDown === true
 }
 
 /** Tells whether the cluster has stopped waiting for a node. */

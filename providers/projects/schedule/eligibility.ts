@@ -32,6 +32,7 @@ export function whyNot(project: Project, name: string, cluster: Cluster): string
   const node = nodeOf(cluster, name)
   if (node?.status !== 'up') return whyDown(cluster, name)
   if (!isAmong(project.placement.on, node)) return `${name} is not among its hosts`
+  if (node.isShuttingDown) return `${name} is shutting down`
   if (node.isCordoned) return `${name} is cordoned`
   return whyUnfit(project.name, liveVersions(project), node, cluster) ?? whyNoMemory(project, name, cluster)
 }

@@ -1,3 +1,4 @@
+import { SHUTDOWN_META } from '../../../discovery/membership/shutdown.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
 import { LACKS_ADDRESSES, MEMORY_MIB, MOUNTS_SOURCES, RUNS_PROJECTS } from '../model/project.ts'
 import type { Node } from './cluster.ts'
@@ -69,6 +70,7 @@ export class Presence {
         mountsSources: member.meta[MOUNTS_SOURCES] !== undefined,
         lacksAddresses: member.meta[LACKS_ADDRESSES] !== undefined,
         ...(memoryBytes > 0 && { memoryBytes }),
+        ...(SHUTDOWN_META in member.meta && { isShuttingDown: true }),
         priority: Number(member.meta.priority ?? '100'),
         ...factsOf(member),
       }

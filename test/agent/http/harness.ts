@@ -29,6 +29,7 @@ import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addReachRoute } from '../../../agent/features/reach/report/route.ts'
 import { addDrillRoutes } from '../../../agent/features/reboot/drill/routes.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
+import { addShutdownRoutes } from '../../../agent/features/reboot/shutdown/routes.ts'
 import { addRolesRoutes } from '../../../agent/features/roles/routes.ts'
 import { addPushRoutes } from '../../../agent/features/sources/api/push-routes.ts'
 import { addSourceRoutes } from '../../../agent/features/sources/api/routes.ts'
@@ -218,6 +219,7 @@ function featuresOver(
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
   const noDrill = () => Promise.reject(notFound('no such host or drill'))
   addDrillRoutes(routes, () => ({ plan: noDrill, begin: noDrill, follow: noDrill }))
+  addShutdownRoutes(routes, { isUnderWay: false, lines: [] }, () => {})
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
   addWhatIfRoute(routes, async () => ({ mayBeStale: false, alreadyDown: [], scenarios: [] }))
   addRolesRoutes(routes, {

@@ -290,6 +290,8 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/debug/profile',
     'GET /api/v1/reboot',
     'PUT /api/v1/reboot',
+    'GET /api/v1/shutdown',
+    'PUT /api/v1/shutdown',
     'GET /api/v1/what-if',
     'GET /api/v1/drill',
     'PUT /api/v1/drill',

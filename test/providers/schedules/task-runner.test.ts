@@ -240,3 +240,15 @@ t.test('the tasks of one kind and host run together, and all others get their tu
     ['k,l', 'v', 'far', 'k,l'],
   )
 })
+
+t.test('an interrupted run is no success, and is repeated sooner than one that has failed', async (t) => {
+  const { world, start, pass, minutes, state } = await setUp(t)
+  Object.assign(world, { runMs: MINUTE_MS, tasksSeenBy: () => [{ retryMs: 60 * MINUTE_MS }] })
+  const first = start('n1')
+  await pass(0.5)
+  await first.stop()
+  world.fails = true
+  start('n1')
+  await pass(7)
+  t.same([minutes(), state().tasks.k?.lastOk], [[0, 1], null])
+})

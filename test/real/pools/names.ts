@@ -24,7 +24,11 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
     stateDir: join(site.folder, 'state', node),
     now: () => ({ bootId: 'first', uptimeMs: performance.now(), wallMs: Date.now() }),
   }
-  const standbys = new Standbys(host, { store: {}, isAlive: () => false, onChange: () => {} })
+  const standbys = new Standbys(host, {
+    store: { pools: { values: new Map() } },
+    isAlive: () => false,
+    onChange: () => {},
+  })
   const data = new LocalData(host, () => standbys)
   const shape = await shapeOf({ web: ['db:/db', './inbox:/inbox'] })
   const folder = join(site.folder, 'home')

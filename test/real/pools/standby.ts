@@ -30,7 +30,11 @@ async function agentOf(site: PoolSite, node: string, world: World, bootId = 'fir
     now: () => ({ bootId, uptimeMs: performance.now() + world.skippedMs, wallMs: Date.now() }),
   }
   const standbys = new Standbys(host, {
-    store: { projects: { values: { get: () => world.record } }, refresh: async () => {} },
+    store: {
+      projects: { values: { get: () => world.record } },
+      pools: { values: new Map() },
+      refresh: async () => {},
+    },
     connect: async (to) => {
       const server = createServer((socket) => void world.agents.get(to).standbys.serve(node, socket))
       await once(server.listen(0, '127.0.0.1'), 'listening')

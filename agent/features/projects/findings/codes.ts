@@ -70,7 +70,7 @@ export const PROJECT_CODES = {
     severity: 'warn',
     dependsOn: STALE,
     meaning:
-      'The standby of a project has taken over, without the writes since its last copy. This is reported until the project has a standby again, and for ten minutes at most.',
+      'The standby of a project has taken over. Unless its holder had shut down in order, it lacks the writes since its last copy. This is reported until the project has a standby again, and for ten minutes at most.',
     remedy: 'Bring the old host back. It becomes the standby, and keeps its unsent writes in a snapshot.',
   },
   'project-standby-missing': {

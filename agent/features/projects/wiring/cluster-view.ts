@@ -1,5 +1,6 @@
-import { CORDONS } from '../../../../consensus/client.ts'
+import { CORDONS, cordonedByShutdown } from '../../../../consensus/client.ts'
 import { Follower } from '../../../../consensus/records/follower.ts'
+import { SHUTDOWN_META } from '../../../../discovery/membership/shutdown.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { PROJECT_LEASE_KEYS, projectLeaseHolder } from '../../../../providers/guard/fence.ts'
 import type { CopyReport } from '../../../../providers/projects/model/report.ts'
@@ -26,11 +27,24 @@ export class ClusterView {
   readonly #listeners = new Listeners()
   readonly #leases: Follower
   #holders: ReadonlyMap<string, string | null> = new Map()
+  readonly #cordons: Follower
+  #cordonedByShutdown: readonly string[] = []
   #stops: readonly (() => void)[] = []
 
   constructor(collaborators: ViewCollaborators, store: ProjectStore) {
     this.#with = collaborators
     this.#store = store
+    this.#cordons = new Follower(
+      { selector: CORDONS },
+      {
+        ...collaborators,
+        take: (view) => {
+          const before = this.#cordonedByShutdown
+          this.#cordonedByShutdown = cordonedByShutdown(view)
+          if (before.join() !== this.#cordonedByShutdown.join()) this.#listeners.notify()
+        },
+      },
+    )
     this.#leases = new Follower(
       { selector: PROJECT_LEASE_KEYS },
       {
@@ -48,7 +62,7 @@ export class ClusterView {
     )
   }
 
-  start(): Promise<void> {
+  async start(): Promise<void> {
     const { client, membership, clock } = this.#with
     const notify = (): void => this.#listeners.notify()
     this.#presence.seeLeader(client.status().leader !== null, clock.now())
@@ -65,12 +79,12 @@ export class ClusterView {
       client.watch(CORDONS, notify),
       this.#store.onChange(notify),
     ]
-    return this.#leases.start()
+    await Promise.all([this.#leases.start(), this.#cordons.start()])
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     for (const stop of this.#stops) stop()
-    return this.#leases.stop()
+    await Promise.all([this.#leases.stop(), this.#cordons.stop()])
   }
 
   /** Calls `listener` when `now` may answer something else, other than by the passing of time. Returns the function that ends that. */
@@ -84,6 +98,7 @@ export class ClusterView {
     // A record commits together with its sealed values, so these must be read last, or a new version would seem to lack its files.
     await this.#with.secrets.refresh({ signal })
     await this.#leases.refresh('stale', { signal })
+    await this.#cordons.refresh('stale', { signal })
   }
 
   /** The cluster as this node sees it. It needs no leader. */
@@ -94,8 +109,10 @@ export class ClusterView {
     const setUp = new Set(this.#with.projectHosts())
     const factsOf = ({ id, name, meta }: Member) => {
       const record = catalog.store.node(name)?.record
+      // A host that has booted again is about to end the drain of its shutdown, which must move nothing meanwhile.
+      const isBack = this.#cordonedByShutdown.includes(id) && !(SHUTDOWN_META in meta)
       // A host whose release is too old for the cluster would never receive its assignments.
-      const isCordoned = cordoned.includes(id) || levels.keepsOut({ meta })
+      const isCordoned = (cordoned.includes(id) && !isBack) || levels.keepsOut({ meta })
       return { meta: record?.id === id ? record.meta : null, isCordoned, isSetUp: setUp.has(name) }
     }
     const reports = new Map<string, Map<string, CopyReport>>()

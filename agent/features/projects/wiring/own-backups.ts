@@ -48,6 +48,8 @@ export interface OwnBackups extends HostRestores, Pick<BackupOperations, 'restor
   readonly host: BackupHost
   answer(question: RepositoryQuestion, signal: AbortSignal): Promise<RepositoryAnswer>
   serve(socket: Socket): Promise<void>
+  /** Aborts the backups and verifications of this host and begins no more. They count as interrupted. */
+  endRuns(): Promise<void>
   stop(): Promise<void>
 }
 
@@ -157,6 +159,7 @@ export function startOwnBackups(
       ),
     restoreCluster: (order, call) => restoreCluster(host, context, restic, order, call),
     serve: (socket) => restic.serve(socket),
+    endRuns: () => taskRunner.stop(),
     async stop() {
       await Promise.all(loops.map((loop) => loop.stop()))
       await restic.stop()

@@ -51,6 +51,7 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
   const standbys: Standbys = new Standbys(own, {
     ...{ store, connect },
     epochOn: (name, project, signal) => others.epochOn(project, name, signal),
+    hurry: (name, project, signal) => others.statusOf(project, name, signal, true),
     isAlive: (name) =>
       host.membership.members().some((member) => member.name === name && member.status === 'alive'),
     isJoining: () => process.uptime() < JOINING_SECONDS,
@@ -75,6 +76,7 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
         case 'measure':
           return pools.measure(question.places, signal)
         case 'status':
+          if (question.isUrgent) standbys.keepers.get(question.project)?.hurry()
           return standbys.keepers.get(question.project)?.status
         case 'epoch':
           return standbys.keepers.get(question.project)?.report?.newestEpoch

@@ -10,7 +10,7 @@ import type { Host } from '../../../contract/host.ts'
 export type PoolQuestion =
   | { readonly kind: 'support' }
   | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
-  | { readonly kind: 'status' | 'epoch'; readonly project: string }
+  | { readonly kind: 'status' | 'epoch'; readonly project: string; readonly isUrgent?: boolean }
   | { readonly kind: 'delete' | 'may-delete'; readonly project: string; readonly snapshot: string }
 
 /** Whether the hosts could have a pool for some data. */
@@ -65,11 +65,14 @@ export class ClusterPools {
     return { dataBytes, support, obstacles }
   }
 
-  /** Returns what a host knows about its pool of a project; null if it has none or does not answer. */
-  statusOf(project: string, node: string, signal: AbortSignal): Promise<PoolStatus | null> {
-    return this.#ask<PoolStatus | null>(node, { kind: 'status', project }, STATUS_MS, signal).catch(
-      () => null,
-    )
+  /** Returns what a host knows about its pool of a project; null if it has none or does not answer. With `isUrgent` it begins a round. */
+  statusOf(project: string, node: string, signal: AbortSignal, isUrgent = false): Promise<PoolStatus | null> {
+    return this.#ask<PoolStatus | null>(
+      node,
+      { kind: 'status', project, ...(isUrgent && { isUrgent }) },
+      STATUS_MS,
+      signal,
+    ).catch(() => null)
   }
 
   /** Returns the latest epoch of which a host has data of a project; null if the host does not tell. */

@@ -5,6 +5,7 @@
  * - `project-pool.ts` begins and ends epochs and creates snapshots, `layout.ts` maps data items to folders, and `pruning.ts` chooses
  *   the snapshots to delete.
  * - In a round `receiver.ts` asks and `sender.ts` answers. `sync-state.ts` remembers the result.
+ * - `last-writes.ts` sends what a stopped project has written, and `shutdown-marks.ts` tells the cluster so at a shutdown.
  * - `switch-target.ts` and `conversion.ts` take the target's steps of a move.
  */
 
@@ -70,6 +71,11 @@ export class PoolKeeper {
 
   stop(): Promise<void> {
     return this.#loop.stop()
+  }
+
+  /** Begins the next round now, because the holder waits for it. */
+  hurry(): void {
+    this.#loop.wake()
   }
 
   get project(): Project {

@@ -18,18 +18,19 @@ import type { DataLocations } from '../places.ts'
 import { isListed } from '../removal.ts'
 import type { PoolMoveAttempt } from './attempt.ts'
 import { poolsOf } from './found-pools.ts'
+import { deliver, lastSnapshotOf, type StandbyContact } from './last-writes.ts'
 import { openPool, type PoolOpening, requireStillHolder, type TakeoverWitnesses } from './opening.ts'
 import { PoolKeeper } from './pool-keeper.ts'
 import { type PoolHost, ProjectPool } from './project-pool.ts'
 import { neededIn } from './pruning.ts'
 import type { HostDialer } from './receiver.ts'
 import { type SnapshotRequest, sendSnapshot } from './sender.ts'
+import { ShutdownMarks } from './shutdown-marks.ts'
 import { POOL_STEPS } from './switch-target.ts'
 
-interface StandbysCollaborators extends TakeoverWitnesses {
+interface StandbysCollaborators extends TakeoverWitnesses, StandbyContact {
   readonly store: Pick<ProjectStore, 'projects' | 'pools' | 'refresh' | 'onChange'>
   readonly connect: HostDialer
-  readonly isAlive: (node: string) => boolean
   /** `reports` may have changed. */
   readonly onChange: () => void
 }
@@ -42,6 +43,7 @@ const SWEEP_RETRY_MS = 30_000
 export class Standbys {
   /** By the name of the project. */
   readonly keepers = new Map<string, PoolKeeper>()
+  readonly shutdownMarks: ShutdownMarks
   readonly #host: PoolHost
   readonly #with: StandbysCollaborators
   readonly #following: Loop
@@ -55,6 +57,7 @@ export class Standbys {
   constructor(host: PoolHost, collaborators: StandbysCollaborators) {
     this.#host = host
     this.#with = collaborators
+    this.shutdownMarks = new ShutdownMarks(host.node, collaborators)
     const failed = (err: unknown): void => host.log.debug({ err }, 'the pools cannot follow the records yet')
     const watch = (wake: () => void) => [collaborators.store.onChange(wake)]
     this.#following = new Loop({ retryMs: 500 }, { step: (signal) => this.#follow(signal), failed, watch })
@@ -78,11 +81,10 @@ export class Standbys {
   /** This host's reports by project. Null deletes the stored report, and a missing entry leaves it unchanged. */
   get reports(): ReadonlyMap<string, PoolReport | null> {
     const reports = new Map<string, PoolReport | null>()
-    for (const { name, standby, retiredPools } of this.#isConfirmed
-      ? this.#with.store.projects.values.values()
-      : []) {
+    for (const project of this.#isConfirmed ? this.#with.store.projects.values.values() : []) {
+      const { name, standby, retiredPools } = project
       const report = standby === undefined ? retiredPools && null : this.keepers.get(name)?.report
-      if (report !== undefined) reports.set(name, report)
+      if (report !== undefined) reports.set(name, report && this.shutdownMarks.addTo(report, project))
     }
     return reports
   }
@@ -90,6 +92,7 @@ export class Standbys {
   /** Checks the data before a start, and returns their locations. @throws ProjectError, PoolError, DockerError, NotYet */
   async open(opening: PoolOpening): Promise<DataLocations> {
     await requireStillHolder(opening, this.#with)
+    await this.shutdownMarks.withdraw(opening.project.name, opening.isUnderLease)
     return openPool(this.keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
   }
 
@@ -98,6 +101,42 @@ export class Standbys {
     await requireStillHolder({ project, isUnderLease: modeOf(project).isGuarded, signal }, this.#with)
     if (this.keepers.get(project.name)?.shownEpoch !== epochOf(project))
       throw new NotYet(`it mounts data of "${project.name}", whose pool is not mounted yet`)
+    await this.shutdownMarks.withdraw(project.name, modeOf(project).isGuarded)
+  }
+
+  /**
+   * Sends all that a project has written so far, and tells whether its standby has that on its disk. It gives up if the standby is away,
+   * or at the signal. Never rejects.
+   */
+  async sendLastSnapshot(name: string, signal: AbortSignal): Promise<boolean> {
+    const { pool, project } = this.keepers.get(name) ?? {}
+    if (pool === undefined || project === undefined || !isPooled(project)) return false
+    try {
+      return await deliver(project, await lastSnapshotOf(pool, project, signal), this.#with, signal)
+    } catch (err) {
+      this.#host.log.warn({ err, project: name }, 'the last writes of a project cannot be sent')
+      return false
+    }
+  }
+
+  /**
+   * As `sendLastSnapshot`, and tells the cluster that no write will follow.
+   * @throws ProjectError while a container can still write; PoolError, DockerError
+   */
+  async sendAtShutdown(name: string, signal: AbortSignal): Promise<boolean> {
+    const { pool, project } = this.keepers.get(name) ?? {}
+    if (pool === undefined || project === undefined || !isPooled(project))
+      throw new ProjectError('PRJ_FAILED', `${this.#host.node} has not opened the pool`)
+    await pool.requireNoWriter(signal).catch(async (error) => {
+      await this.sendLastSnapshot(name, signal)
+      throw error
+    })
+    const snapshot = await lastSnapshotOf(pool, project, signal)
+    const [isSent] = await Promise.all([
+      deliver(project, snapshot, this.#with, signal),
+      this.shutdownMarks.set(project, snapshot),
+    ])
+    return isSent
   }
 
   /** Returns the steps that this host takes as the target of a move of a pool. */

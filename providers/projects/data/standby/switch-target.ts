@@ -68,6 +68,13 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
     }
     const copy = pool.bestCopy(project)
     if (copy === undefined) throw refusal(`${node} has no copy`)
+    // The scheduler compares the copy with the holder's last snapshot.
+    if (move.isLossless)
+      return offering(
+        attempt,
+        `it has taken over after the shutdown of ${move.from}, and no write was lost`,
+        copy.name,
+      )
     const [age, certainMs] = [lasting(keeper.status?.ageMs ?? 0), keeper.certainAgeMs]
     if (move.kind === 'takeover' && certainMs === null)
       throw refusal(

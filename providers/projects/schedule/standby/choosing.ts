@@ -2,7 +2,7 @@ import { mayBegin } from '../../model/conflicts.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, withStandby } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { withHostReplaced, without } from '../../model/record.ts'
-import type { PoolReport } from '../../model/standby.ts'
+import type { PoolReport, ShutdownMark } from '../../model/standby.ts'
 import { type Cluster, nodeOf, type SchedulerView, statusOf, troubleOf, zoneOf } from '../cluster.ts'
 import { ranked, whyNot } from '../eligibility.ts'
 import { hasChecked, reportedObstacleOn, whyUnfitStandby } from '../fitness.ts'
@@ -20,6 +20,17 @@ export function poolReportOf(
 ): PoolReport | null {
   const report = cluster.poolsOf(project.name).get(node ?? '')
   return report?.pool === project.standby.pool ? report : null
+}
+
+/** Returns the mark of a holder that has shut down in order, and has not started the project since; otherwise null. */
+export function shutdownMarkOf(project: Project, cluster: Cluster): ShutdownMark | null {
+  const mark = isPooled(project) ? poolReportOf(project, dataHolderOf(project), cluster)?.shutdown : undefined
+  return mark?.epoch === epochOf(project) ? mark : null
+}
+
+/** Tells whether the reports of a host must outlast it. After a shutdown of all hosts, gossip does not know a holder that is still off. */
+export function holdsShutdownMark(project: Project | undefined, node: string, cluster: Cluster): boolean {
+  return project !== undefined && dataHolderOf(project) === node && shutdownMarkOf(project, cluster) !== null
 }
 
 /** Tells whether a host is up and has a current copy of the data. */

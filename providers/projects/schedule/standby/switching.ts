@@ -11,7 +11,7 @@ import {
 } from '../../model/pooled.ts'
 import type { Move, Project } from '../../model/project.ts'
 import { newAssignment, withAssignment } from '../../model/record.ts'
-import { type Cluster, nodeOf, type SchedulerView, statusOf } from '../cluster.ts'
+import { type Cluster, isShuttingDown, nodeOf, type SchedulerView, statusOf } from '../cluster.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { wayBackOf } from '../way-back.ts'
 import { nextStandbyOf, poolReportOf, whyNotStandby } from './choosing.ts'
@@ -35,7 +35,7 @@ export function withPoolMove(
 }
 
 /** Returns the standby if the holder is cordoned and should hand the project over to it; otherwise null. */
-function successorOfCordoned(project: Project, cluster: Cluster): string | null {
+export function successorOfCordoned(project: Project, cluster: Cluster): string | null {
   if (!isPooled(project) || project.wanted !== 'running' || project.current === null) return null
   const [holder, { node }] = [dataHolderOf(project), project.standby]
   if (node === null || nodeOf(cluster, holder)?.isCordoned !== true) return null
@@ -44,6 +44,20 @@ function successorOfCordoned(project: Project, cluster: Cluster): string | null 
     whyUnfitStandby(project, node, cluster) === null &&
     poolReportOf(project, node, cluster)?.problem == null
   return isFit ? node : null
+}
+
+/** Returns the id of a recent operation whose failure delays the next switchover; null if there is none. */
+export function failedMoveOf(project: Project, cluster: Cluster): string | null {
+  const last = project.outcomes.at(-1)
+  if (
+    typeof last?.of !== 'string' ||
+    last.result === 'done' ||
+    cluster.nowMs - last.atMs >= SWITCHOVER_RETRY_MS
+  )
+    return null
+  // A host that shuts down has no time to wait, so it only refrains from repeating a switchover that has failed.
+  const wouldRepeat = last.kind === 'switchover' && last.result === 'failed'
+  return wouldRepeat || !isShuttingDown(cluster, dataHolderOf(project)) ? last.of : null
 }
 
 /** Begins the moves that no command begins: the conversions that a deploy has asked for, and the switchover from a cordoned holder. */
@@ -57,16 +71,10 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   if (mayConvert && !standby.isWanted) return withPoolMove(project, { kind: 'release' }, cluster)
   if (!mayBegin('drain', project)) return project
   const to = successorOfCordoned(project, cluster)
-  const last = project.outcomes.at(-1)
   if (to === null) return project
+  const failed = failedMoveOf(project, cluster)
   // The stopwatch bounds the pause if the clock of a former scheduler was ahead.
-  if (
-    typeof last?.of === 'string' &&
-    last.result !== 'done' &&
-    cluster.nowMs - last.atMs < SWITCHOVER_RETRY_MS &&
-    cluster.lasted(`cordoned ${last.of}`) < SWITCHOVER_RETRY_MS
-  )
-    return project
+  if (failed !== null && cluster.lasted(`cordoned ${failed}`) < SWITCHOVER_RETRY_MS) return project
   return withPoolMove(
     project,
     { kind: 'switchover', to, ...wayBackOf(project, dataHolderOf(project), 'move', cluster) },

@@ -3,9 +3,9 @@ import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../m
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { LEASELESS_MS } from '../../model/standby.ts'
-import { type Cluster, type SchedulerView, serves, statusOf } from '../cluster.ts'
+import { type Cluster, isShuttingDown, nodeOf, type SchedulerView, serves, statusOf } from '../cluster.ts'
 import { hasChecked, whyUnfitStandby } from '../fitness.ts'
-import { hasCurrentCopy } from './choosing.ts'
+import { hasCurrentCopy, shutdownMarkOf } from './choosing.ts'
 import { withPoolMove } from './switching.ts'
 
 /**
@@ -46,7 +46,11 @@ export function arm(project: Project, cluster: SchedulerView): Project {
   const [copy] = copiesOf(project)
   // The assignment of an absent holder stays as it is, since the holder follows what it has last heard.
   if (copy === undefined || statusOf(cluster, copy.node) !== 'up') return project
-  const isWished = isAutomatic(project, cluster) && wanted === 'running'
+  if (isShuttingDown(cluster, copy.node)) return project
+  // More hosts may follow a standby that shuts down, and the guard would kill the project once they have ended the quorum.
+  const spare = nodeOf(cluster, standby.node ?? '')
+  const losesStandby = spare?.isShuttingDown === true && spare.isCordoned
+  const isWished = isAutomatic(project, cluster) && wanted === 'running' && !losesStandby
   const isUseful = isWished && isStandbyReady(project, cluster)
   const leaseHolder = cluster.holderOf(name)
   if (standby.state === 'unarmed')
@@ -75,5 +79,14 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
   if (whyUnfitStandby(project, node, cluster) !== null) return project
   if (statusOf(cluster, dataHolderOf(project)) === 'up' && cluster.lasted('leaseless') < LEASELESS_MS)
     return project
-  return withPoolMove(project, { kind: 'takeover', to: node, step: 'copying' }, cluster)
+  if (isShuttingDown(cluster, node)) return project
+  const isLossless = shutdownMarkOf(project, cluster) !== null
+  // A holder that has booted again may still be waiting for Docker.
+  if (isLossless && nodeOf(cluster, copy.node)?.isAlive && cluster.lasted('booting') < LEASELESS_MS)
+    return project
+  return withPoolMove(
+    project,
+    { kind: 'takeover', to: node, step: 'copying', ...(isLossless && { isLossless }) },
+    cluster,
+  )
 }

@@ -14,6 +14,7 @@ import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
 import { content, Model, SHARED, VOLUME } from './model.ts'
 import { backupOf, type ModelBackup } from './model-backup.ts'
+import { shutDown } from './shutdowns.ts'
 
 interface Kind {
   readonly placement: Partial<Placement>
@@ -124,6 +125,7 @@ export class Simulation {
     const from = model.project && this.#pick(model.summary.hosts)
     const actions: Record<string, () => unknown> = {
       'fault of': () => model.set(name, this.#pick(['restarting', 'cut', 'off'] as const)),
+      'shutdown of a host with a copy, and of': () => shutDown(model, [name, from ?? name]),
       'return of': () => model.set(name, 'up'),
       'all return': () => model.hosts.map((each) => model.set(each.name, 'up')),
       'cordon of': () => Object.assign(host, { isCordoned: !host.isCordoned }),

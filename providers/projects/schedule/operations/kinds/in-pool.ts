@@ -3,13 +3,14 @@
 import { withSharingNoted } from '../../../data/account/sharing.ts'
 import type { PoolOperationKind } from '../../../model/operation.ts'
 import { isPooled, withStandby } from '../../../model/pooled.ts'
-import { snapshotsIn } from '../../../model/snapshots.ts'
+import { hasWritesOf, snapshotsIn } from '../../../model/snapshots.ts'
+import { isShuttingDown } from '../../cluster.ts'
 import { verdictOnTarget } from '../../fitness.ts'
-import { poolReportOf } from '../../standby/choosing.ts'
+import { poolReportOf, shutdownMarkOf } from '../../standby/choosing.ts'
 import { whyUnreadable } from '../../unreadable.ts'
 import { awaitsReturn } from '../../way-back.ts'
-import type { Operation, Rules, Undo } from '../rules.ts'
-import { areUp, assignmentOn, bothHosts, withTarget } from '../steps.ts'
+import type { Abort, Operation, Rules, Undo } from '../rules.ts'
+import { areUp, assignmentOn, bothHosts, reportOn, withTarget } from '../steps.ts'
 import { switched, withPoolMoveAborted } from './pool-switch.ts'
 
 const IN_POOL: Rules = {
@@ -55,6 +56,10 @@ const CONVERSION: Rules = { ...IN_POOL, isPatient: ({ project }) => !isPooled(pr
 /** A switchover returns by another switchover. The host that has failed then no longer counts as able to take over. */
 const SWITCHOVER: Rules = {
   ...IN_POOL,
+  whyObsolete: ({ move: { to, undoes }, cluster }) =>
+    undoes === undefined && isShuttingDown(cluster, to)
+      ? { result: 'given-up', reason: `${to} is shutting down` }
+      : null,
   undo: {
     restoresData: false,
     begin(ended, back, { move: { before }, cluster }) {
@@ -82,7 +87,17 @@ const TAKEOVER: Rules = {
   whyObsolete: ({ project, move, cluster }) =>
     move.kind === 'takeover' && cluster.holderOf(project.name) === move.from
       ? { result: 'given-up', reason: `${move.from} is back` }
-      : null,
+      : whyNotLossless({ project, move, cluster }),
+}
+
+/** Returns why an automatic takeover must not switch after an orderly shutdown of the holder, whose disk has all writes. */
+function whyNotLossless(operation: Operation): Abort | null {
+  const { project, move, cluster } = operation
+  const mark = move.kind === 'takeover' ? shutdownMarkOf(project, cluster) : null
+  if (mark === null) return move.isLossless ? { result: 'given-up', reason: `${move.from} is back` } : null
+  const base = reportOn(operation)?.epoch?.base
+  if (base == null || hasWritesOf(base, mark.snapshot ?? '')) return null
+  return { result: 'failed', reason: `${move.from} has shut down, and ${move.to} lacks its last writes` }
 }
 
 /** Undoes a restore in a pool by restoring the snapshot of the replaced data, which keeps the present data as another snapshot. */

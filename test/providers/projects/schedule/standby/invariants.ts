@@ -179,6 +179,11 @@ export class Invariants {
 
   #switched(before: Project, project: Project, { kind, from, to, forVersion, undoes }: Move): void {
     const [source, target] = [this.#model.host(from), this.#model.host(to)]
+    demand(
+      kind !== 'switchover' || undoes !== undefined || target.shutdown === null,
+      'the project moves to a host that shuts down',
+    )
+    if (kind === 'switchover' && source.shutdown !== null) this.reached.add('switchover at a shutdown')
     const base = target.keeper.poolOf(project).find(project.standby?.epochs.at(-1)?.base)?.data
     demand(base !== undefined, 'the new holder lacks the snapshot of its epoch')
     if (kind === 'takeover' || kind === 'forced-takeover') {
@@ -187,6 +192,11 @@ export class Invariants {
       const volume = live.get(epochOf(before))
       if (volume !== undefined) this.#left.set(volume, { host: source, base })
       if (volume !== undefined && isVouched) this.#vouched.add(volume)
+      const hasShutDown = source.keeper.shutDownEpoch === epochOf(before) || before.move?.isLossless
+      if (kind === 'takeover' && hasShutDown && !isVouched) {
+        demand(base === this.#expected, 'an orderly shutdown loses writes')
+        this.reached.add('takeover after a shutdown')
+      }
       if (kind === 'takeover' && !isVouched) this.#demandSmallLoss(base, source)
       demand(
         base !== NO_WRITES || this.#expected === NO_WRITES || this.reached.has('restore starting'),

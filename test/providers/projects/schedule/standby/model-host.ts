@@ -27,6 +27,8 @@ export class StandbyHost {
   condition: HostCondition = 'up'
   conditionSinceMs = -60_000
   isCordoned = false
+  /** What it says in gossip from the beginning of an orderly shutdown until its next boot. */
+  shutdown: 'busy' | 'done' | null = null
   nodeMeta: Readonly<Record<string, string>> = {}
   /** False from a power cut of all hosts until gossip hears of it again. */
   isMember = true
@@ -48,6 +50,7 @@ export class StandbyHost {
   readonly #model: StandbyModel
   #assignment: Assignment | undefined
   #isFenced = false
+  #isShutDown = false
   /** The version whose containers the supervisor starts again. */
   #kept: number | null = null
   #state: CopyReport['state'] = 'ready'
@@ -136,8 +139,16 @@ export class StandbyHost {
     this.#takeTime()
   }
 
+  /** It follows `Runner.shutDown`. */
+  stopForShutdown(): void {
+    this.#isShutDown = true
+    this.#stop()
+  }
+
   /** Forgets what a power cut takes away. */
   reset(): void {
+    if (this.condition === 'off') [this.shutdown, this.#isShutDown] = [null, false]
+    this.keeper.shutdownMark = this.#model.pools.get(this.name)?.shutdown
     this.#stop()
     this.renewedAtMs = null
     this.#bootedAtMs = this.nowMs
@@ -162,6 +173,7 @@ export class StandbyHost {
     if (this.isGuarded && this.mayRun) [this.#isFenced, this.isLeaseWaived] = [true, false]
     if (this.#isFenced && this.renewedAtMs === null) this.#stop()
     this.keeper.work(project)
+    if (this.#isShutDown) return
     if (this.#state === 'working' && this.nowMs >= this.#dueMs) this.#state = this.#perform(project)
     if (this.running === null && this.#kept !== null) this.#start(project, this.#kept)
     if (this.#fitness !== undefined && this.#state !== 'working') this.#check(project, this.#fitness)
@@ -214,6 +226,9 @@ export class StandbyHost {
 
   #start(project: Project, version: number): void {
     if ((this.isLeaseRequired && !this.mayRun) || !this.#isStillHolder(project)) return
+    this.keeper.shutdownMark = undefined
+    this.keeper.shutDownEpoch = null
+    if (this.isLeaseRequired && this.#model.pools.get(this.name)?.shutdown) return
     const volume = this.keeper.open(project, version)
     if (version === this.#assignment?.version) this.#lacksData = volume === null
     if (volume === null) return

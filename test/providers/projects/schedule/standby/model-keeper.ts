@@ -13,6 +13,7 @@ import {
   LAG_MS,
   type PoolReport,
   ROUND_MS,
+  type ShutdownMark,
   TAKEOVER_AGE_MS_MAX,
 } from '../../../../../providers/projects/model/standby.ts'
 import { VOLUME } from '../model.ts'
@@ -36,6 +37,9 @@ export class ModelKeeper {
   readonly pools = new Map<string, ModelPool>()
   /** The volumes outside of pools. */
   readonly volumes = new Map<string, ModelVolume>()
+  shutdownMark: ShutdownMark | undefined
+  /** The epoch that it held at an orderly shutdown of which the standby or the leader has heard; null after the next start. */
+  shutDownEpoch: number | null = null
   readonly #host: StandbyHost
   readonly #model: StandbyModel
   #part = ''
@@ -81,6 +85,7 @@ export class ModelKeeper {
       problem,
       unsent: pool.unsent.map(({ name }) => name),
       isTight: false,
+      ...(isHolder && this.shutdownMark?.epoch === epochOf(project) && { shutdown: this.shutdownMark }),
     }
   }
 
@@ -190,7 +195,8 @@ export class ModelKeeper {
     })
     if (move.kind === 'takeover' || move.kind === 'forced-takeover') {
       const copy = pool.bestCopy(project)
-      const isTooOld = move.kind === 'takeover' && pool.ageMs(project) > TAKEOVER_AGE_MS_MAX
+      const isTooOld =
+        move.kind === 'takeover' && !move.isLossless && pool.ageMs(project) > TAKEOVER_AGE_MS_MAX
       return copy === undefined || isTooOld ? failed('the copy is too old') : offer(copy)
     }
     if (this.#host.fault === 'full') return failed('the disk is full')

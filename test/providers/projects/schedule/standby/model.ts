@@ -1,3 +1,4 @@
+import { SHUTDOWN_META } from '../../../../../discovery/membership/shutdown.ts'
 import type { Member } from '../../../../../discovery/membership/types.ts'
 import { PROJECT_TIMING } from '../../../../../providers/guard/timing.ts'
 import { restoredFromBackup } from '../../../../../providers/projects/backups/restore/command.ts'
@@ -9,6 +10,7 @@ import type { PoolReport } from '../../../../../providers/projects/model/standby
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { deployed } from '../../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../../providers/projects/schedule/presence.ts'
+import { holdsShutdownMark } from '../../../../../providers/projects/schedule/standby/choosing.ts'
 import {
   type StandbyStatus,
   standbyStatusOf,
@@ -95,7 +97,12 @@ export class StandbyModel {
   get cluster(): Cluster {
     const members = this.hosts
       .filter((host) => host.isMember)
-      .map((host) => ({ name: host.name, meta: META, status: this.#statusOf(host), host }))
+      .map((host) => ({
+        name: host.name,
+        meta: host.shutdown ? { ...META, [SHUTDOWN_META]: host.shutdown } : META,
+        status: this.#statusOf(host),
+        host,
+      }))
     return {
       nowMs: this.nowMs,
       nodes: this.#presence.nodes(
@@ -215,7 +222,7 @@ export class StandbyModel {
   /** As in an agent, a round needs a change or a running timer. */
   #schedule(project: Project): void {
     const { cluster, nowMs } = this
-    const seen = `${this.commits} ${cluster.isSettled} ${cluster.nodes.map((node) => node.status + node.isCordoned)}`
+    const seen = `${this.commits} ${cluster.isSettled} ${cluster.nodes.map((node) => node.status + node.isCordoned + node.isShuttingDown)}`
     if (
       seen === this.#round.seen &&
       !(this.#stopwatch.isRunning && nowMs - this.#round.atMs >= TIMER_ROUND_MS)
@@ -225,6 +232,7 @@ export class StandbyModel {
     const next = reconcile(project, { ...cluster, lasted: this.#stopwatch.lap(nowMs), cpu: new Map() })
     if (next !== project) this.#store(next, 'scheduler')
     for (const { name } of this.hosts.filter((host) => cluster.isSettled && !host.isMember)) {
+      if (holdsShutdownMark(project, name, cluster)) continue
       this.#put(this.#reports, name, undefined)
       this.#put(this.pools, name, undefined)
     }
@@ -274,7 +282,8 @@ export class StandbyModel {
     this.#lease = { host, endsAtMs: host.renewedAtMs + PROJECT_TIMING.ttlMs }
   }
 
-  #statusOf({ condition, conditionSinceMs }: StandbyHost): Member['status'] {
+  #statusOf({ condition, conditionSinceMs, shutdown }: StandbyHost): Member['status'] {
+    if (condition === 'off' && shutdown !== null) return 'left'
     return statusSeen(condition === 'frozen' ? 'cut' : condition, this.nowMs - conditionSinceMs)
   }
 }

@@ -173,6 +173,20 @@ export const STANDBY_MUTANTS: readonly StandbyMutant[] = [
     seed: 159,
   },
   {
+    sentence: 'a standby takes over without the last writes of a holder that has shut down',
+    file: 'operations/kinds/in-pool.ts',
+    from: "hasWritesOf(base, mark.snapshot ?? '')",
+    to: 'true',
+    seed: 1_000_000,
+  },
+  {
+    sentence: 'a switchover goes on although its target shuts down',
+    file: 'operations/kinds/in-pool.ts',
+    from: 'isShuttingDown(cluster, to)',
+    to: 'false',
+    seed: 1_000_000,
+  },
+  {
     sentence: 'a failed start stays where it is',
     file: 'operations/returning.ts',
     from: 'if (reason === null) return null',

@@ -6,7 +6,7 @@ import { moved } from '../../../../../providers/projects/schedule/move-command.t
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { safety } from '../../../../safety.ts'
 import { StandbyModel } from './model.ts'
-import { StandbySimulation } from './simulation.ts'
+import { FIRST_SEED_WITH_SHUTDOWNS, StandbySimulation } from './simulation.ts'
 import { killHolder } from './trials.ts'
 
 const SEEDS = Number(process.env.CONSTELLATION_TEST_SEEDS ?? 40)
@@ -20,6 +20,8 @@ const TO_REACH = [
     'rolling-back',
     'rollback with data',
     'unsent writes',
+    'switchover at a shutdown',
+    'takeover after a shutdown',
   ],
   ...['converting', 'filling', 'armed', 'manual', 'alone', 'waiting', 'taking-over'].map(
     (state) => `shows ${state}`,
@@ -35,7 +37,8 @@ t.setTimeout(600_000)
 t.test('a project with a standby under random faults and commands', { timeout: 600_000 }, async (t) => {
   const reached = new Set<string>()
   let failure: string | null = null
-  for (let seed = 0; seed < SEEDS && failure === null; seed++) {
+  for (let run = 0; run < 1.5 * SEEDS && failure === null; run++) {
+    const seed = run < SEEDS ? run : FIRST_SEED_WITH_SHUTDOWNS + run - SEEDS
     const simulation = new StandbySimulation(seed, seed % 3 === 1)
     const violation = simulation.run()
     failure = violation && `seed ${seed}: ${violation}`

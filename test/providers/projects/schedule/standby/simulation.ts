@@ -16,10 +16,13 @@ import { seededRandom } from '../../../../seeded-random.ts'
 import { backupOf, type ModelBackup } from '../model-backup.ts'
 import { StandbyViolation } from './invariants.ts'
 import { StandbyModel } from './model.ts'
+import { shutDown, shutDownAll } from './shutdowns.ts'
 import { blackOut, failNextStart, heal, killHolder, loseDisk, repair } from './trials.ts'
 
 const SIZES = [3, 4, 3, 5, 2]
 const EVENTS = 24
+/** From this seed on, hosts also shut down in order. */
+export const FIRST_SEED_WITH_SHUTDOWNS = 1_000_000
 const FAULTS = ['restarting', 'cut', 'off', 'frozen', 'astray'] as const
 
 type Actions = Readonly<Record<string, () => unknown>>
@@ -29,8 +32,10 @@ export class StandbySimulation {
   readonly model: StandbyModel
   /** Null if no backups are restored. */
   readonly #backups: ModelBackup[] | null
+  readonly #hasShutdowns: boolean
 
   constructor(seed: number, hasBackups = false) {
+    this.#hasShutdowns = seed >= FIRST_SEED_WITH_SHUTDOWNS
     this.#backups = hasBackups ? [] : null
     this.model = new StandbyModel(SIZES[seed % SIZES.length], seededRandom(seed))
   }
@@ -59,6 +64,7 @@ export class StandbySimulation {
       if (model.project?.move && model.random() < 0.3) failNextStart(model)
       model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
       if (model.random() < 0.6) this.#act((name) => this.#faults(name))
+      if (this.#hasShutdowns && model.random() < 0.4) this.#act((name) => this.#shutdowns(name))
       model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))
       if (model.random() < 0.4) repair(model).pass(this.#pick([1, 5, 25, 25]))
     }
@@ -101,6 +107,24 @@ export class StandbySimulation {
       'a new leader': () => model.newLeader(),
       'start --without-quorum': () => model.hasQuorum || model.holder.waiveLease(),
       'perhaps minutes pass': () => model.pass(this.#pick([0, 80, 320])),
+    }
+  }
+
+  #shutdowns(name: string): Actions {
+    const { model } = this
+    const holder = model.holder.name
+    const reboot = (delays: Record<string, number>) => () => {
+      shutDown(model, delays)
+      for (const each of Object.keys(delays).reverse()) model.pass(this.#pick([2, 10, 30])).set(each, 'up')
+    }
+    return {
+      [`${name} powers off`]: () => shutDown(model, { [name]: 0 }),
+      [`the holder and ${name} reboot`]: reboot({ [holder]: 0, [name]: this.#pick([0, 3, 5, 9]) }),
+      [`the holder powers off while the agent of ${name} restarts`]: () => {
+        shutDown(model.set(name, 'restarting'), { [holder]: 0 })
+        model.set(name, 'up')
+      },
+      'all hosts shut down': () => shutDownAll(model),
     }
   }
 

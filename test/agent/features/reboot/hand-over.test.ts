@@ -1,0 +1,129 @@
+import { readFileSync } from 'node:fs'
+import { setImmediate as turn } from 'node:timers/promises'
+import t from 'tap'
+import { drainForShutdown, endShutdownDrain } from '../../../../agent/features/reboot/shutdown/drain.ts'
+import { HandOver } from '../../../../agent/features/reboot/shutdown/hand-over.ts'
+import { cordonCommand, uncordonCommand } from '../../../../consensus/client.ts'
+import { FakeTimers } from '../../../fake-timers.ts'
+import { FakeConsensus } from '../../http/fake-consensus.ts'
+
+const SELF = { id: '1', name: 'n1', status: 'alive', meta: {} }
+const NEVER = new Promise<void>(() => {})
+
+/** Plays the hand-over of n1. `changes` sets facts by the second. Returns what has happened, each with its second. */
+async function play(
+  changes: Record<number, object>,
+): Promise<{ steps: string; lines: string[]; tookMs: number }> {
+  const clock = new FakeTimers()
+  const world = {
+    leader: '2',
+    cordoned: [],
+    others: [{}],
+    moving: [],
+    held: [],
+    host: 'n1',
+    work: undefined,
+    ...changes[0],
+  }
+  const [steps, lines]: string[][] = [[], []]
+  const note = (step: string) => void steps.push(`${step}@${Math.floor(clock.now() / 1000)}`)
+  for (const [second, facts] of Object.entries(changes))
+    clock.after(Number(second) * 1000, () => Object.assign(world, facts))
+  const projects = {
+    toMove: () => world.moving,
+    toDisarm: () => [],
+    stop: async () => note('stop') ?? world.work,
+    sendLastWrites: async () => note('send') ?? world.work,
+  }
+  const running = new HandOver({
+    node: 'n1',
+    clock,
+    client: {
+      status: () => ({ id: '1', ...world }),
+      propose: async () => note('drain') ?? world.cordoned.push('1'),
+      read: async () => {},
+    },
+    membership: {
+      local: () => SELF,
+      members: () => [SELF, ...world.others.map((meta) => ({ id: '2', name: 'n2', status: 'alive', meta }))],
+    },
+    meta: { set: ({ shutdown }) => note(shutdown) },
+    views: { projectsAtShutdown: async () => projects },
+    conditions: {
+      heldForCluster: () => world.held,
+      onlyCopies: () => [],
+      servingHosts: () => [{ name: 'shop', hosts: [world.host] }],
+    },
+    tell: (line) => lines.push(line),
+    signal: new AbortController().signal,
+  }).run()
+  while (await Promise.race([running, turn(true)])) clock.advance(100)
+  note('off')
+  return { steps: steps.join(' '), lines, tookMs: clock.now() }
+}
+
+t.test('a host waits for its projects and its leases, and says what has moved', async (t) => {
+  const { steps, lines } = await play({
+    0: { moving: ['shop'], held: ['lease'] },
+    9: { moving: [], host: 'n2' },
+    11: { held: [] },
+  })
+  t.equal(steps, 'busy@0 drain@2 stop@11 send@11 done@11 off@11')
+  t.ok(lines.includes('moved: "shop" now runs on n2'))
+})
+
+t.test('a single host waits for nothing', async (t) => {
+  t.equal((await play({ 0: { others: [] } })).steps, 'busy@0 stop@0 send@0 done@0 off@0')
+})
+
+t.test('hosts that shut down together drain nothing, and wait for each other', async (t) => {
+  const { steps } = await play({
+    1: { others: [{ shutdown: 'busy' }] },
+    20: { others: [{ shutdown: 'done' }] },
+  })
+  t.equal(steps, 'busy@0 stop@2 send@2 done@2 off@20')
+})
+
+t.test(
+  'without a quorum the projects stop and send their writes, but an election is waited for',
+  async (t) => {
+    t.equal((await play({ 0: { leader: null } })).steps, 'busy@0 stop@3 send@3 done@3 off@5')
+    const { steps } = await play({
+      0: { moving: ['shop'] },
+      4: { leader: null },
+      6: { leader: '2' },
+      10.5: { leader: null },
+    })
+    t.equal(steps, 'busy@0 drain@2 stop@13 send@13 done@13 off@13')
+  },
+)
+
+t.test('if everything hangs, each step is still tried before systemd gives up', async (t) => {
+  const { steps, lines, tookMs } = await play({
+    0: { moving: ['shop'], work: NEVER, others: [{}, { shutdown: 'busy' }] },
+  })
+  t.equal(steps, 'busy@0 drain@2 stop@120 send@240 done@280 off@280')
+  t.equal(lines.filter((line) => line.startsWith('warning: ')).length, 4)
+  const unit = readFileSync(
+    new URL('../../../../systemd/constellation-shutdown.service', import.meta.url),
+    'utf8',
+  )
+  t.ok(tookMs < 60_000 * Number(/^TimeoutStopSec=(\d+)min$/m.exec(unit)?.[1]))
+})
+
+t.test("the drain of a shutdown ends at the next start, and an operator's cordon does not", async (t) => {
+  const drain = (client) => drainForShutdown(client, SELF, [], {})
+  const cordon = (client) => client.propose(cordonCommand(SELF.id, SELF.name, false))
+  const boot = (client) => endShutdownDrain(client, SELF.id, {})
+  const cordonAfter = async (...acts): Promise<string> => {
+    const client = new FakeConsensus()
+    for (const act of acts) await act(client)
+    return Buffer.from(
+      (await client.read('stale')).view.kvGet(uncordonCommand(SELF.id).key)?.value ?? [],
+    ).toString()
+  }
+  t.equal(await cordonAfter(drain), '{"name":"n1","drain":true}')
+  t.equal(await cordonAfter(drain, boot), '')
+  t.equal(await cordonAfter(cordon, drain, boot), '{"name":"n1"}')
+  t.equal(await cordonAfter(drain, cordon, boot), '{"name":"n1"}')
+})

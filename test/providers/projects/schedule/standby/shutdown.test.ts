@@ -1,0 +1,99 @@
+import t from 'tap'
+import { epochOf } from '../../../../../providers/projects/model/pooled.ts'
+import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
+import { StandbyModel } from './model.ts'
+import { shutDown } from './shutdowns.ts'
+import { failNextStart, repair } from './trials.ts'
+
+/* The model throws as soon as a write is lost. The holder is n1, and the standby n2. */
+
+const ALL = { n1: 0, n2: 0, n3: 0 }
+
+function ready(size = 3, takeover: 'auto' | 'manual' = 'auto'): StandbyModel {
+  return new StandbyModel(size).deploy('good', { isWanted: true, takeover }).pass(30)
+}
+
+t.test('a holder switches over before it goes down, also with a manual takeover or two hosts', async (t) => {
+  for (const model of [ready(), ready(3, 'manual'), ready(2)]) {
+    t.ok(shutDown(model, { n1: 0 }) < 20)
+    t.equal(model.running, 'n2:1')
+    t.match(model.record.outcomes.at(-1), { kind: 'switchover', result: 'done' })
+    t.equal(repair(model).pass(60).running, 'n2:1', 'it does not move back')
+  }
+})
+
+t.test('a deploy or a restore ends first, and a failed restore does not delay the switchover', async (t) => {
+  const deploying = ready().deploy('next').pass(1)
+  shutDown(deploying, { n1: 0 })
+  t.equal(deploying.running, 'n2:2')
+  const restoring = ready().command((old, cluster) => restored(old, { id: 'r', snapshot: 'gone' }, cluster))
+  t.ok(shutDown(restoring, { n1: 0 }) < 20)
+  t.equal(restoring.running, 'n2:1')
+})
+
+t.test(
+  'a project that does not start on the standby goes back once, and returns with its host',
+  async (t) => {
+    const model = failNextStart(ready())
+    t.ok(shutDown(model, { n1: 0 }) < 40)
+    t.equal(model.pass(30).set('n1', 'up').pass(30).running, 'n1:1')
+  },
+)
+
+t.test('hosts that shut down at once move nothing', async (t) => {
+  const model = ready()
+  const epoch = epochOf(model.record)
+  t.ok(shutDown(model, ALL) < 10)
+  t.equal(repair(model).pass(60).running, 'n1:1')
+  t.same([epochOf(model.record), model.status?.state], [epoch, 'armed'])
+})
+
+t.test(
+  'whenever the others follow the holder, nothing hangs and the project moves at most once',
+  async (t) => {
+    for (let delay = 1; delay < 14; delay++) {
+      const model = ready()
+      const epoch = epochOf(model.record)
+      const took = shutDown(model, { n1: 0, n2: delay, n3: delay / 2 })
+      repair(model).pass(60)
+      t.same(
+        [took < delay + 12, epochOf(model.record) - epoch <= 1, model.status?.state],
+        [true, true, 'armed'],
+        `${delay} s later`,
+      )
+    }
+  },
+)
+
+t.test('a standby with the last writes takes over after its own boot, however late', async (t) => {
+  const model = ready()
+  shutDown(model, ALL)
+  t.equal(model.pass(600).set('n2', 'up').set('n3', 'up').pass(40).running, 'n2:1')
+})
+
+t.test('but not if the holder has run the project in between', async (t) => {
+  const model = ready()
+  shutDown(model, ALL)
+  t.ok(
+    model
+      .set('n1', 'up')
+      .set('n3', 'up')
+      .reaches(() => model.running === 'n1:1', 20),
+  )
+  t.equal(model.pass(2).set('n1', 'off').set('n2', 'up').pass(60).status?.state, 'waiting')
+})
+
+t.test('a standby with a recent copy that lacks the last writes waits for the holder', async (t) => {
+  const model = ready().set('n2', 'restarting')
+  t.ok(shutDown(model, { n1: 0 }) < 10)
+  t.equal(model.set('n2', 'up').pass(40).status?.state, 'waiting')
+  t.match(model.record.outcomes.at(-1)?.text, 'n1 has shut down, and n2 lacks its last writes')
+  t.equal(repair(model).pass(30).running, 'n1:1')
+})
+
+t.test('a holder outlasts the shutdown of all other hosts, although that ends the quorum', async (t) => {
+  const model = ready()
+  const { starts } = model.holder
+  shutDown(model, { n3: 0, n2: 3 })
+  t.same([model.pass(60).running, model.holder.starts], ['n1:1', starts])
+})
