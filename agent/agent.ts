@@ -39,6 +39,7 @@ import { composeFacts } from './wiring/facts.ts'
 import { type Features, setUpFeatures } from './wiring/features.ts'
 import { composeHttp } from './wiring/http.ts'
 import { openJoinServer } from './wiring/join-server.ts'
+import { pairHooks, pairSource } from './wiring/pair.ts'
 import { startTracing } from './wiring/tracing.ts'
 
 const serviceFilesModule = onFirstUse<typeof import('../providers/service-files/service-files.ts')>(
@@ -145,7 +146,9 @@ export class Agent {
       facts.mesh.setKeys(facts.ring.keys())
       this.#announce()
     })
-    const core = composeCore(composeConsensus(facts, onFatal))
+    const pair = pairHooks(() => core)
+    const core: Core = composeCore(composeConsensus(facts, onFatal, pair))
+    core.findings.add(pairSource(core))
     this.#core = core
     const tracing = await startTracing(core)
     this.#parts.add('tracing', () => tracing?.stop())

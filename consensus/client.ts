@@ -11,6 +11,7 @@ import {
   uncordonCommand,
 } from './members/cordon.ts'
 import type { LeaderReport } from './members/server-health.ts'
+import { roundOf } from './pair/rounds.ts'
 import { keyAfter } from './state/key-range.ts'
 import {
   ACCESS_PREFIX,
@@ -93,6 +94,7 @@ export {
   REVOKED_PREFIX,
   ROUTES_PREFIX,
   recordBytes,
+  roundOf,
   SETTINGS_KEY,
   SOURCES_PREFIX,
   supersedes,
@@ -182,6 +184,18 @@ interface FeedStatus {
   readonly restarts: number
 }
 
+/** How a node stands with the only other node of its Raft group, which may have taken the cluster over. */
+export interface PairStatus {
+  readonly other: string
+  /**
+   * - `waiting`: it has not heard from the other node since its start, and does not lead.
+   * - `unconfirmed`: that wait has run out, and it goes by its own state.
+   * - `returning`: the other node has taken over, and stale reads may still show the state from before.
+   * - `current`: the other node has confirmed its log, or this node has taken over.
+   */
+  readonly standing: 'waiting' | 'unconfirmed' | 'returning' | 'current'
+}
+
 /** A snapshot of this node's consensus state. Ids are identities (peer ids), not names. */
 export interface ConsensusStatus {
   readonly id: string
@@ -221,6 +235,8 @@ export interface ConsensusStatus {
   readonly etcd?: EtcdStatus
   /** Set while this node moves to another engine: what it does or waits for. */
   readonly moving?: string
+  /** Set if the Raft group has exactly two nodes. */
+  readonly pair?: PairStatus
   /** Set on a client: who feeds it and how well. */
   readonly feed?: FeedStatus
   /** Set on a member that feeds clients: how many entries each is behind. */

@@ -35,6 +35,7 @@ export interface ConsensusNodeCollaborators {
   readonly metrics: ReplicaMetrics | null
   readonly feedMetrics: FeedMetrics | null
   readonly onFatal: (error: Error) => void
+  readonly mayLead?: () => boolean
 }
 
 const HANDOVER_MS = 2000
@@ -98,6 +99,15 @@ export class ConsensusNode {
 
   get identity(): Replica['identity'] {
     return this.#replica.identity
+  }
+
+  get nodes(): Replica['nodes'] {
+    return this.#replica.nodes
+  }
+
+  /** `Replica.leadIfAlone`. */
+  leadIfAlone(): void {
+    this.#replica.leadIfAlone()
   }
 
   /** Opens the store and locks it, so that a second process on the same data fails here. @throws ConsensusError */

@@ -81,6 +81,13 @@ export interface Host<Options = unknown> {
   declareProjectHost(): void
   /** The names of the nodes that have said so, also of those that are away. */
   projectHosts(): readonly string[]
+  /**
+   * In a cluster of two, keeps this node from leading until it has heard from the other host, for at most `waitMs`. That function is
+   * called when consensus starts: stale reads work then, and only the early parts run. `ConsensusStatus.pair` shows the outcome.
+   */
+  waitForOtherHost(waitMs: () => Promise<number>): void
+  /** Ends that wait now, as if its time had run out. */
+  stopWaitingForOtherHost(): void
 
   /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
   run(name: string, part: Part, schedule?: Schedule): void

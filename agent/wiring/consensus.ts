@@ -3,6 +3,7 @@ import type { ConsensusClient } from '../../consensus/client.ts'
 import { EngineHost } from '../../consensus/engines/engine-host.ts'
 import { FeedMetrics } from '../../consensus/metrics/feed-metrics.ts'
 import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
+import type { PairHooks } from '../../consensus/pair/pair.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { zoneIn } from '../../runtime/zones.ts'
@@ -28,7 +29,11 @@ export interface ConsensusParts extends DiscoveryParts {
 }
 
 /** Builds these parts, and reports peers lost by the mesh and the membership to consensus. `onFatal` must end the process. */
-export function composeConsensus(facts: DiscoveryParts, onFatal: (error: Error) => void): ConsensusParts {
+export function composeConsensus(
+  facts: DiscoveryParts,
+  onFatal: (error: Error) => void,
+  pair: PairHooks,
+): ConsensusParts {
   const { config, settings, log, logger, metrics, mesh, membership, boundary, reports } = facts
   const { cluster } = config
   const replicaMetrics = new ReplicaMetrics(metrics)
@@ -55,6 +60,7 @@ export function composeConsensus(facts: DiscoveryParts, onFatal: (error: Error) 
       metrics: replicaMetrics,
       feedMetrics: new FeedMetrics(metrics),
       onFatal,
+      ...pair,
     },
   )
   const unguarded = { client: consensus.client, membership, log }
@@ -70,7 +76,9 @@ export function composeConsensus(facts: DiscoveryParts, onFatal: (error: Error) 
   })
   membership.onChange((member) => {
     if (member.status === 'failed' || member.status === 'left') consensus.peerLost(member.id)
-    if (member.meta.cluster && (eraOf(member) ?? 0) !== consensus.era) consensus.look()
+    if (!member.meta.cluster || (eraOf(member) ?? 0) === consensus.era) return
+    consensus.pair.differs(member.id)
+    consensus.look()
   })
   const leases = new ClusterLeases(
     { node: config.node.name },

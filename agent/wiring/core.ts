@@ -64,6 +64,8 @@ export interface Core extends ConsensusParts {
   /** Under which names HTTP answers. */
   readonly hosts: KnownHosts
   readonly dns: DnsServer
+  /** What the features have passed to `Host.waitForOtherHost`. */
+  readonly otherHostWaits: (() => Promise<number>)[]
 }
 
 /** Builds these parts. */
@@ -103,6 +105,7 @@ export function composeCore(below: ConsensusParts): Core {
   const core: Core = {
     ...below,
     ...{ externalNodes, foreign, readiness, journal, access, auditLog, revoked },
+    otherHostWaits: [],
     keyring: composeKeyring(below, { client, log: logger('keyring') }),
     secrets: new SealedMap({ dataDir }, { client, ring, log: logger('secrets') }),
     revocations: new Revocations({ ...below, list: revoked }),

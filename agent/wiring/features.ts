@@ -35,6 +35,8 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
       core.access.runsProjects = true
     },
     projectHosts: () => core.access.projectHosts,
+    waitForOtherHost: (waitMs) => core.otherHostWaits.push(waitMs),
+    stopWaitingForOtherHost: () => core.consensus.pair.stopWaiting(),
     forecasts: new Map(),
     clock: systemClock,
     descriptors: core.descriptors,

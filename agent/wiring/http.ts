@@ -9,6 +9,7 @@ import { addPageRoutes } from '../ui/routes.ts'
 import { VERSION } from '../version.ts'
 import type { Core } from './core.ts'
 import type { DiscoveryParts } from './facts.ts'
+import { takeOverWith } from './pair.ts'
 
 /** How long the other node may take to answer, and then to introduce itself. */
 const STEP_MS_MAX = 5000
@@ -33,6 +34,7 @@ export function composeHttp(core: Core, { leave, reload, ...agent }: AgentParts)
       catalog: catalog.store,
       local: catalog.local,
       leases: { list: () => leases.annotated() },
+      takeOver: (isDryRun) => takeOverWith(core, isDryRun),
       leaseMoves: leases,
       dnsAddress: () => (dns.isListening ? formatHostPort(dns.address()) : null),
       operations: { leave, reload, join: (address) => joinThrough(address, core) },

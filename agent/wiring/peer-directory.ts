@@ -3,7 +3,7 @@ import type { Member, Membership } from '../../discovery/membership/types.ts'
 
 /** The epoch (`era`) that a member tells; null for a release that knows only Raft. */
 export function eraOf({ meta }: Member): number | null {
-  return /^\d{1,4}$/.test(meta.era ?? '') ? Number(meta.era) : null
+  return /^\d{1,9}$/.test(meta.era ?? '') ? Number(meta.era) : null
 }
 
 function peerInfo(member: Member, isKeptOut: boolean): PeerInfo {
@@ -13,6 +13,7 @@ function peerInfo(member: Member, isKeptOut: boolean): PeerInfo {
     alive: !isKeptOut && (member.status === 'alive' || member.status === 'suspect'),
     clusterId: member.meta.cluster || null,
     era: eraOf(member) ?? 0,
+    isClient: member.meta.fed !== undefined,
     bootstrapExpect: Number.isInteger(expect) && expect > 0 ? expect : 0,
   }
 }

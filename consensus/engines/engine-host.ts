@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { refused } from '../errors.ts'
 import { ConsensusNode, type ConsensusNodeCollaborators, type ConsensusNodeOptions } from '../node.ts'
+import { Pair, type PairHooks } from '../pair/pair.ts'
+import { ERAS_PER_ROUND, roundOf } from '../pair/rounds.ts'
+import { REPLICA_DEFAULTS } from '../replica/replica-options.ts'
 import type { LogStore } from '../storage/log-store.ts'
 import { beginEra, type Engine, engineOf, type Heritage, heritageOf } from './era.ts'
 import { eraTransport } from './era-transport.ts'
@@ -19,7 +22,7 @@ interface EngineHostOptions extends ConsensusNodeOptions {
   readonly etcd: EtcdSettings
 }
 
-interface EngineHostCollaborators extends Omit<ConsensusNodeCollaborators, 'store'> {
+interface EngineHostCollaborators extends Omit<ConsensusNodeCollaborators, 'store'>, PairHooks {
   /** The store of this node, not open yet. */
   readonly newStore: () => LogStore
 }
@@ -30,6 +33,7 @@ interface EngineHostCollaborators extends Omit<ConsensusNodeCollaborators, 'stor
  */
 export class EngineHost {
   readonly client: LastingClient
+  readonly pair: Pair
   readonly #options: EngineHostOptions
   readonly #with: EngineHostCollaborators
   readonly #stopped = new AbortController()
@@ -39,10 +43,29 @@ export class EngineHost {
   #provenEra = 0
   #isStarted = false
   #move: Promise<void> | null = null
+  readonly #opened = Promise.withResolvers<void>()
 
   constructor(options: EngineHostOptions, collaborators: EngineHostCollaborators) {
     this.#options = options
-    this.#with = { ...collaborators, transport: eraTransport(collaborators.transport, () => this.era) }
+    this.pair = new Pair(
+      { nodeId: options.nodeId, tickMs: options.tickMs ?? REPLICA_DEFAULTS.tickMs },
+      {
+        ...collaborators,
+        engine: () => this.client.engine,
+        rewrite: (sentence, change) => this.#rewrite(sentence, change),
+        show: (status) => this.client.showPair(status),
+      },
+    )
+    const transport = eraTransport(collaborators.transport, () => this.era, {
+      differs: (peer) => this.pair.differs(peer),
+      position: async (asker) => {
+        await this.#opened.promise
+        // A takeover that is under way must be in the answer.
+        if (this.#move !== null) await this.#move
+        return this.pair.answer(asker)
+      },
+    })
+    this.#with = { ...collaborators, transport, mayLead: () => this.pair.mayLead }
     this.#engine = new ConsensusNode(options, { ...this.#with, store: collaborators.newStore() })
     this.client = new LastingClient(this.#engine, collaborators)
     this.client.watch({ kind: 'sessions' }, () => {
@@ -51,6 +74,7 @@ export class EngineHost {
     this.client.onStatus(({ leader }) => {
       if (leader !== null || (engineOf(this.era) === 'etcd' && this.#engine.identity !== null))
         this.#provenEra = this.era
+      this.pair.review()
     })
   }
 
@@ -60,10 +84,11 @@ export class EngineHost {
 
   /**
    * The era to tell the peers, who give up an older state for it. So its log must be safe without them: it is in etcd, or a
-   * majority of its voters has elected a leader.
+   * majority of its voters has elected a leader. The round is told at once, because nobody follows gossip to another round.
    */
   get provenEra(): number {
-    return this.#provenEra
+    const round = roundOf(this.era)
+    return roundOf(this.#provenEra) === round ? this.#provenEra : round * ERAS_PER_ROUND
   }
 
   /** Opens and locks the store. @throws ConsensusError */
@@ -71,12 +96,15 @@ export class EngineHost {
     await this.#engine.open()
     const era = this.#engine.identity === null && this.#options.engine === 'etcd' ? 1 : this.era
     if (engineOf(era) === 'etcd') await this.#enter(era, null)
+    this.pair.open()
+    this.#opened.resolve()
   }
 
   /** Call after `open`, once the network delivers messages. @throws ConsensusError */
   async start(): Promise<void> {
     await this.#engine.start()
     this.#isStarted = true
+    await this.pair.start()
     this.look()
   }
 
@@ -86,6 +114,7 @@ export class EngineHost {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
+    await this.pair.stop()
     await this.#move
     await this.#engine.stop()
   }
@@ -120,13 +149,14 @@ export class EngineHost {
       )
   }
 
-  /** A node that has a cluster never goes back to an earlier era. */
+  /** A node that has a cluster never goes back to an earlier era, and leaves its round only through `Pair`. */
   #eraOfPeers(): number {
     const own = this.#engine.identity?.clusterId
     const eras = this.#with.directory
       .peers()
       .filter(({ alive, clusterId }) => (own === undefined ? alive && clusterId !== null : clusterId === own))
       .map(({ era = 0 }) => era)
+      .filter((era) => own === undefined || roundOf(era) === roundOf(this.era))
     return Math.max(...eras, own === undefined && eras.length > 0 ? 0 : this.era)
   }
 
@@ -181,9 +211,34 @@ export class EngineHost {
     }
     // A node without a cluster may have got one while its engine stopped.
     const era = clusterId === undefined && this.#engine.identity !== null ? this.era : wanted
+    await this.#openEngine(era)
+  }
+
+  /** Replaces the Raft engine by one on the store as `change` leaves it, also if `change` fails. @throws what `change` throws */
+  async #rewrite(sentence: string, change: (store: LogStore) => Promise<void>): Promise<void> {
+    if (!this.#isStarted || this.#move !== null || this.#stopped.signal.aborted)
+      throw refused('this node is starting, stopping or changing its log: try again')
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#move = promise
+    this.client.pause(sentence)
+    try {
+      await this.#engine.stop()
+      const store = this.#with.newStore()
+      await change(store).finally(() => store.close())
+    } finally {
+      await this.#openEngine(this.era)
+        .then(() => this.#engine.start())
+        .catch(this.#with.onFatal)
+      this.#move = null
+      resolve()
+      this.look()
+    }
+  }
+
+  async #openEngine(era: number): Promise<void> {
     const Node = engineOf(era) === 'raft' ? ConsensusNode : (await import('../etcd/etcd-node.ts')).EtcdNode
     const options = { ...this.#options, era }
-    this.#engine = new Node(options, { ...this.#with, store: newStore() })
+    this.#engine = new Node(options, { ...this.#with, store: this.#with.newStore() })
     this.#madeFor = era
     await this.#engine.open()
     this.client.switchTo(this.#engine)

@@ -14,6 +14,10 @@ export interface Engine {
   readonly state: StateMachine
   /** Null until this node belongs to a cluster. */
   readonly identity: StoreIdentity | null
+  /** Only with Raft: the ids of its members at the end of the log. */
+  readonly nodes?: readonly string[]
+  /** Only with Raft: `Replica.leadIfAlone`. */
+  leadIfAlone?(): void
   open(): Promise<void>
   start(): Promise<void>
   handOver(): Promise<void>
@@ -26,7 +30,10 @@ export interface Heritage extends Pick<Seal, 'members' | 'term'> {
   readonly state: StateMachine
 }
 
-/** An era is the time of one log. Each move begins the next one; a cluster founded on Raft begins with 0, on etcd with 1. */
+/**
+ * An era is the time of one log. Each move begins the next one; a cluster founded on Raft begins with 0, on etcd with 1.
+ * A takeover skips to the first era of its round (`pair/rounds.ts`).
+ */
 export function engineOf(era: number): EngineName {
   return era % 2 === 0 ? 'raft' : 'etcd'
 }

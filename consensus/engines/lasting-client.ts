@@ -7,6 +7,7 @@ import type {
   ConsensusClient,
   ConsensusStatus,
   Consistency,
+  PairStatus,
   ReadResult,
   RenewOptions,
   Session,
@@ -37,6 +38,7 @@ export class LastingClient implements ConsensusClient {
   /** Answers stale reads until the new engine has a state, so that no reader sees the keys vanish. */
   #former: Engine | null = null
   #moving: string | null = null
+  #pair: PairStatus | null = null
 
   constructor(engine: Engine, { clock, log }: { readonly clock: Clock; readonly log: Logger }) {
     this.#deadlines = new Deadlines(clock)
@@ -46,9 +48,20 @@ export class LastingClient implements ConsensusClient {
     engine.client.onStatus(this.#tell)
   }
 
+  /** The engine to which calls go. It changes only when the next one is open. */
+  get engine(): Engine {
+    return this.#engine
+  }
+
   /** Holds calls back until `switchTo`. `sentence` says what the move waits for. */
   pause(sentence: string): void {
     this.#moving = sentence
+    this.#tell()
+  }
+
+  /** Sets `pair` of the status. */
+  showPair(pair: PairStatus | null): void {
+    this.#pair = pair
     this.#tell()
   }
 
@@ -107,6 +120,7 @@ export class LastingClient implements ConsensusClient {
       const { appliedIndex, term, cordoned, draining } = this.#shown().client.status()
       status = { ...status, appliedIndex, term, cordoned, draining }
     }
+    if (this.#pair !== null) status = { ...status, pair: this.#pair }
     return this.#moving === null
       ? status
       : { ...status, role: 'follower', leader: null, moving: this.#moving }

@@ -9,6 +9,7 @@ import type {
   KeyRecord,
   KvEntry,
   SavedKeys,
+  StateView,
 } from '../client.ts'
 import { isConsensusError, restoreFailed } from '../errors.ts'
 import { clusterKeyOf, isAddedByRestore, isLeftOutOfBackup } from '../state/keys.ts'
@@ -24,6 +25,20 @@ const PROPOSAL_TIMEOUT_MS = 30_000
 const COMMIT_TIMEOUT_MS = 120_000
 
 type Batches = Iterable<Iterable<KeyRecord>> | AsyncIterable<Iterable<KeyRecord>>
+
+/** The keys of a state that belong in a backup, in order. */
+export async function savedRecords(view: StateView): Promise<Pick<SavedKeys, 'records' | 'modifyIndex'>> {
+  const records: KeyRecord[] = []
+  let modifyIndex = 0
+  for (const entry of view.kvFrozen()) {
+    if (!isSaved(entry)) continue
+    const { key, value, flags, ttl } = entry
+    records.push(ttl === undefined ? entry : { key, value, flags, ttlMs: ttl.ms })
+    modifyIndex = Math.max(modifyIndex, entry.modifyIndex)
+    if (records.length % KEYS_PER_TURN === 0) await nextTurn()
+  }
+  return { records, modifyIndex }
+}
 
 /**
  * Reads and replaces all keys at once. Sessions, locks and leases belong to the running cluster, so a backup leaves
@@ -41,16 +56,7 @@ export class KeyBackup {
     const { view, knownLeader, lastContactMs } = await this.#client.read(consistency, options)
     const { term, clusterId } = this.#client.status()
     const index = view.appliedIndex
-    const records: KeyRecord[] = []
-    let modifyIndex = 0
-    for (const entry of view.kvFrozen()) {
-      if (!isSaved(entry)) continue
-      const { key, value, flags, ttl } = entry
-      records.push(ttl === undefined ? entry : { key, value, flags, ttlMs: ttl.ms })
-      modifyIndex = Math.max(modifyIndex, entry.modifyIndex)
-      if (records.length % KEYS_PER_TURN === 0) await nextTurn()
-    }
-    return { index, term, clusterId, records, modifyIndex, knownLeader, lastContactMs }
+    return { index, term, clusterId, ...(await savedRecords(view)), knownLeader, lastContactMs }
   }
 
   /**

@@ -19,6 +19,8 @@ export interface PeerInfo {
   readonly clusterId: string | null
   /** `EngineHost.provenEra`. Default 0. */
   readonly era?: number
+  /** It is outside the Raft group, and a member feeds it. Default false. */
+  readonly isClient?: boolean
   /** Number of nodes with which it wants to form the first cluster; 0 = it only joins. */
   readonly bootstrapExpect: number
 }

@@ -32,7 +32,8 @@ export interface Recovered {
   readonly term: number
 }
 
-interface Examined {
+/** A survivor with its state. */
+export interface Examined {
   readonly survivor: Survivor
   /** The state after the last entry of the log. */
   readonly state: StateMachine
@@ -77,7 +78,8 @@ export async function holdings(store: LogStore): Promise<Holdings | null> {
   return { ...stored.identity, nodes: allNodes(configuration), userKeys: ofUsers.length }
 }
 
-async function examineAll(store: LogStore): Promise<Examined> {
+/** As `examine`, with the state. */
+export async function examineAll(store: LogStore): Promise<Examined> {
   const stored = await store.open()
   const { identity, hardState, entries, logStart } = stored
   if (identity === null) throw refuse('this node belongs to no cluster, so there is nothing to recover')

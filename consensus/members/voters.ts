@@ -70,7 +70,7 @@ export function isCaughtUp(
  *    is the only voter, it changes places while it leads.
  * 4. Ready learners become voters, two at a time if that keeps the number odd: an even number tolerates no more
  *    failures than one fewer.
- * 5. Learners that are gone leave.
+ * 5. Learners that are gone leave, except in a cluster of two: that learner may have taken over (ADR 65).
  * 6. A voter changes places with a ready learner if that spreads the voters better over the zones.
  *
  * `pruning` can keep the nodes that are gone. Then steps 1 and 5 are skipped, and step 2 makes them learners. The
@@ -102,7 +102,9 @@ export function nextVoterChange(
     demotion(voters, candidates, target, leader, pruning),
     relief(voters, candidates, ready, leader, pruning.votersMin),
     promotion(voters.length, ready, target),
-    pruning.enabled ? removal(learners.filter((id) => gone.has(id))) : [],
+    pruning.enabled && voters.length + learners.length > 2
+      ? removal(learners.filter((id) => gone.has(id)))
+      : [],
     exchange(voters, candidates, heirs, leader),
   ]
   const steps = choices.find(({ length }) => length > 0)

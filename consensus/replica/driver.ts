@@ -2,6 +2,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import { lostEntries } from '../errors.ts'
 import type { StandingRenewals } from '../expiry/standing-renewals.ts'
 import type { Members } from '../members/members.ts'
+import { allVoters } from '../raft/configuration.ts'
 import type { Raft } from '../raft/raft.ts'
 import { LostEntriesError, type Message } from '../raft/types.ts'
 import type { Snapshots } from '../snapshots/snapshots.ts'
@@ -27,6 +28,7 @@ interface DriverCollaborators {
   readonly awaited: Pick<AwaitedFollowers, 'heard'>
   readonly snapshots: Pick<Snapshots, 'expire'>
   readonly clock: Clock
+  readonly mayLead: () => boolean
   readonly noticeStatus: () => void
 }
 
@@ -77,6 +79,20 @@ export class Driver {
   /** Starts to drive `raft`. */
   drive(raft: Raft): void {
     this.#raft = raft
+    this.leadIfAlone()
+  }
+
+  get #canCampaign(): boolean {
+    const { store, writer, mayLead } = this.#with
+    return store.full === null && !writer.isStalled && mayLead()
+  }
+
+  /** The only voter need not wait for an election timeout: nobody else can lead. */
+  leadIfAlone(): void {
+    const raft = this.#raft
+    if (raft === null || this.#with.participation.hasEnded) return
+    raft.canCampaign = this.#canCampaign
+    if (raft.isVoter() && allVoters(raft.configuration).length === 1) raft.campaign()
     this.pump()
   }
 
@@ -87,14 +103,14 @@ export class Driver {
 
   /** One unit of time passed. */
   tick(): void {
-    const { participation, snapshots, duties, writer, store, clock } = this.#with
+    const { participation, snapshots, duties, writer, clock } = this.#with
     const raft = this.#raft
     if (raft === null || participation.hasEnded) return
     const now = clock.now()
     snapshots.expire(now)
     duties.ticked(now)
     writer.tick()
-    raft.canCampaign = store.full === null && !writer.isStalled
+    raft.canCampaign = this.#canCampaign
     try {
       this.#with.applier.tick(raft)
       raft.tick()

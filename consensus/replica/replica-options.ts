@@ -65,4 +65,6 @@ export interface ReplicaCollaborators {
   readonly metrics: ReplicaMetrics | null
   /** Called once when storage has failed or an invariant is broken: the process should stop before it does harm. */
   readonly onFatal: (error: Error) => void
+  /** While this answers false, the node starts no election. Default: always true. */
+  readonly mayLead?: () => boolean
 }

@@ -148,7 +148,8 @@ export function composeReplica(
   })
   const outputs = { store, writer, outbox, applier, reads }
   const inputs = { duties, members, standing, awaited, snapshots, clock }
-  const driver = new Driver({ participation, ...outputs, ...inputs, noticeStatus })
+  const { mayLead = () => true } = collaborators
+  const driver = new Driver({ participation, ...outputs, ...inputs, mayLead, noticeStatus })
   const accepting = { participation, driver, store, writer, proposals }
   const intake = new ProposalIntake({ ...accepting, wire, clock, state, metrics })
   const shown = { participation, driver, store, members, readLease, transport, metrics, log }

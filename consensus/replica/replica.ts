@@ -3,7 +3,7 @@ import { type ConsensusError, noLeader, outcomeUnknown } from '../errors.ts'
 import { supersedes } from '../members/cluster-id.ts'
 import type { MemberOrders } from '../members/member-orders.ts'
 import type { Members } from '../members/members.ts'
-import { allNodes, allVoters } from '../raft/configuration.ts'
+import { allNodes, changeConfiguration, decodeChange } from '../raft/configuration.ts'
 import { EMPTY_STATE, PACE, RAFT_DEFAULTS } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
 import type { SnapshotPart, SnapshotSubject } from '../snapshots/snapshot-transfer.ts'
@@ -115,6 +115,20 @@ export class Replica {
     return raft !== null && allNodes(raft.configuration).includes(this.id)
   }
 
+  /** The ids of the members at the end of the log. After a crash, a node may not know yet that the last change is committed. */
+  get nodes(): readonly string[] {
+    const { raft } = this.#parts.driver
+    if (raft === null) return []
+    let { configuration } = raft
+    const applied = Math.max(this.state.appliedIndex, raft.log.snapshotIndex)
+    for (let index = applied + 1; index <= raft.log.lastIndex; index++) {
+      const entry = raft.log.entryAt(index)
+      if (entry?.type === 'config')
+        configuration = changeConfiguration(configuration, decodeChange(entry.data))
+    }
+    return allNodes(configuration)
+  }
+
   get members(): Pick<Members, 'has' | 'mustRemember' | 'hasPlace' | 'report'> {
     return this.#parts.members
   }
@@ -153,8 +167,6 @@ export class Replica {
       { hardState, snapshot, entries, logStart },
     )
     this.#parts.applier.replays(raft.log.lastIndex)
-    // The only voter need not wait for an election timeout: nobody else can lead.
-    if (raft.isVoter() && allVoters(raft.configuration).length === 1) raft.campaign()
     this.#parts.driver.drive(raft)
   }
 
@@ -249,6 +261,11 @@ export class Replica {
   peerLost(peer: string): void {
     this.#ticker.catchUp()
     this.#parts.driver.peerLost(peer)
+  }
+
+  /** Starts the election of the only voter. Call it when `mayLead` has become true. */
+  leadIfAlone(): void {
+    this.#parts.driver.leadIfAlone()
   }
 
   /** `Raft.hurryElection`. */

@@ -1,6 +1,7 @@
 import { ConsensusError, type ConsensusErrorCode, isConsensusError } from '../errors.ts'
 import type { FeedMembers, FollowAnswer, FollowRequest } from '../feed/feed-messages.ts'
 import type { LeaderReport } from '../members/server-health.ts'
+import type { Position } from '../pair/rounds.ts'
 import type { SnapshotMeta } from '../raft/types.ts'
 import { CodecError, decodeRecord, encodeRecord, type Proposal } from '../state/codec.ts'
 import type { Command, CommandResult, Session } from '../state/types.ts'
@@ -52,6 +53,8 @@ export type RpcRequest =
   | { readonly op: 'add'; readonly node: string }
   /** Asks only for a sign of life. */
   | { readonly op: 'ping' }
+  /** Asks the other node of a pair whether it has taken over. Nodes of all eras answer it. */
+  | { readonly op: 'position' }
   /** The cluster of the receiver was recovered without it and continues as `clusterId`. */
   | { readonly op: 'superseded'; readonly clusterId: string }
   /**
@@ -123,6 +126,7 @@ export interface RpcResponses {
   add: { readonly role: 'voter' | 'learner' }
   /** On etcd a node tells whether it can read several commands in one key. */
   ping: { readonly readsBatches?: boolean }
+  position: Position
   attend: Record<string, never>
   succeed: Record<string, never>
   superseded: Record<string, never>

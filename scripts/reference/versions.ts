@@ -51,6 +51,10 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
   },
   backupZones: { feature: 'backup times with a zone', when: '`backup --at` with a zone' },
   followedBuilds: { feature: 'builds on each push', when: '`deploy --from SOURCE --build`' },
+  takeovers: {
+    feature: 'takeovers in a cluster of two',
+    when: 'the survivor of two hosts becomes the only voter',
+  },
   declaredSettings: {
     feature: 'settings in the file',
     when: 'a deploy of files with `x-constellation.deploy`',

@@ -121,7 +121,8 @@ async function answering(dataDir: string): Promise<string[]> {
   return known.filter((_, i) => answers[i]).sort()
 }
 
-function accepts(address: string): Promise<boolean> {
+/** Whether something accepts a connection at this address. */
+export function accepts(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     try {
       const { host, port } = parseHostPort(address)

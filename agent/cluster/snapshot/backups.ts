@@ -88,7 +88,11 @@ export class Backups {
     consistency: Consistency,
     options: { readonly signal?: AbortSignal; readonly timeoutMs?: number } = {},
   ): Promise<SavedArchive> {
-    const saved = await this.#with.keys.read(consistency, options)
+    return this.archiveOf(await this.#with.keys.read(consistency, options))
+  }
+
+  /** Makes an archive of these keys. */
+  archiveOf(saved: SavedKeys): SavedArchive {
     const { index, term, clusterId, modifyIndex, records, knownLeader, lastContactMs } = saved
     const created = new Date(this.#with.wall()).toISOString()
     const { cluster, node } = this.#options

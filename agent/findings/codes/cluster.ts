@@ -52,6 +52,37 @@ export const CLUSTER_CODES = {
     meaning: 'The cluster was recovered from another node while this one was away.',
     remedy: REJOIN,
   },
+  'pair-waiting': {
+    check: 'leader',
+    severity: 'fail',
+    meaning:
+      'One of two hosts has started and cannot reach the other, which may have taken over. It does not lead while it waits.',
+    remedy:
+      'Start the other host. If it is off and has not taken over, `sudo constellation projects start NAME --without-quorum` ends the wait. `projects.boot_wait` sets its length.',
+  },
+  'pair-unconfirmed': {
+    check: 'leader',
+    severity: 'warn',
+    meaning:
+      'One of two hosts leads without word from the other. If the other has taken over, projects may run twice, and what this host writes now is set aside when they meet.',
+    remedy:
+      'Start the other host, or repair the network between the two. If it is gone for good: `sudo constellation forget NAME`.',
+  },
+  'log-set-aside': {
+    check: 'members',
+    severity: 'warn',
+    meaning:
+      'The other of two hosts took the cluster over. Changes that had not reached it are only in a snapshot file on this host. The finding ends after a week.',
+    remedy: 'Repeat the changes that are missing, and delete the file.',
+  },
+  'takeover-conflict': {
+    check: 'members',
+    severity: 'fail',
+    afterMs: 10_000,
+    meaning:
+      'Two hosts have separate states since a takeover. Neither gives way, because the members of the cluster have changed since.',
+    remedy: `Decide which side stays. On each host of the other side, stop the agent and its projects, and move its \`data_dir\` away. ${REJOIN}`,
+  },
   'old-release-is-member': {
     check: 'members',
     severity: 'fail',
@@ -105,7 +136,7 @@ export const CLUSTER_CODES = {
     check: 'leader',
     severity: 'fail',
     afterMs: 5000,
-    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum', 'slow-disk', 'overloaded'],
+    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'pair-waiting', 'no-quorum', 'slow-disk', 'overloaded'],
     meaning: 'The node knows no leader, although no majority is known to be missing.',
     remedy:
       'Wait some seconds for the election. If it stays so, compare `constellation raft status` on the voters.',

@@ -1,5 +1,8 @@
+import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { isConsensusError, refused } from '../../../consensus/errors.ts'
+import { bodyObject } from '../base/body.ts'
+import { badRequest } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { firstParam } from '../base/query.ts'
 import { textTail } from '../base/raw-path.ts'
@@ -23,6 +26,14 @@ const NewVoterSchema = Type.Object({
   role: Type.String({ description: 'voter; learner while it is still catching up' }),
 })
 
+const TakeoverSchema = Type.Object({
+  other: Type.String({ description: 'Name of the other host' }),
+  needed: Type.Boolean({
+    description: 'False if this host leads already, on a state that is known to be current',
+  }),
+  done: Type.Boolean(),
+})
+
 /** What an operator can do to the Raft group. Any node may be asked. */
 export function addRaftOperations(routes: RouteTable, context: HttpContext): void {
   const { consensus } = context
@@ -43,6 +54,21 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
       )
       return { name: nodeName(context, id), id }
     },
+  })
+  routes.add({
+    method: ['POST'],
+    url: '/api/v1/raft/takeover',
+    permission: 'operator:write',
+    localAdmin: 'with-projects',
+    summary:
+      'Make this host the only voter of a cluster of two, whose other host is off. It needs no leader.',
+    body: Type.Object({ dryRun: Type.Optional(Type.Boolean({ description: 'Only check' })) }),
+    responses: {
+      200: { description: 'What was done', json: TakeoverSchema },
+      400: 'An unknown field or parameter',
+      409: 'Refused, with the reason',
+    },
+    answer: (request) => context.takeOver(isDryRun(request)),
   })
   routes.add({
     method: 'PUT',
@@ -71,6 +97,15 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
       return { name, id }
     },
   })
+}
+
+/** Reads the request strictly, because a misspelt dry run would take the cluster over. */
+function isDryRun(request: FastifyRequest): boolean {
+  const { dryRun = false, ...unknown } = bodyObject(request)
+  const parameters = Object.keys(request.query as object).filter((key) => !['pretty', 'token'].includes(key))
+  if (typeof dryRun !== 'boolean' || Object.keys(unknown).length + parameters.length > 0)
+    throw badRequest('this route takes only a JSON object with the field dryRun, true or false')
+  return dryRun
 }
 
 /** The outcome of `order`. A refusal calls node `id` by its name, as the operator does. */

@@ -30,6 +30,12 @@ export const RaftSchema = Type.Object({
   feed: Type.Optional(FeedSchema),
   followers: Type.Optional(ClientsSchema),
   supersededBy: nullable(Type.String({ description: 'The recovered cluster that replaced this one' })),
+  pair: Type.Optional(
+    Type.Object({
+      other: Type.String({ description: 'Id of the only other node of the Raft group' }),
+      standing: Type.String({ description: 'waiting, unconfirmed, returning or current' }),
+    }),
+  ),
   problem: nullable(Type.String({ description: 'What is wrong, in one line' })),
   joint: nullable(Type.Object({ incoming: Type.Array(Type.String()), outgoing: Type.Array(Type.String()) })),
   cordoned: Type.Array(Type.String({ description: 'Node name' })),

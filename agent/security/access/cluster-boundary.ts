@@ -1,4 +1,4 @@
-import { type ConsensusStatus, isOwnOrOrigin, supersedes } from '../../../consensus/client.ts'
+import { type ConsensusStatus, isOwnOrOrigin, roundOf, supersedes } from '../../../consensus/client.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { Direction } from '../../../discovery/mesh/channel-gate.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
@@ -81,15 +81,20 @@ export class ClusterBoundary {
   #follow(member: Member, previous: Member | undefined): void {
     const { id, meta } = member
     if (previous === undefined) this.#prune()
-    if (meta.cluster) this.#clusters.set(id, meta.cluster)
+    if (meta.cluster) this.#clusters.set(id, sideOf(member))
     if (
       previous !== undefined &&
-      previous.meta.cluster === meta.cluster &&
+      sideOf(previous) === sideOf(member) &&
       isClosed(previous) === isClosed(member)
     )
       return
     this.#listeners.notify(id)
   }
+}
+
+/** A host that has missed a takeover has outdated rules and leases, so it counts as another cluster until it has given way. */
+function sideOf({ meta }: Member): string {
+  return `${meta.cluster} ${roundOf(Number(meta.era) || 0)}`
 }
 
 /**

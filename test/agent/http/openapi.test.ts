@@ -314,6 +314,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/revoked',
     'PUT /api/v1/revoked/*',
     'PUT /api/v1/raft/transfer',
+    'POST /api/v1/raft/takeover',
     'PUT /api/v1/raft/peers/*',
     'DELETE /api/v1/raft/peers/*',
     'GET /api/v1/traefik',

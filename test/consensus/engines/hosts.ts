@@ -1,6 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import type { Test } from 'tap'
-import type { Command, ConsensusClient, EngineName, EtcdSettings } from '../../../consensus/client.ts'
+import type {
+  Command,
+  ConsensusClient,
+  EngineName,
+  EtcdSettings,
+  SavedKeys,
+} from '../../../consensus/client.ts'
 import { EngineHost } from '../../../consensus/engines/engine-host.ts'
 import type { PeerInfo } from '../../../consensus/members/formation.ts'
 import { systemClock } from '../../../runtime/clock.ts'
@@ -31,6 +37,12 @@ export class Hosts {
   readonly deaf = new Set<string>()
   /** Nodes that start with the code of another commit. */
   readonly releases = new Map<string, typeof EngineHost>()
+  /** What nodes have set aside after a takeover. */
+  readonly setAside: [id: string, keys: SavedKeys][] = []
+  /** The nodes that have told their listeners that they lead. */
+  readonly leaders = new Set<string>()
+  /** How long one of two nodes waits at its start for the other. */
+  waitMs = 0
   readonly #t: Test
   readonly #engine: EngineName
   readonly #stores = new Map<string, MemoryStore>()
@@ -61,8 +73,7 @@ export class Hosts {
 
   /** Starts a node, on the store that it had before. */
   async start(nodeId: string, etcd: Partial<EtcdSettings> = {}): Promise<void> {
-    const store = this.#stores.get(nodeId) ?? new MemoryStore()
-    this.#stores.set(nodeId, store)
+    const store = this.store(nodeId)
     const pace = { tickMs: 30, snapshotEntries: 100 }
     const host = new (this.releases.get(nodeId) ?? EngineHost)(
       {
@@ -74,6 +85,8 @@ export class Hosts {
       },
       {
         newStore: () => store,
+        waitMs: async () => this.waitMs,
+        setAside: async (keys) => void this.setAside.push([nodeId, keys]),
         directory: { peers: () => this.#peersOf(nodeId), seeds: () => [] },
         transport: this.network.transport(nodeId),
         log: silent.child({ nodeId }),
@@ -84,6 +97,7 @@ export class Hosts {
         onFatal: (error) => this.#t.error(error),
       },
     )
+    host.client.onStatus(({ role }) => role === 'leader' && this.leaders.add(nodeId))
     await host.open()
     this.running.set(nodeId, host)
     await host.start()
@@ -97,6 +111,12 @@ export class Hosts {
       this.network.unplug(id)
     }
     await Promise.all(hosts.map((host) => host.stop()))
+  }
+
+  store(id: string): MemoryStore {
+    const store = this.#stores.get(id) ?? new MemoryStore()
+    this.#stores.set(id, store)
+    return store
   }
 
   host(id: string): EngineHost {

@@ -1,0 +1,59 @@
+import { isAgentSession } from '../../../consensus/client.ts'
+import { isConsensusError, refused } from '../../../consensus/errors.ts'
+import { listed } from '../../../runtime/words.ts'
+import { hostOf, type RosterSources, roster } from '../joining/member/roster.ts'
+import type { ClusterLevel } from '../levels/cluster-level.ts'
+import { LEVEL, releasesOf } from '../levels/table.ts'
+import type { RevokedList } from '../revocation/revoked-list.ts'
+import { accepts } from './recover.ts'
+
+const CALL = { timeoutMs: 15_000 }
+
+/** What a takeover has done, or would do. */
+export interface Takeover {
+  /** The name of the other host. */
+  readonly other: string
+  readonly needed: boolean
+  readonly done: boolean
+}
+
+interface TakeoverCollaborators extends RosterSources {
+  readonly pair: { checkedOther(): string; takeOver(isDryRun: boolean): Promise<boolean> }
+  readonly levels: Pick<ClusterLevel, 'refusal' | 'require'>
+  readonly revoked: Pick<RevokedList, 'hosts'>
+}
+
+/**
+ * Makes this host the only voter of its cluster of two, and ends the leases of the other host. It may be repeated.
+ * @throws ConsensusError `CST_REFUSED` with the reason, and as `propose`
+ */
+export async function takeOver(collaborators: TakeoverCollaborators, isDryRun: boolean): Promise<Takeover> {
+  const { pair, client, levels, revoked } = collaborators
+  const { id, name, address, behindNat } = hostOf(collaborators, pair.checkedOther())
+  const self = client.status().id
+  const more = roster(collaborators).filter((host) => host.id !== id && host.id !== self)
+  if (more.length > 0)
+    throw refused(
+      `only a cluster of exactly two hosts can be taken over, and this one also has ${listed(more.map((host) => host.name))}`,
+    )
+  if (revoked.hosts.has(self)) throw refused('this host is revoked')
+  if (levels.refusal(LEVEL.takeovers) !== null)
+    throw refused(
+      `${name} is not known to run ${releasesOf(LEVEL.takeovers)}, so it would not learn of a takeover: see "constellation raft recover --help"`,
+    )
+  // An agent that hangs, or has another cluster key, answers no question. Its host still runs the containers.
+  if (!behindNat && (await accepts(address)))
+    throw refused(`${name} answers at ${address}: a takeover is only for a host that is off`)
+  const needed = await pair.takeOver(isDryRun).catch((error: unknown) => {
+    throw isConsensusError(error, 'CST_REFUSED') ? refused(error.message.replaceAll(id, name)) : error
+  })
+  if (isDryRun || !needed) return { other: name, needed, done: false }
+  await levels.require(LEVEL.takeovers, CALL)
+  // A new leader would give each of these sessions its whole time again.
+  const { view } = await client.read('consistent', CALL)
+  const sessions = view.sessions().filter((session) => session.node === name && isAgentSession(session))
+  await Promise.all(
+    sessions.map((session) => client.propose({ type: 'session.destroy', id: session.id }, CALL)),
+  )
+  return { other: name, needed, done: true }
+}

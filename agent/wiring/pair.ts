@@ -1,0 +1,56 @@
+import type { PairHooks } from '../../consensus/pair/pair.ts'
+import { roundOf } from '../../consensus/pair/rounds.ts'
+import { hostOf } from '../cluster/joining/member/roster.ts'
+import { setAside, setAsideStates } from '../cluster/recovery/set-aside.ts'
+import type { Takeover } from '../cluster/recovery/takeover.ts'
+import { conflictFindings, setAsideFindings, standingFindings } from '../findings/rules/pair.ts'
+import type { FindingSource } from '../findings/source.ts'
+import type { Core } from './core.ts'
+import { livingOthers } from './finding-sources/cluster.ts'
+import { eraOf } from './peer-directory.ts'
+
+/** Long enough to connect to a host that runs. */
+const WAIT_MS_MIN = 5_000
+
+/** Only the command for projects takes over. A cluster without projects starts at once, until someone has used the route. */
+function expectsTakeovers({ access, consensus }: Core): boolean {
+  return access.projectHosts.length > 0 || roundOf(consensus.era) > 0
+}
+
+/** What consensus needs from the rest of the core in a cluster of two. `core` is first called when consensus starts. */
+export function pairHooks(core: () => Core): PairHooks {
+  return {
+    waitMs: async () => {
+      const wanted = await Promise.all(core().otherHostWaits.map((waitMs) => waitMs()))
+      return Math.max(expectsTakeovers(core()) ? WAIT_MS_MIN : 0, ...wanted)
+    },
+    setAside: (keys) => setAside(core().config.dataDir, core().backups.archiveOf(keys)),
+  }
+}
+
+/** Runs `takeOver` with the parts of the core. */
+export async function takeOverWith(core: Core, isDryRun: boolean): Promise<Takeover> {
+  const { takeOver } = await import('../cluster/recovery/takeover.ts')
+  return takeOver({ ...core, pair: core.consensus.pair }, isDryRun)
+}
+
+/** The findings about takeovers. */
+export function pairSource(core: Core): FindingSource {
+  const { client, consensus, membership, config } = core
+  const node = config.node.name
+  return {
+    find: async () => {
+      const status = client.status()
+      const round = roundOf(consensus.era)
+      const apart = livingOthers(membership)
+        .filter((member) => member.meta.cluster === status.clusterId && roundOf(eraOf(member) ?? 0) !== round)
+        .map(({ name }) => name)
+      return [
+        ...(expectsTakeovers(core) ? standingFindings(status, (id) => hostOf(core, id).name) : []),
+        ...conflictFindings(node, apart),
+        ...setAsideFindings(node, round === 0 ? [] : await setAsideStates(config.dataDir), Date.now()),
+      ]
+    },
+    onChange: (listener) => client.onStatus(listener),
+  }
+}
