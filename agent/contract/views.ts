@@ -18,6 +18,8 @@ import type { Poll, PollLog } from '../../providers/traefik/polls/polls.ts'
 import type { TargetRules } from '../../providers/traefik/targets/allowed.ts'
 import type { Additions } from '../../providers/traefik/view/additions.ts'
 import type { TraefikDocument } from '../../providers/traefik/view/served.ts'
+import type { Finding } from '../findings/finding.ts'
+import type { Disruption } from '../findings/outages.ts'
 import type { HttpError } from '../http/base/errors.ts'
 import type { IngressHolder, Loss } from './forecast.ts'
 import type { NewsSource } from './news.ts'
@@ -47,6 +49,17 @@ interface TraefikViews {
    * there are Traefiks and all have confirmed it, so that no pause was needed.
    */
   routesApplied?: (signal: AbortSignal) => Promise<boolean>
+  /** The services that are meant to have routes. @param found the findings, which may tell of servers that fail */
+  routedServices?: (found: readonly Finding[]) => Promise<readonly RoutedService[]>
+}
+
+/** A service with labels for Traefik. */
+export interface RoutedService {
+  readonly service: string
+  /** The record of the project that runs it. */
+  readonly project: string | null
+  /** What keeps visitors from it now. */
+  readonly disruption: Disruption | null
 }
 
 /** Set by `features/certificates`. */
@@ -68,6 +81,8 @@ interface CertificateViews {
 interface LoadBalancerViews {
   /** The host that would hold `lb_leader` after a loss. */
   loadBalancerAfter?: (loss: Loss) => IngressHolder | null
+  /** Asks the hosts at which visitors arrive what keeps them from every routed application. */
+  entryDisruption?: () => Promise<Disruption | null>
 }
 
 /** Set by `features/public-dns`. */

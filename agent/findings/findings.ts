@@ -5,6 +5,7 @@ import { listed } from '../../runtime/words.ts'
 import type { Codes } from './catalog.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
 import { explained, type Finding, finding, type Summary } from './finding.ts'
+import { type ApplicationOutage, compareOutages } from './outages.ts'
 import type { FindingSource } from './source.ts'
 import { FindingSubscriptions } from './subscriptions.ts'
 import type { PeerViews, Views } from './views.ts'
@@ -12,12 +13,16 @@ import type { PeerViews, Views } from './views.ts'
 /** A source that takes longer hangs, for example on a dead disk. */
 const FIND_MS_MAX = 3000
 const PROBE_MS_MAX = 20_000
+const OUTAGES_MS_MAX = 8000
+const OUTAGES_MAX = 200
 
 /** A diagnosis with what was found to be well. */
 export interface Examination extends Diagnosis {
   /** The node that made it. */
   readonly node: string
   readonly checks: readonly Summary[]
+  /** Only with probes. */
+  readonly outages?: readonly ApplicationOutage[]
 }
 
 interface FindingsCollaborators {
@@ -90,7 +95,23 @@ export class Findings {
         status: 'skip',
         message: `no view from ${listed(mute)}: run doctor there too`,
       })
-    return { node: this.#node, ...this.#diagnose([...found, ...probed], views), checks }
+    const all = [...found, ...probed]
+    // The probes may have taken seconds, and outages are about this moment.
+    const outages =
+      probe &&
+      (await this.outages(all).catch((error: Error) => {
+        all.push(this.#unexamined(error))
+        return []
+      }))
+    return { node: this.#node, ...this.#diagnose(all, views), checks, ...(outages && { outages }) }
+  }
+
+  /** Asks which applications do not serve their visitors now, and returns the worst first. @throws Error if a source fails or hangs */
+  async outages(found: readonly Finding[]): Promise<readonly ApplicationOutage[]> {
+    const looks = this.#sources.flatMap(({ outages }) =>
+      outages ? this.#within(OUTAGES_MS_MAX, () => outages(found)) : [],
+    )
+    return (await Promise.all(looks)).flat().sort(compareOutages).slice(0, OUTAGES_MAX)
   }
 
   /**
@@ -129,14 +150,14 @@ export class Findings {
   }
 
   #attempt(ms: number, look: Look<Finding>): Promise<readonly Finding[]> {
-    return this.#within(ms, look).catch((error: Error) => {
-      this.#with.log.debug({ err: error }, 'a source of findings failed')
-      return [
-        finding('not-examined', {
-          node: this.#node,
-          ...explained('a check could not be made', error.message),
-        }),
-      ]
+    return this.#within(ms, look).catch((error: Error) => [this.#unexamined(error)])
+  }
+
+  #unexamined(error: Error): Finding {
+    this.#with.log.debug({ err: error }, 'a source of findings failed')
+    return finding('not-examined', {
+      node: this.#node,
+      ...explained('a check could not be made', error.message),
     })
   }
 

@@ -1,4 +1,5 @@
 import type { Finding, Summary } from './finding.ts'
+import type { ApplicationOutage } from './outages.ts'
 import type { Views } from './views.ts'
 
 /** How a part of the agent adds findings: it hands its state to a pure rule. It is called only when somebody asks. */
@@ -7,6 +8,8 @@ export interface FindingSource {
   find?(views: Views): readonly Finding[] | Promise<readonly Finding[]>
   /** What only a trial shows, for `doctor` and `status`. It takes some seconds at most. */
   probe?(): Promise<readonly Finding[]>
+  /** The applications whose visitors are not served now. It may ask other nodes, and use the findings. */
+  outages?(found: readonly Finding[]): Promise<readonly ApplicationOutage[]>
   /** The lines of `doctor` for checks without findings. */
   summaries?(): readonly Summary[] | Promise<readonly Summary[]>
   /** Calls `listener` when `find` may answer otherwise, and returns the way to stop. Without it, subscribers hear within 15 s. */

@@ -112,6 +112,10 @@ export interface Overview {
   readonly leases: readonly Lease[]
   /** Null until the first look has ended. */
   readonly findings: readonly Trouble[] | null
+  /** The applications that do not serve their visitors, the worst first. Null while that is not known. */
+  readonly outages:
+    | readonly { readonly headline: string; readonly cause: string; readonly detail: string | undefined }[]
+    | null
   /** The latest answered poll of a Traefik at any node. `isCurrent`: it got the routes as they are now; such a poll comes first. */
   readonly poll: { readonly at: number; readonly node: string; readonly isCurrent: boolean } | null
   /** These two rise with each write and each event, and tell the web UI when to read its other data again. */

@@ -1,6 +1,7 @@
 import { adviceOf } from '../../../runtime/errors.ts'
 import { finding, isFinding, ok } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
+import { isOutage } from '../../findings/outages.ts'
 import type { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
 import { NotAnAgentError } from '../errors.ts'
@@ -37,14 +38,15 @@ export async function askAgent(client: ApiClient): Promise<Examination> {
       checks,
     }
   }
-  const { node, findings, hidden, checks } = record(client.parse(answer.body))
+  const { node, findings, hidden, checks, outages = [] } = record(client.parse(answer.body))
   if (![findings, hidden].every((list) => Array.isArray(list) && list.every(isFinding))) throw stranger
+  if (!Array.isArray(outages) || !outages.every(isOutage)) throw stranger
   const summaries = records(checks).map(({ check, status, message }) => ({
     check: String(check),
     status: status === 'ok' || status === 'hint' ? status : 'skip',
     message: String(message),
   }))
-  return { node: String(node), findings, hidden, checks: summaries } as Examination
+  return { node: String(node), findings, hidden, checks: summaries, outages } as Examination
 }
 
 /** Adds what the user of the command can see on the host of the agent. It takes the place of a finding with the same id. */

@@ -14,7 +14,7 @@ import type { CliIo } from '../io.ts'
 import { ONLY_LOOPBACK, REMOTE_REMEDY } from '../remedies.ts'
 import { askAgent, isAbsent, withCallerView } from './ask-agent.ts'
 import { type InstallationReport, readInstallation } from './installation.ts'
-import { exitCodeOf, linesOf, rowsOf, verdict } from './lines.ts'
+import { exitCodeOf, linesOf, outageLines, rowsOf, verdict } from './lines.ts'
 import { examineAddresses } from './own-address.ts'
 import { examineSystem } from './system.ts'
 
@@ -51,10 +51,11 @@ export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void
   ]
   const examination = merged(io.tables.codes, results, remote)
   const rows = rowsOf(checksOf(io.tables.codes), examination)
+  const outages = remote?.outages ?? []
   io.exitCode = exitCodeOf(examination.findings)
   if (options.json === true) io.writeJson(rows)
   else if (options.quiet === true) io.print(rows.filter((row) => 'code' in row).flatMap(linesOf))
-  else io.print([...rows.flatMap(linesOf), verdict(examination.findings)])
+  else io.print([...rows.flatMap(linesOf), ...outageLines(outages), verdict(examination.findings, outages)])
 }
 
 /** The agent that was named, or else the one of the configuration. */

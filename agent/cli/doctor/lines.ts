@@ -1,6 +1,9 @@
 import { counted } from '../../../runtime/words.ts'
 import type { Finding, Summary } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
+import { type ApplicationOutage, outageCounts, outageTexts } from '../../findings/outages.ts'
+
+const OUTAGES_MAX = 8
 
 /** One line of `doctor`, and one element of its JSON. */
 type Row = Summary | (Finding & { readonly status: Finding['severity']; readonly message: string })
@@ -28,12 +31,27 @@ export function linesOf(row: Row): readonly string[] {
   return [`${head}${sentence(row)} [${row.code}]`, `${' '.repeat(head.length)}${row.remedy}`]
 }
 
+/** Names each application that does not serve its visitors, and the cause. */
+export function outageLines(outages: readonly ApplicationOutage[]): readonly string[] {
+  const texts = outageTexts(outages)
+  return [
+    ...texts
+      .slice(0, OUTAGES_MAX)
+      .flatMap(({ headline, cause, detail }) => [
+        `${headline}: ${cause}`,
+        ...(detail === undefined ? [] : [`  ${detail}`]),
+      ]),
+    ...(texts.length > OUTAGES_MAX ? ['and more: constellation status --json'] : []),
+  ]
+}
+
 /** "all well", or how much is not. */
-export function verdict(findings: readonly Finding[]): string {
+export function verdict(findings: readonly Finding[], outages: readonly ApplicationOutage[]): string {
   const failed = findings.filter(({ severity }) => severity === 'fail').length
   const warned = findings.length - failed
   return (
     [failed > 0 && `${failed} failed`, warned > 0 && counted(warned, 'warning')].filter(Boolean).join(', ') ||
+    outageCounts(outages).join(', ') ||
     'all well'
   )
 }

@@ -12,7 +12,7 @@ import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
 import { askAgent, isAbsent, withCallerView } from './ask-agent.ts'
-import { exitCodeOf, linesOf, rowOf, verdict } from './lines.ts'
+import { exitCodeOf, linesOf, outageLines, rowOf, verdict } from './lines.ts'
 
 const HOSTS_MAX = 7
 const FINDINGS_MAX = 20
@@ -35,7 +35,11 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
     io.note(cause)
     throw new CliError('CLI_FAILED', `no agent answers at ${client.address}`)
   })
-  const { node, findings } = namesAgent(options, io) ? examination : await withCallerView(examination, io)
+  const {
+    node,
+    findings,
+    outages = [],
+  } = namesAgent(options, io) ? examination : await withCallerView(examination, io)
   const [self, hosts, services] = await Promise.all([
     get('status').then(record),
     get('nodes').then(records),
@@ -47,7 +51,7 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
   ])
   io.exitCode = exitCodeOf(findings)
   const { cluster, leader, drill } = self
-  const status = verdict(findings)
+  const status = verdict(findings, outages)
   if (options.json === true)
     return io.writeJson({
       status,
@@ -58,12 +62,14 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
       hosts: hosts.map(hostOf),
       services,
       findings,
+      outages,
     })
   // Without a majority no lease is renewed, and the agent knows only who held it last.
   const isLed = leader !== null && !findings.some(({ code }) => code === 'no-quorum')
   const present = hosts.filter((host) => host.status !== 'left' || host.role !== 'none')
   io.print(
     paragraphs([
+      outageLines(outages),
       [
         `cluster   ${cell(cluster)}, seen from ${node}`,
         `hosts     ${present.filter(isAlive).length} of ${present.length} alive`,

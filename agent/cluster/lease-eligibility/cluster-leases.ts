@@ -34,6 +34,8 @@ export interface ShownLease extends LeaseInfo {
   readonly stale?: true
   /** Nothing is set up that its holder would do. */
   readonly idle?: true
+  /** The floating address that follows it. */
+  readonly address?: string
 }
 
 interface LeaseCollaborators extends Pick<EligibilityCollaborators, 'membership'> {

@@ -13,6 +13,8 @@ export interface Ingress {
   /** Why it cannot serve the visitors that it gets; null if it can, or gets none. */
   readonly problem: string | null
   readonly closed?: ClosedPorts | null
+  /** No neighbour reaches its ports at this moment, which `closed` shows only later. */
+  readonly seemsShut?: boolean
   readonly addresses: readonly {
     readonly address: string
     readonly state: string

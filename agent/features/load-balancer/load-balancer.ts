@@ -169,6 +169,12 @@ export class LoadBalancer {
     return { addresses, problem, closed: this.#ports.closed }
   }
 
+  /** As `ingress`, after a quick try of the ports behind a floating address. */
+  async probedIngress(): Promise<Ingress> {
+    const seemsShut = this.#addresses.length > 0 && (await this.#ports.seemsShut())
+    return { ...this.ingress(), seemsShut }
+  }
+
   #isHolder(): boolean {
     const { leases } = this.#with
     return leases.holds('lb_leader') || this.#addresses.some(({ lease }) => leases.holds(lease))

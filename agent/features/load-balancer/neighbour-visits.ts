@@ -14,6 +14,7 @@ import type { LbConfig } from './settings.ts'
 const REPORT = 'lb-ports'
 /** Linux sends three SYN in this time, so one or two lost packets do not make a port look closed. */
 const CONNECT_MS = 3200
+const QUICK_CONNECT_MS = 1200
 const ANSWER_MS = CONNECT_MS + 2000
 
 type Collaborators = Pick<Host<LbConfig>, 'options' | 'membership' | 'mesh' | 'reports'>
@@ -22,13 +23,13 @@ type Collaborators = Pick<Host<LbConfig>, 'options' | 'membership' | 'mesh' | 'r
 export function neighbourVisits(host: Collaborators): Visits {
   const { options, membership, mesh, reports } = host
   reports.offer(REPORT, (question, from) => {
-    const { address } = fieldsOf(question)
+    const { address, isQuick } = fieldsOf(question)
     const asker = membership.members().find(({ id }) => id === from)
     if (typeof address !== 'string' || asker === undefined || isLoopback(address))
       throw new Error('the question names no address of a member')
     if (address !== hostOf(asker.address) && networkOf(address) === undefined)
       throw new Error('the address is in no network of this host')
-    return tryPorts(address, options().ports)
+    return tryPorts(address, options().ports, isQuick === true ? QUICK_CONNECT_MS : CONNECT_MS)
   })
   return {
     address: () => addressForVisitors(host),
@@ -42,8 +43,8 @@ export function neighbourVisits(host: Collaborators): Visits {
       return [...sorted.filter(({ id }) => id > mesh.id), ...sorted.filter(({ id }) => id < mesh.id)]
     },
     own: (address) => tryPorts(address, options().ports),
-    async ask(neighbours, address, signal) {
-      const request = { name: REPORT, question: () => ({ address }), read: fieldsOf }
+    async ask(neighbours, address, signal, isQuick) {
+      const request = { name: REPORT, question: () => ({ address, isQuick }), read: fieldsOf }
       const { answers } = await reports.askAll(neighbours, { ...request, timeoutMs: ANSWER_MS, signal })
       return new Map([...answers].map(([{ name }, reached]) => [name, reached]))
     },
@@ -76,9 +77,13 @@ function networkOf(address: string): NetworkInterfaceInfo | undefined {
     })
 }
 
-async function tryPorts(host: string, ports: readonly number[]): Promise<Record<number, boolean>> {
+async function tryPorts(
+  host: string,
+  ports: readonly number[],
+  timeoutMs = CONNECT_MS,
+): Promise<Record<number, boolean>> {
   const reached = ports.map(async (port) => {
-    const { kind } = await visit({ host, port, site: null }, CONNECT_MS)
+    const { kind } = await visit({ host, port, site: null }, timeoutMs)
     return [port, kind !== 'unreachable'] as const
   })
   return Object.fromEntries(await Promise.all(reached))

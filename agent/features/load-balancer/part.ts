@@ -2,6 +2,7 @@ import { fixedDelayLoop } from '../../../runtime/loop.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { addOverrideRoute } from './check-override.ts'
+import { ENTRY_REPORT, entryDisruption, entryReport } from './entry.ts'
 import { ingressFindings, ingressSummary } from './findings.ts'
 import { LeadershipApart } from './leadership.ts'
 import { addressLease, LoadBalancer } from './load-balancer.ts'
@@ -38,6 +39,10 @@ export function setUp(host: Host<LbConfig>): void {
     summaries: () => [ingressSummary(balancer.ingress())],
     onChange: (listener) => leases.onChange(listener),
   })
+  host.reports.offer(ENTRY_REPORT, async () =>
+    entryReport(host.node, await balancer.probedIngress(), host.views.traefik?.own.routes() ?? null),
+  )
+  host.views.entryDisruption = () => entryDisruption(host)
   host.views.loadBalancerAfter = (loss) => placement.holderIn(loss, 'lb_leader', false)
   host.forecasts.set('address', async () =>
     (await import('./forecast.ts')).addressForecast(addresses, placement, leases.list()),

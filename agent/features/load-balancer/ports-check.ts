@@ -2,6 +2,7 @@ import type { Logger } from 'pino'
 import type { Member } from '../../../discovery/membership/types.ts'
 
 const WITNESSES_MAX = 3
+const QUICK_ANSWER_MS = 2000
 
 /** For each port that was tried, whether a connection came about. The answer of a neighbour may lack ports. */
 type Reached = Readonly<Record<string, unknown>>
@@ -14,11 +15,12 @@ export interface Visits {
   neighbours(): readonly Member[]
   /** Tries the ports from this host, which no firewall hinders. */
   own(address: string): Promise<Reached>
-  /** Has the neighbours try the ports. The map has those that answered, by name. */
+  /** Has the neighbours try the ports. The map has those that answered, by name. With `isQuick` they give up sooner. */
   ask(
     neighbours: readonly Member[],
     address: string,
     signal: AbortSignal,
+    isQuick?: boolean,
   ): Promise<ReadonlyMap<string, Reached>>
 }
 
@@ -40,6 +42,7 @@ export class PortsCheck {
   readonly #visits: Visits
   readonly #log: Logger
   #closed: ClosedPorts | null = null
+  #isChecking = false
 
   constructor({ visits, log }: { readonly visits: Visits; readonly log: Logger }) {
     this.#visits = visits
@@ -53,6 +56,24 @@ export class PortsCheck {
 
   /** Asks one neighbour. A port that it misses is closed if a second try by several fails too. Without answers the verdict stays. */
   async check(signal: AbortSignal): Promise<void> {
+    this.#isChecking = true
+    await this.#check(signal).finally(() => {
+      this.#isChecking = false
+    })
+  }
+
+  /** Tells whether no neighbour gets through now, since a check takes seconds to be sure of that. It asks only during a check. */
+  async seemsShut(): Promise<boolean> {
+    const address = this.#isChecking ? this.#visits.address() : null
+    if (address === null) return false
+    const witnesses = this.#visits.neighbours().slice(0, WITNESSES_MAX)
+    const answers = await this.#visits.ask(witnesses, address, AbortSignal.timeout(QUICK_ANSWER_MS), true)
+    const reached = [...answers.values()].flatMap((ports) => Object.values(ports))
+    if (reached.length === 0 || reached.includes(true)) return false
+    return Object.values(await this.#visits.own(address)).includes(true)
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
     const address = this.#visits.address()
     const witnesses = this.#visits.neighbours().slice(0, WITNESSES_MAX)
     if (address === null || witnesses.length === 0) return this.#set(null)

@@ -12,6 +12,7 @@ import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
 import { setUpReleases } from './release/hosts.ts'
+import { setUpServing } from './serving/part.ts'
 import type { ProjectsOptions } from './settings.ts'
 import { setUpUpdates } from './updates/part.ts'
 import { backupOperations, setUpOwnBackups } from './wiring/backups.ts'
@@ -50,6 +51,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const runner = data.own && runningModule().setUpRunning(host, store, images, data.own, logs)
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
+    observe: setUpServing(host, store, scheduling.clusterOf, runner),
     pin: images.pin,
     imageCheck: () => host.options().imageCheck,
     volumesOf: images.volumesOf,

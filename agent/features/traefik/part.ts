@@ -60,6 +60,7 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   if (options === null || traefik === null) return
   host.views.traefik = traefik
   for (const source of serverSources(host, traefik)) host.findings.add(source)
+  addOutages(host)
   host.findings.add(hiddenSource(traefik))
   host.findings.add({ isShared: true, find: () => uiFindings(traefik.settings, host.isAccessOff()) })
   watchReleases(host, traefik)
@@ -69,4 +70,19 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   host.run('held polls', traefik.held)
   host.run('the Traefik of this host', traefik.own, { startsEarly: true })
   host.run('the watch on Traefik', watchOwnTraefik(host, traefik.own, pollers))
+}
+
+/** A project tells of its own services, so only the others are applications here. */
+function addOutages(host: Host): void {
+  const routedServices: Host['views']['routedServices'] = async (found) =>
+    (await import('./findings/outages.ts')).routedServices(host, found)
+  host.views.routedServices = routedServices
+  host.findings.add({
+    outages: async (found) =>
+      (await routedServices(found)).flatMap(({ service, project, disruption }) =>
+        project === null && disruption !== null
+          ? { kind: 'service' as const, name: service, ...disruption }
+          : [],
+      ),
+  })
 }

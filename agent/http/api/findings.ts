@@ -1,6 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { shownTo } from '../../findings/readers.ts'
+import { OUTAGE_STATES } from '../../findings/outages.ts'
+import { outagesShownTo, shownTo } from '../../findings/readers.ts'
 import { badRequest } from '../base/errors.ts'
 import { eventText, KEEP_ALIVE_MS, KEEP_ALIVE_TEXT, sendEventStream, WakeUp } from '../base/event-stream.ts'
 import { callerOf } from '../base/permissions.ts'
@@ -38,6 +39,20 @@ const FindingsSchema = Type.Object({
   checks: Type.Array(
     Type.Object({ check: Type.String(), status: Type.Enum(['ok', 'skip', 'hint']), message: Type.String() }),
   ),
+  outages: Type.Optional(
+    Type.Array(
+      Type.Object({
+        kind: Type.Enum(['project', 'service']),
+        name: Type.String(),
+        state: Type.Enum([...OUTAGE_STATES]),
+        cause: Type.String(),
+        detail: Type.Optional(Type.String()),
+      }),
+      {
+        description: 'With probe: the applications whose visitors are not served now, also in a planned stop',
+      },
+    ),
+  ),
 })
 
 /** What is wrong and what to do: /api/v1/findings. */
@@ -56,7 +71,9 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
     answer: async (request) => {
       const probe = parseBoolean((firstParam(request.query, 'probe') ?? 'false') || 'true')
       if (probe === null) throw badRequest('probe must be true or false')
-      return shownTo(await context.findings.examine({ probe }), callerOf(request).may)
+      const { outages, ...examination } = await context.findings.examine({ probe })
+      const { may } = callerOf(request)
+      return { ...shownTo(examination, may), ...(outages && { outages: outagesShownTo(outages, may) }) }
     },
   })
   routes.add({

@@ -9,6 +9,7 @@ import { KEEP_ALIVE_TEXT, WakeUp } from '../../http/base/event-stream.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
 import type { Right } from '../../security/access/caller.ts'
 import { BEAT_MS, type Overview } from '../model.ts'
+import { OutageWatch } from './outage-watch.ts'
 import { hostRows } from './rows.ts'
 import { ServiceTexts } from './service-texts.ts'
 import { Witnesses } from './witnesses.ts'
@@ -28,6 +29,7 @@ type Texts = ReadonlyMap<string, string>
 export class OverviewFeed {
   readonly #context: HttpContext
   readonly #witnesses: Witnesses
+  #outages: OutageWatch
   #streams = 0
   /** The services are rendered once for all streams. */
   #services = new ServiceTexts()
@@ -38,6 +40,7 @@ export class OverviewFeed {
   constructor(context: HttpContext) {
     this.#context = context
     this.#witnesses = new Witnesses(context)
+    this.#outages = new OutageWatch(context.findings)
   }
 
   /** Server-sent events, each with an `OverviewUpdate`, until `signal` aborts. A slow reader skips states, so nothing queues. */
@@ -68,7 +71,8 @@ export class OverviewFeed {
         const startMs = performance.now()
         const services = yield* keepingAlive(this.#serviceTexts())
         this.#witnesses.refresh(change.wake)
-        const now = { services, parts: textsOf(Object.entries(this.#overview(findings))) }
+        this.#outages.refresh(change.wake)
+        const now = { services, parts: textsOf(Object.entries(this.#overview(findings, may))) }
         const earnedMs = Math.max(SETTLE_MS, (performance.now() - startMs) * REST_FACTOR)
         // A page that has just opened waits for its first findings.
         const restMs = findings === null ? 0 : Math.min(REST_MS_MAX, earnedMs)
@@ -82,6 +86,7 @@ export class OverviewFeed {
       if (--this.#streams === 0) {
         this.#services = new ServiceTexts()
         this.#routes = null
+        this.#outages = new OutageWatch(this.#context.findings)
       }
     }
   }
@@ -98,7 +103,7 @@ export class OverviewFeed {
     })
   }
 
-  #overview(findings: Overview['findings']): Overview {
+  #overview(findings: Overview['findings'], may: (right: Right) => boolean): Overview {
     const { config, version, features, leases, clusterEvents } = this.#context
     const { leader, problem, appliedIndex } = raftJson(this.#context)
     return {
@@ -112,6 +117,7 @@ export class OverviewFeed {
       hosts: hostRows(this.#context, this.#witnesses),
       leases: leases.list(),
       findings,
+      outages: this.#outages.textsFor(may),
       poll: this.#latestPoll(),
       storeIndex: appliedIndex,
       eventCount: clusterEvents.sequence,

@@ -15,6 +15,7 @@ const STATES: readonly ProjectStatus['state'][] = [
   'failed',
   'moving',
   'stopping',
+  'unknown',
   'degraded',
   'starting',
   'stopped',
@@ -50,7 +51,7 @@ export function summaryOfGroups(
       parts.find(({ record, status }) => worst.upstream.includes(record) && status.ready === 0)) ||
     worst
   const places = parts.map(({ record, status }) => `${labelOf(record)} on ${status.hosts.join(', ')}`)
-  const isOfOne = cause.isBusy || ['down', 'degraded', 'moving'].includes(state)
+  const isOfOne = cause.isBusy || ['down', 'unknown', 'degraded', 'moving'].includes(state)
   const line = isOfOne ? `${labelOf(cause.record)}: ${cause.status.text}` : cause.status.text
   const all = parts.map(({ status }) => status)
   return {

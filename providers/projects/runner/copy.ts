@@ -26,6 +26,7 @@ import { fencingOf } from './fencing.ts'
 import { FitnessChecks } from './fitness/fitness.ts'
 import type { HostWatch } from './fitness/host-watch.ts'
 import { removeNetworks } from './networks/networks.ts'
+import { type SeenContainer, whyNotServing } from './serving.ts'
 import { type CopyCondition, Supervisor } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
 import { dropPlain } from './update/cleanup.ts'
@@ -291,6 +292,19 @@ export class Copy {
   async containerOf(service: string, signal: AbortSignal): Promise<string | undefined> {
     const { servingOf } = await import('./exec/processes.ts')
     return servingOf(this.#context, await this.#context.containers.list(signal), service)?.id
+  }
+
+  /** Says why it does not serve now; null if it does. @param known its containers by the events of the engine @throws DockerError */
+  whyNotServing(known: readonly SeenContainer[], signal: AbortSignal): Promise<string | null> {
+    return whyNotServing(
+      this.#context,
+      {
+        known,
+        interruption: this.#interruptions.condition?.text,
+        isReady: this.#condition()?.state === 'ready',
+      },
+      signal,
+    )
   }
 
   /** Whether `waiveLease` is in force. */

@@ -33,13 +33,15 @@ export interface CopySummary {
 export interface ProjectStatus {
   /**
    * `degraded`: some copies serve, and others have trouble or no host. `down`: none serves, and none is about to. `failed`: no version
-   * has ever got healthy. `waiting`: for `promote` or `rollback`, or for figures by which to judge a canary.
+   * has ever got healthy. `waiting`: for `promote` or `rollback`, or for figures by which to judge a canary. `unknown`: a host has not
+   * confirmed its last report when a user asked; the scheduler never sees that state.
    */
   readonly state:
     | 'running'
     | 'starting'
     | 'degraded'
     | 'down'
+    | 'unknown'
     | 'failed'
     | 'deploying'
     | 'waiting'

@@ -150,3 +150,23 @@ t.test('an agent on another host that refuses the connection may listen on loopb
     t.notMatch(out + err, /constellation (init|agent)/, command)
   }
 })
+
+t.test('an outage without a finding is not "all well", and keeps the exit code', async (t) => {
+  const { agent, answers } = await installedHost(t)
+  const outages = ['blog', 'shop'].map((name) => ({
+    kind: 'project',
+    name,
+    state: 'down',
+    cause: 'n2 is away',
+  }))
+  answers[EXAMINE] = { body: JSON.stringify({ ...JSON.parse(examined().body), outages }) }
+  answers['GET /api/v1/status'] = { body: '{}' }
+  answers['GET /api/v1/nodes'] = { body: '[]' }
+  const run = (...words: string[]) => inProcess(...words, '--http-addr', agent.address)
+  t.match(await run('status'), {
+    code: 0,
+    out: /^blog and shop are down: n2 is away\n.*status: 2 applications down\n$/s,
+  })
+  t.has(JSON.parse((await run('status', '--json')).out), { status: '2 applications down', outages })
+  t.match(await run('doctor'), { code: 0, out: /n2 is away\n2 applications down\n$/ })
+})

@@ -343,6 +343,7 @@ export function harness(
         whenComplete: async () => true,
       },
       findings: {
+        outages: async () => [],
         examine: async () => ({ node: 'n1', findings: [], hidden: [], checks: [] }),
         subscribe: () => () => {},
       },

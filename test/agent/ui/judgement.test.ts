@@ -113,3 +113,12 @@ t.test('a host has no duty from a lease for which nothing is set up', async (t) 
   t.equal(duties(true), 'leads')
   t.equal(duties(false), 'leads, writes DNS, is the load balancer')
 })
+
+t.test('all is well only once it is known that no application is down', async (t) => {
+  const headline = (outages) => verdictOf({ findings: [], outages, raft }, [], []).headline
+  t.same([[], null, [{ headline: 'shop is down', cause: 'why' }]].map(headline), [
+    'All is well.',
+    'Asking the hosts…',
+    'shop is down.',
+  ])
+})

@@ -31,6 +31,7 @@ t.test('the stream tells all, then only what changes, and ends its work with the
   const next = async (): Promise<OverviewUpdate> =>
     JSON.parse((await reader.read()).value.slice('data: '.length))
   t.match(await next(), { parts: { hosts: [{ name: 'n1', services: 2 }] }, services: { length: 2 } })
+  t.same((await next()).parts.outages, [], 'the outages follow when the hosts have answered')
   run('n1', [routed('stays'), routed('comes')])
   const { parts, services, removed } = await next()
   t.strictSame([parts, services.map(({ name }) => name), removed], [{}, ['comes'], ['goes']])

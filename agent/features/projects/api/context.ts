@@ -7,12 +7,14 @@ import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import type { AccountHosts } from '../account/hosts.ts'
 import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
 import type { DomainSurvey } from '../domains/survey.ts'
 import type { NetworkSurvey } from '../networks/survey.ts'
 import type { ReleaseHosts } from '../release/hosts.ts'
+import type { ProjectObservation } from '../serving/observation.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
 import type { RouteAnswers } from './answers.ts'
@@ -23,6 +25,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   readonly node: string
   /** The cluster as this node sees it now. It needs no leader. */
   clusterOf(): Cluster
+  /** Asks the hosts whether these records serve their visitors now. It needs no leader. */
+  observe(records: readonly Project[], found?: readonly Finding[]): Promise<ProjectObservation>
   /** Asks all hosts what they have of a project. */
   survey(
     name: string,

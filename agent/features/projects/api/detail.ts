@@ -65,10 +65,8 @@ export function projectSummary(
 export function projectDetail(
   project: Project,
   cluster: Cluster,
-  mayBeStale: boolean,
-  isLeaseWaived = false,
+  summary: ProjectStatus = summaryOf(project, cluster),
 ): Omit<ProjectDetail, 'urls' | 'mayBeStale'> {
-  const summary = shownSummary(project, cluster, mayBeStale, isLeaseWaived)
   const { rollout, move, versions, current } = project
   const moving = cluster.moveOf(project.name)
   const progress = moving?.id === move?.id ? moving : null

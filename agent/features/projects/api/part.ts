@@ -23,6 +23,7 @@ export function setUpApi(
   parts: Pick<
     ProjectsContext,
     | 'clusterOf'
+    | 'observe'
     | 'pin'
     | 'imageCheck'
     | 'volumesOf'

@@ -49,9 +49,12 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     responses: { 200: { description: 'OK', json: ProjectList } },
     async answer(request, reply): Promise<ProjectList> {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      const observation = await context.observe([...context.store.projects.values.values()])
       const cluster = context.clusterOf()
       const summaries =
-        cluster.projects.length === 0 ? [] : detailModule().projectSummaries(context, cluster, mayBeStale)
+        cluster.projects.length === 0
+          ? []
+          : detailModule().projectSummaries(context, { cluster, mayBeStale, observation })
       const projects =
         summaries.length > 0 && firstParam(request.query, 'protection') === 'true'
           ? (await import('./backups/protection.ts')).withProtection(context, cluster, summaries, mayBeStale)
@@ -65,10 +68,26 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     url: '/api/v1/projects/:name',
     permission: 'project:read',
     summary: 'One project with its groups, copies, data and history.',
+    query: query({
+      reported:
+        'With the value true: go by the last reports of its hosts, and do not ask whether it serves now',
+    }),
     responses: { 200: { description: 'OK', json: ProjectDetail }, 404: 'There is no such project' },
     answer: answering(async (request, reply) => {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
-      return detailOf(context, projectAt(context, nameIn(request), mayBeStale), mayBeStale)
+      const name = nameIn(request)
+      const records = [...context.store.projects.values.values()].filter(
+        (each) => each.name === name || each.partOf === name,
+      )
+      const observation =
+        firstParam(request.query, 'reported') === 'true' ? undefined : await context.observe(records)
+      return detailModule().wholeDetail(
+        context,
+        projectAt(context, name, mayBeStale),
+        [],
+        mayBeStale,
+        observation,
+      )
     }),
   })
   routes.add({

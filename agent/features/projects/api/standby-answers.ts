@@ -45,6 +45,9 @@ export const StandbyDetail = Type.Object({
   holder: text('The host that has the writable data'),
   node: nullable(text("The standby's host")),
   obstacle: Type.Optional(text('Why the standby could not start the project')),
+  lacksVoter: Type.Optional(
+    Type.Boolean({ description: 'The standby is ready, and is armed again once an absent voter is back' }),
+  ),
   epoch: Type.Integer({ description: 'Rises with each takeover, switchover and restore' }),
   text: Type.String(),
   ageMs: measured("How long ago the standby's copy was equal to the holder's data"),

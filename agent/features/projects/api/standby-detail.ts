@@ -5,6 +5,7 @@ import {
   type StandbyStatus,
   standbyStatusOf,
 } from '../../../../providers/projects/schedule/standby/status.ts'
+import { whyQuorumAtRisk } from '../../../../providers/projects/schedule/standby/takeover.ts'
 import type { ProjectsContext } from './context.ts'
 import type { StandbyDetail } from './standby-answers.ts'
 
@@ -37,8 +38,14 @@ export async function standbyDetail(
 }
 
 /** Returns the state of a project's standby without asking a host; null if there is none. */
-export function shownStandby(project: Project, cluster: Cluster, mayBeStale: boolean): StandbyStatus | null {
+export function shownStandby(
+  project: Project,
+  cluster: Cluster,
+  mayBeStale: boolean,
+): (StandbyStatus & Pick<StandbyDetail, 'lacksVoter'>) | null {
   const status = isRemoved(project) ? null : standbyStatusOf(project, cluster)
+  if (!mayBeStale && status?.state === 'armed' && whyQuorumAtRisk([status.holder], cluster) !== null)
+    return { ...status, state: 'alone', lacksVoter: true }
   return status !== null && mayBeStale ? withoutQuorum(project, status, cluster) : status
 }
 

@@ -10,11 +10,12 @@ import {
 } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { explanationOf, rolloutText } from '../../../../providers/projects/model/wording.ts'
-import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { compareText } from '../../../../runtime/text.ts'
+import type { ProjectObservation } from '../serving/observation.ts'
+import { observedStatus, type ProjectEvidence } from '../serving/status.ts'
 import type { GroupDetail, ProjectDetail, ProjectSummary } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
-import { LAST_KNOWN, projectDetail, projectSummary, shownSummary, sourcesDetail } from './detail.ts'
+import { LAST_KNOWN, projectDetail, projectSummary, sourcesDetail } from './detail.ts'
 import { serviceMapOf } from './service-map.ts'
 
 /* Shows the records of a project as one, however many groups it has. */
@@ -22,12 +23,8 @@ import { serviceMapOf } from './service-map.ts'
 type OwnDetail = Omit<ProjectDetail, 'urls' | 'mayBeStale'>
 
 /** Returns one line for each project, by name. */
-export function projectSummaries(
-  context: ProjectsContext,
-  cluster: Cluster,
-  mayBeStale: boolean,
-): ProjectSummary[] {
-  return byProject(cluster.projects).map((groups) => wholeSummary(context, cluster, groups, mayBeStale))
+export function projectSummaries(context: ProjectsContext, evidence: ProjectEvidence): ProjectSummary[] {
+  return byProject(evidence.cluster.projects).map((groups) => wholeSummary(context, groups, evidence))
 }
 
 /** Describes a project with all its groups. For the record of a group other than the main one, it describes only that. */
@@ -36,13 +33,15 @@ export async function wholeDetail(
   project: Project,
   changed: readonly Project[],
   mayBeStale: boolean,
+  observation?: ProjectObservation,
 ): Promise<ProjectDetail> {
   const cluster = context.clusterOf()
+  const evidence = { cluster, mayBeStale, observation }
   const latest = new Map([...cluster.projects, ...changed, project].map((each) => [each.name, each]))
   const others = groupsOf(project.name, latest.values()).filter((each) => each !== project)
   const described = async (record: Project) => ({
     record,
-    detail: await recordDetail(context, cluster, record, mayBeStale),
+    detail: await recordDetail(context, record, evidence),
   })
   const parts = await Promise.all([described(project), ...others.map(described)])
   const autoUpdate =
@@ -66,7 +65,7 @@ export async function wholeDetail(
   const versions = parts.flatMap(({ detail }) => detail.history)
   return {
     ...main,
-    summary: wholeSummary(context, cluster, records, mayBeStale),
+    summary: wholeSummary(context, records, evidence),
     copies: shown.flatMap(({ detail }) => detail.copies),
     isPlaced: groups.every(({ isPlaced }) => isPlaced),
     rollout: groups.find(({ rollout }) => rollout !== null)?.rollout ?? null,
@@ -92,26 +91,26 @@ export async function wholeDetail(
 
 function wholeSummary(
   context: ProjectsContext,
-  cluster: Cluster,
   groups: readonly [Project, ...Project[]],
-  mayBeStale: boolean,
+  evidence: ProjectEvidence,
 ): ProjectSummary {
   const status = summaryOfGroups(groups, (each) =>
-    shownSummary(each, cluster, mayBeStale, context.ownCopyOf(each.name)?.isLeaseWaived),
+    observedStatus(each, evidence, context.ownCopyOf(each.name)?.isLeaseWaived),
   )
   const summary = projectSummary(groups[0], status)
   if (presentGroups(groups).length === 1) return summary
-  const doubt = mayBeStale && status.state === 'running' ? LAST_KNOWN : ''
+  const doubt = evidence.mayBeStale && !evidence.observation && status.state === 'running' ? LAST_KNOWN : ''
   return { ...summary, text: doubt + status.text, copies: status.wanted }
 }
 
 async function recordDetail(
   context: ProjectsContext,
-  cluster: Cluster,
   project: Project,
-  mayBeStale: boolean,
+  evidence: ProjectEvidence,
 ): Promise<OwnDetail> {
-  const detail = projectDetail(project, cluster, mayBeStale, context.ownCopyOf(project.name)?.isLeaseWaived)
+  const { cluster, mayBeStale } = evidence
+  const status = observedStatus(project, evidence, context.ownCopyOf(project.name)?.isLeaseWaived)
+  const detail = projectDetail(project, cluster, status)
   const standby =
     project.standby &&
     (await (await import('./standby-detail.ts')).standbyDetail(context, project, mayBeStale))

@@ -91,7 +91,8 @@ export function withSchedules(target: BackupTarget, change: PolicyChange, nowMs:
   const { everyMs = target.everyMs, verifyEveryMs = target.verifyEveryMs, keep = target.keep } = change
   // Giving the verifications anew also makes them forget whether the application has once got healthy.
   const isSame = everyMs === target.everyMs && change.verifyEveryMs === undefined
-  const next = { ...target, everyMs, verifyEveryMs, keep, sinceMs: isSame ? target.sinceMs : nowMs }
+  const decided = change.everyMs === undefined ? target : without(target, 'awaitsSchedule')
+  const next = { ...decided, everyMs, verifyEveryMs, keep, sinceMs: isSame ? target.sinceMs : nowMs }
   if (change.verifyEveryMs === undefined) return next
   return verifyEveryMs === null
     ? { ...next, declinesVerification: true }

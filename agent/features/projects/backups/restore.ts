@@ -297,6 +297,7 @@ function policyAfter(
   )
   return {
     ...policy,
+    targets: policy.targets.map((each) => ({ ...each, awaitsSchedule: true })),
     dumps: sources.flatMap(({ manifest }) => manifest.dumps.map((dump) => without(dump, 'server'))),
     excludes: [...new Set(sources.flatMap(({ manifest }) => manifest.excludes))],
   }

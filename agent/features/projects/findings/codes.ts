@@ -347,6 +347,15 @@ export const PROJECT_CODES = {
     remedy:
       'Bring back its host, its disk or its keys. If the backups are lost, begin anew with `sudo constellation projects backup NAME --to TARGET`, and drop a former target with `--remove`.',
   },
+  'project-backup-unscheduled': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 600_000,
+    meaning:
+      'A project was restored from a target that this cluster did not know. A restore schedules no backups, because the old cluster may still write to that target.',
+    remedy:
+      'Once the old cluster is off, run `sudo constellation projects backup NAME --every 1d`. To back up only on request, give `--every never`.',
+  },
   'project-backup-same-host': {
     check: 'projects',
     severity: 'warn',

@@ -12,6 +12,7 @@ import type { FindingSource } from '../../../findings/source.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import { finding } from './codes.ts'
 import { isExpected } from './rules/expected.ts'
+import { unscheduledBackups } from './rules/unscheduled.ts'
 import { withNames } from './rules/with-names.ts'
 
 const projectFindingsModule = onFirstUse<typeof import('./project-findings.ts')>(
@@ -47,9 +48,10 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
     find: () => {
       if (backups.values.size === 0) return []
       const cluster = clusterOf()
-      return [...backups.values.values()].flatMap((policy) =>
-        backupsModule().policyFindings(policy, store, cluster),
-      )
+      return [...backups.values.values()].flatMap((policy) => [
+        ...backupsModule().policyFindings(policy, store, cluster),
+        ...unscheduledBackups(policy, cluster),
+      ])
     },
     summaries: () =>
       projects.values.size === 0

@@ -48,7 +48,8 @@ function isWithdrawn({ gone, placement, instance }: Contribution): boolean {
   )
 }
 
-function isWithdrawnByProject({ gone, labels, instance }: Contribution): boolean {
+/** Tells whether a project has removed this container, or has taken it out of the routes. */
+export function isWithdrawnByProject({ gone, labels, instance }: Contribution): boolean {
   return labels.has('constellation.project') && (gone || instance.checks.some(({ isSetAside }) => isSetAside))
 }
 
@@ -56,7 +57,8 @@ function placeOf({ host, port }: Server): string {
   return `${host} ${port}`
 }
 
-function rulesOf({ declared }: Contribution): readonly string[] {
+/** Returns the rules of the routers that a copy declares. */
+export function rulesOf({ declared }: Contribution): readonly string[] {
   return declared.flatMap(({ kind, value }) =>
     kind === 'routers' && typeof value.rule === 'string' ? value.rule : [],
   )

@@ -6,6 +6,7 @@ import { useApp } from './app.ts'
 /** A read that took long is repeated seldom, however busy the cluster is. */
 const REST_FACTOR = 20
 const REST_MS_MAX = 15_000
+const URGENT_REST_MS_MAX = 2000
 
 /** The last answer stays beside a later error, unless that is a denial. */
 export interface Loaded<T> {
@@ -18,12 +19,17 @@ interface LoadOptions<T> {
   readonly on?: ReadonlySignal<unknown>
   /** Least time between two such reads. */
   readonly restMs?: number
+  /** The answer says whether visitors are served. It is slow just when they are not, so a slow read earns no long rest. */
+  readonly isUrgent?: boolean
   /** Default: GET of the subject. */
   readonly read?: (api: Api) => Promise<T>
 }
 
 /** Reads `subject` now, after each action, and when the agent is back. */
-export function useLoad<T>(subject: string, { on, restMs = 500, read }: LoadOptions<T> = {}): Loaded<T> {
+export function useLoad<T>(
+  subject: string,
+  { on, restMs = 500, isUrgent, read }: LoadOptions<T> = {},
+): Loaded<T> {
   const { api, actions, live } = useApp()
   const [state, setState] = useState<Loaded<T> & { subject?: string }>({})
   const isLost = live.lost.value !== null
@@ -50,7 +56,10 @@ export function useLoad<T>(subject: string, { on, restMs = 500, read }: LoadOpti
           subject,
         }))
         if (isDenied) return
-        const earnedMs = Math.min(REST_MS_MAX, (performance.now() - startMs) * REST_FACTOR)
+        const earnedMs = Math.min(
+          isUrgent ? URGENT_REST_MS_MAX : REST_MS_MAX,
+          (performance.now() - startMs) * REST_FACTOR,
+        )
         await new Promise((resolve) => setTimeout(resolve, Math.max(restMs, earnedMs)))
       }
       isBusy = false

@@ -18,6 +18,7 @@ const TONES: Readonly<Record<string, StatusLabel['tone']>> = {
   alone: 'warn',
   refused: 'bad',
   degraded: 'warn',
+  unknown: 'warn',
   sick: 'warn',
   down: 'bad',
   failed: 'bad',

@@ -20,7 +20,7 @@ interface ClusterVerdict {
 
 /** Chooses the one thing to say first. */
 export function verdictOf(
-  { findings, raft }: Pick<Overview, 'findings' | 'raft'>,
+  { findings, outages, raft }: Pick<Overview, 'findings' | 'outages' | 'raft'>,
   hosts: readonly HostRow[],
   services: readonly ServiceRow[],
 ): ClusterVerdict {
@@ -29,6 +29,15 @@ export function verdictOf(
   const others = rest.filter(({ service }) => service === null || !explained.has(service))
   const raftProblem =
     (raft.leader === null && !LEADERLESS.test(first?.code ?? '') && raft.problem) || undefined
+  const [outage] = outages ?? []
+  // A failure has a remedy, and the rows below name what is down with it. A mere warning must not displace an outage.
+  if (outage !== undefined && first?.severity !== 'fail')
+    return {
+      headline: `${outage.headline}.`,
+      remedy: `${outage.detail ?? outage.cause}.`,
+      raftProblem,
+      others: first === undefined ? others : [first, ...others],
+    }
   if (first !== undefined) {
     const [headline, detail] = wordsFor(first, hosts, services)
     return {
@@ -44,7 +53,7 @@ export function verdictOf(
   const ill = [...hosts, ...services].filter(needsLook).map(({ name }) => name)
   if (ill.length > 0)
     return { headline: `${listed(ill)} ${ill.length === 1 ? 'needs' : 'need'} a look.`, others }
-  if (findings === null) return { headline: 'Asking the hosts…', others }
+  if (findings === null || outages === null) return { headline: 'Asking the hosts…', others }
   const present = hosts.filter(({ status }) => status !== 'left')
   const out = [...present, ...services].filter(({ tone }) => tone === 'off').map(({ name }) => name)
   const census = `${counted(present.length, 'host')} and ${counted(services.length, 'service')}. ${raft.leader} leads.`

@@ -27,7 +27,7 @@ const LOGS_REST_MS = 2000
 
 export function ProjectScreen({ name }: { readonly name: string }): VNode {
   const on = useApp().live.beats
-  const loaded = useLoad<ProjectDetail>(url`api/v1/projects/${name}`, { on })
+  const loaded = useLoad<ProjectDetail>(url`api/v1/projects/${name}`, { on, isUrgent: true })
   const hosts = useLoad<ProjectList>('api/v1/projects', { on, restMs: 5000 }).data?.hosts ?? []
   const project = loaded.data
   return (

@@ -22,7 +22,7 @@ const FIRST = 'There is none yet. Deploy a folder with `sudo constellation deplo
 
 export function ProjectsScreen(): VNode {
   const on = useApp().live.beats
-  const loaded = useLoad<ProjectList>('api/v1/projects', { on })
+  const loaded = useLoad<ProjectList>('api/v1/projects', { on, isUrgent: true })
   const secrets = useLoad<{ secrets: readonly ListedSecret[] }>('api/v1/secrets', { on }).data?.secrets
   const { hosts = [], mayBeStale } = loaded.data ?? {}
   return (

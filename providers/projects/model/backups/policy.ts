@@ -41,6 +41,8 @@ export interface BackupTarget extends TargetAccess {
   readonly id: string
   /** Null if it gets backups only on request. */
   readonly everyMs: number | null
+  /** A restore has added the target, and no user has given or declined a schedule since. */
+  readonly awaitsSchedule?: true
   readonly keep: Retention
   /** Null if its backups are verified only on request. */
   readonly verifyEveryMs: number | null

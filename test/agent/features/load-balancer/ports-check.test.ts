@@ -24,7 +24,7 @@ function setUp(sees, own = OPEN) {
     },
   }
   const ports = new PortsCheck({ visits, log: silent })
-  return { asked, verdict: () => ports.check(signal).then(() => ports.closed) }
+  return { ports, asked, verdict: () => ports.check(signal).then(() => ports.closed) }
 }
 
 t.test('open ports cost one question', async (t) => {
@@ -80,4 +80,13 @@ t.test('it is a failure only where visitors arrive and none gets in', async (t) 
     { code: 'entry-closed', severity: 'fail', seen: /port 80 of n1/, remedy: /--open-ports/ },
   ])
   t.match([...found(false, true), ...found(true, false)], [{ severity: 'warn' }, { severity: 'warn' }])
+})
+
+t.test('ports seem shut before a check has its verdict, and nobody is asked between checks', async (t) => {
+  const during = async ({ ports, verdict }) => (await Promise.all([verdict(), ports.seemsShut()]))[1]
+  t.equal(await during(setUp({ a: [SHUT] })), true)
+  t.equal(await during(setUp({ a: [SHUT], b: [OPEN] })), false)
+  t.equal(await during(setUp({ a: [null] })), false)
+  const { ports, asked } = setUp({ a: [SHUT] })
+  t.same([await ports.seemsShut(), asked], [false, []])
 })

@@ -148,6 +148,11 @@ t.test('status names a service whose last copy is gone', async (t) => {
     (await n1.run('status')).out,
     /^warn +traefik +visitors of "web" get 503: it has ended or was removed on n1, .*\[no-server\]$/m,
   )
+  t.match(await n1.run('status'), { code: 0, out: /^web is down: on n1 it has ended or was removed/ })
+  await n1.put('/v1/agent/service/register', { Name: 'web', Port: 80, Tags, Check: { TTL: '1h' } })
+  t.match((await n1.run('status')).out, /^web is down: on n1 it is critical/)
+  await n1.put('/v1/agent/check/pass/service:web')
+  t.match((await n1.run('status')).out, /^cluster /)
 })
 
 t.test('a copy behind a tunnel is asked at the port that leads to no other copy', async (t) => {

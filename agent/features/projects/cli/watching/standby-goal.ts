@@ -21,7 +21,7 @@ export function thenStandby(goal: WatchGoal, first: ProjectDetail, isWanted: boo
     if (standby === undefined)
       return { result: isWanted ? 'failed' : 'done', text: moved?.text ?? `${done}; it has no standby` }
     if (!isWanted) return { result: 'failed', text: 'somebody has asked for a standby again' }
-    if (standby.state === 'armed' || standby.state === 'manual')
+    if (standby.state === 'armed' || standby.state === 'manual' || standby.lacksVoter)
       return { result: 'done', text: `${done}; ${standby.text}` }
     // After a long first copy the standby lags until it has caught up.
     if (standby.state === 'filling' || standby.receivedBytes) return null

@@ -165,7 +165,8 @@ async function look(
 ): Promise<ProjectDetail | null | string> {
   const noLeader = 'the agent has no leader'
   try {
-    const response = await api.send(pathOf(name), { signal })
+    // A change has ended when its hosts say so, even if the floating address is just moving.
+    const response = await api.send(`${pathOf(name)}?reported=true`, { signal })
     if (response.status === 404) {
       const { mayBeStale, projects } = await call<ProjectList>(api, PROJECTS_PATH, { signal })
       return mayBeStale || projects.some((each) => each.name === name) ? noLeader : null

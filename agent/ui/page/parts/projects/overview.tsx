@@ -9,13 +9,14 @@ import { needsLook, tally, worstFirst, worstOf } from '../../data/words.ts'
 import { Await, Section, Table } from '../layout.tsx'
 import { Prose, State } from '../text.tsx'
 
-const REST_MS = 5000
+const REST_MS = 1500
 
 /** The projects with their standby and backup. It is absent if there are none, or if the token may not read them. */
 export function ProjectOverview({ first }: { readonly first: number }): VNode | null {
   const loaded = useLoad<ProjectList>('api/v1/projects?protection=true', {
     on: useApp().live.beats,
     restMs: REST_MS,
+    isUrgent: true,
   })
   if (!loaded.data?.projects.length) return null
   const rows = loaded.data.projects.map(rowOf).sort(worstFirst)

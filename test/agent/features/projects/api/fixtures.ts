@@ -79,6 +79,10 @@ export function projectsOver(client: ConsensusClient) {
     poolReports: [] as PoolReport[],
     /** What hosts answer about their pools. */
     pools: {} as Record<string, PoolStatus>,
+    /** What hosts say about this moment. By default they cannot be asked. */
+    observation: { ofCopy: () => undefined, ofRoutes: () => null } as Awaited<
+      ReturnType<ProjectsContext['observe']>
+    >,
     ownCopy: undefined as ReturnType<ProjectsContext['ownCopyOf']>,
     /** Why a host refuses a release. */
     unreleasable: null as string | null,
@@ -195,6 +199,7 @@ export function projectsOver(client: ConsensusClient) {
       },
     },
     imageCheck: () => world.imageCheck,
+    observe: async () => world.observation,
     ownCopyOf: () => world.ownCopy,
     node: 'n1',
     projectHosts: () => world.projectHosts,

@@ -1,4 +1,6 @@
 import t, { type Test } from 'tap'
+import { withSchedules } from '../../../../../agent/features/projects/backups/policy-edits.ts'
+import { unscheduledBackups } from '../../../../../agent/features/projects/findings/rules/unscheduled.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { secretChanged } from '../../../../../providers/projects/schedule/versions.ts'
 import { requestOf, WEB, WITH_SECRET } from '../api/server.ts'
@@ -85,6 +87,17 @@ t.test('a new cluster gets the files, the secrets and the target, but no schedul
     excludes: ['*.log'],
     targets: [{ address: 'n3', everyMs: null }],
   })
+  const policy = store.backups.values.get('shop')
+  const warningsAfter = (change: object): number => {
+    const targets = policy.targets.map((each) => withSchedules(each, change, 0))
+    return unscheduledBackups({ ...policy, targets }, { projects: [{ ...answer.project, current: 1 }] })
+      .length
+  }
+  t.same(
+    [{}, { everyMs: 1e8 }, { everyMs: null }].map(warningsAfter),
+    [1, 0, 0],
+    'a finding asks for a decision',
+  )
   t.same([...store.usage.unused], [])
 })
 

@@ -61,7 +61,7 @@ t.test(
   'a restore away from a lost host is reported until the two share again, or one has no such mount',
   async (t) => {
     const model = await withSharer(deployed())
-    t.match(separationLines(projectDetail(model.record, model.cluster, false)), [
+    t.match(separationLines(projectDetail(model.record, model.cluster)), [
       /^On n1, the volume "db" is shared with "blog"/,
     ])
     model.set('n1', 'off').pass(40).moveFails = true

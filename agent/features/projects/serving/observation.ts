@@ -1,0 +1,37 @@
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import { type Disruption, disruptionOfAll } from '../../../findings/outages.ts'
+import { freshReports, readDisruption } from '../../../findings/probes/fresh-reports.ts'
+
+/** What the hosts have just said about projects. It corrects the reports in the replicated state, and decides nothing. */
+export interface ProjectObservation {
+  /** What keeps a copy from serving. Null if it serves, and undefined if its host was not asked or cannot be. */
+  ofCopy(record: string, node: string): Disruption | null | undefined
+  /** What keeps visitors from the routes of a record; null if nothing does, or if it has none. */
+  ofRoutes(record: string): Disruption | null
+}
+
+/** Asks the hosts of these records, and those at which visitors arrive. It takes three seconds if one of them is silent. */
+export async function observeProjects(
+  host: Pick<Host, 'clock' | 'membership' | 'reports' | 'views'>,
+  report: string,
+  records: readonly Project[],
+  found: readonly Finding[] = [],
+): Promise<ProjectObservation> {
+  const wanted = records.filter((each) => each.wanted === 'running')
+  const names = new Set(wanted.map(({ name }) => name))
+  const hosts = wanted.flatMap(({ assignments }) =>
+    assignments.flatMap(({ node, role }) => (role === 'spare' ? [] : node)),
+  )
+  const [answers, routed = []] = await Promise.all([
+    freshReports(host, hosts, report, [...names]),
+    names.size > 0 ? host.views.routedServices?.(found) : [],
+  ])
+  const routes = Map.groupBy(routed, ({ project }) => project)
+  return {
+    ofCopy: (record, node) =>
+      names.has(record) && answers.has(node) ? readDisruption(answers.get(node)?.[record], node) : undefined,
+    ofRoutes: (record) => disruptionOfAll((routes.get(record) ?? []).map(({ disruption }) => disruption)),
+  }
+}

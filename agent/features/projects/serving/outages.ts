@@ -1,0 +1,86 @@
+import { presentGroups } from '../../../../providers/projects/groups/summary.ts'
+import { byProject, labelOf } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved, isVerification, liveVersions } from '../../../../providers/projects/model/record.ts'
+import { upstreamOf } from '../../../../providers/projects/schedule/dependencies.ts'
+import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
+import type { CopySummary } from '../../../../providers/projects/schedule/summary.ts'
+import { type ApplicationOutage, type Disruption, OUTAGE_STATES } from '../../../findings/outages.ts'
+import { observedStatus, type ProjectEvidence } from './status.ts'
+
+type RecordOutage = Omit<ApplicationOutage, 'kind' | 'name'>
+
+/** Lists the projects whose visitors are not served. Of a split project it tells of the group that holds up the others. */
+export function projectOutages(evidence: ProjectEvidence): readonly ApplicationOutage[] {
+  return byProject(evidence.cluster.projects).flatMap((all): ApplicationOutage[] => {
+    const [main] = all
+    if (isVerification(main)) return []
+    const groups = presentGroups(all)
+    const about = { kind: 'project', name: main.name } as const
+    if (groups.every(({ wanted }) => wanted !== 'running')) {
+      const cause = isRemoved(main)
+        ? 'it is being removed'
+        : `\`constellation projects start ${main.name}\` starts it`
+      return groups.some(hasVisitors) ? [{ ...about, state: 'stopped', cause }] : []
+    }
+    const [worst] = groups
+      .toSorted((a, b) => upstreamOf(a, all).length - upstreamOf(b, all).length)
+      .flatMap((record) => {
+        const outage = recordOutage(record, evidence)
+        return outage && groups.length > 1
+          ? { ...outage, cause: `${labelOf(record)}: ${outage.cause}` }
+          : (outage ?? [])
+      })
+      .sort((a, b) => OUTAGE_STATES.indexOf(a.state) - OUTAGE_STATES.indexOf(b.state))
+    return worst === undefined ? [] : [{ ...about, ...worst }]
+  })
+}
+
+function hasVisitors(record: Project): boolean {
+  return liveVersions(record).some(({ shape }) =>
+    shape.services.some(({ isRouted, ports }) => isRouted || ports.length > 0),
+  )
+}
+
+function recordOutage(record: Project, evidence: ProjectEvidence): RecordOutage | null {
+  if (record.wanted !== 'running') return { state: 'down', cause: 'it is stopped' }
+  const { cluster, mayBeStale, observation } = evidence
+  const { state, text, copies } = observedStatus(record, evidence)
+  const own = copies.filter(({ role }) => role !== 'spare')
+  const disruptions = own.map((copy) => copyDisruption(record, copy, evidence))
+  if (disruptions.includes(null)) return observation?.ofRoutes(record.name) ?? null
+  const first =
+    disruptions[
+      Math.max(
+        0,
+        own.findIndex(({ assignment }) => assignment.version !== null),
+      )
+    ]
+  if (!first) return { state: 'down', cause: text }
+  if (mayBeStale)
+    return {
+      state: state === 'down' ? state : first.state,
+      cause: `${first.cause}, and this host has no quorum`,
+      detail: text,
+    }
+  const away = own.flatMap(({ node }) => whyDown(cluster, node) ?? [])
+  if (record.move !== null) return { state: 'down', cause: [...away, `it is moving (${text})`].join('; ') }
+  if (record.rollout !== null) return { ...first, cause: `${first.cause}, during a deploy`, detail: text }
+  return { ...first, ...(text !== first.cause && { detail: text }) }
+}
+
+function copyDisruption(
+  { name }: Project,
+  { node, state, text, assignment, report }: CopySummary,
+  { cluster, mayBeStale, observation }: ProjectEvidence,
+): Disruption | null {
+  const seen = observation?.ofCopy(name, node)
+  if (seen === null) return null
+  const away = whyDown(cluster, node)
+  if (away !== null) return { state: 'down', cause: away }
+  if (seen !== undefined) return seen
+  // The host runs an earlier release, so there is only its report.
+  if (mayBeStale) return { state: 'unknown', cause: `${node} cannot report` }
+  if (state === 'ready' && assignment.version !== null) return null
+  return { state: state === 'working' && report?.running ? 'unknown' : 'down', cause: `${node}: ${text}` }
+}

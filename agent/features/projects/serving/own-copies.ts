@@ -1,0 +1,80 @@
+import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
+import { TICK_MS } from '../../../../providers/networks/channel.ts'
+import type { ClusterNetworks } from '../../../../providers/networks/networks.ts'
+import { LABELS } from '../../../../providers/projects/model/project.ts'
+import type { Runner } from '../../../../providers/projects/runner/runner.ts'
+import { within } from '../../../../runtime/wait.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { Disruption } from '../../../findings/outages.ts'
+
+/** The host that asks waits a second longer. */
+const ENGINE_MS = 2000
+/** A channel between two hosts that has been silent for this long is broken. */
+const SILENT_MS = 2000
+
+/** Tells another host, for each record that it names, what keeps the copy on this host from serving now; null if nothing does. */
+export async function ownDisruptions(
+  { node, views, clock }: Pick<Host, 'node' | 'views' | 'clock'>,
+  runner: Pick<Runner, 'copyOf' | 'clusterNetworks'>,
+  records: readonly string[],
+): Promise<Record<string, Disruption | null>> {
+  if (views.containers === undefined) return {}
+  const { engine, source, shares } = views.containers
+  const signal = AbortSignal.timeout(ENGINE_MS)
+  const silent: Disruption = { state: 'unknown', cause: `Docker on ${node} does not answer` }
+  // An engine that hangs or shuts down sends no events, so its containers would seem to run.
+  const answers = engine
+    .use(signal, (docker, abortSignal) => docker.listContainers({ limit: 1, abortSignal }))
+    .then(
+      () => source.standing.connected,
+      () => false,
+    )
+  const byRecord = Map.groupBy(
+    source
+      .fates()
+      .map(({ translation: { container }, stopping }) => ({
+        ...container,
+        isStopping: stopping,
+        isSetAside: shares.of(container.id) === 'none',
+      }))
+      .filter(({ labels }) => !(LABELS.oneOff in labels) && labels[COMPOSE_LABELS.oneOff] !== 'True'),
+    ({ labels }) => labels[COMPOSE_LABELS.project],
+  )
+  const look = async (record: string): Promise<Disruption | null> => {
+    if (!(await answers)) return silent
+    const copy = runner.copyOf(record)
+    if (copy === undefined) return { state: 'unknown', cause: `${node} has not looked at its containers yet` }
+    const why =
+      (await copy.whyNotServing(byRecord.get(record) ?? [], signal)) ??
+      whyCutOff(runner.clusterNetworks, record)
+    return why === null ? null : { state: 'down', cause: `${node}: ${why}` }
+  }
+  const entries = records.map(async (record) => [
+    record,
+    await within(
+      clock,
+      ENGINE_MS,
+      look(record).catch(() => silent),
+      () => silent,
+    ),
+  ])
+  return Object.fromEntries(await Promise.all(entries))
+}
+
+function whyCutOff(networks: ClusterNetworks | null, record: string): string | null {
+  if (networks === null) return null
+  const { held, uses, allocations } = networks.state.now
+  for (const network of held) {
+    const { name } = network
+    if (!uses.some((each) => each.record === record && each.network === name)) continue
+    if (!networks.links.isUp(network)) return `the link of the network "${name}" is down`
+    const unreached = allocations
+      .find((each) => each.name === name)
+      ?.hosts.find(
+        ({ node, hasLeft }) =>
+          !hasLeft && (networks.exchange.peers.get(node)?.missedTicks ?? 0) * TICK_MS > SILENT_MS,
+      )
+    if (unreached !== undefined) return `the network "${name}" does not reach ${unreached.node}`
+  }
+  return null
+}

@@ -1,0 +1,33 @@
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
+import type { Runner } from '../../../../providers/projects/runner/runner.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+const REPORT = 'project-serving'
+
+/** Lets the hosts tell each other whether their copies serve, and adds the outages of projects. Nothing runs until somebody asks. */
+export function setUpServing(
+  host: Host,
+  store: ProjectStore,
+  clusterOf: () => Cluster,
+  runner: Runner | null,
+): ProjectsContext['observe'] {
+  if (runner !== null)
+    host.reports.offer(REPORT, async (records) =>
+      (await import('./own-copies.ts')).ownDisruptions(host, runner, [records].flat().map(String)),
+    )
+  const observe: ProjectsContext['observe'] = async (records, found) =>
+    (await import('./observation.ts')).observeProjects(host, REPORT, records, found)
+  host.findings.add({
+    outages: async (found) => {
+      if (store.projects.values.size === 0) return []
+      const { projectOutages } = await import('./outages.ts')
+      const observation = await observe([...store.projects.values.values()], found)
+      const mayBeStale =
+        host.client.status().leader === null || found.some(({ code }) => code === 'no-quorum')
+      return projectOutages({ cluster: clusterOf(), mayBeStale, observation })
+    },
+  })
+  return observe
+}

@@ -1,0 +1,60 @@
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { CopySummary, ProjectStatus } from '../../../../providers/projects/schedule/summary.ts'
+import { shownSummary } from '../api/detail.ts'
+import type { ProjectObservation } from './observation.ts'
+
+/** What a node has to go by when it shows a project. */
+export interface ProjectEvidence {
+  readonly cluster: Cluster
+  /** This node has no leader, so records and reports may be outdated. */
+  readonly mayBeStale: boolean
+  /** Absent for a command that waits for the hosts' reports about a change. */
+  readonly observation?: ProjectObservation | undefined
+}
+
+/** Returns the status of a record for users. With an observation it is `running` only if its visitors are served now. */
+export function observedStatus(
+  project: Project,
+  { cluster, mayBeStale, observation }: ProjectEvidence,
+  isLeaseWaived = false,
+): ProjectStatus {
+  if (observation === undefined || project.wanted !== 'running')
+    return shownSummary(project, cluster, mayBeStale, isLeaseWaived)
+  const isConfirmed = project.assignments.some(({ node }) => observation.ofCopy(project.name, node) === null)
+  const isStale = mayBeStale && !isConfirmed
+  const reported = shownSummary(project, cluster, isStale || (mayBeStale && isLeaseWaived), isLeaseWaived)
+  const status = withObservedCopies(project, reported, observation)
+  if (status.state !== 'running' && status.state !== 'degraded') return status
+  if (isStale) return { ...status, state: 'unknown', ready: 0 }
+  const routes = observation.ofRoutes(project.name)
+  if (routes === null || (status.state === 'degraded' && routes.state !== 'down')) return status
+  return { ...status, state: routes.state, text: `${routes.cause}; its containers run` }
+}
+
+/** Corrects the copies that have reported `ready`, and do not confirm it. */
+function withObservedCopies(
+  { name }: Project,
+  status: ProjectStatus,
+  observation: ProjectObservation,
+): ProjectStatus {
+  const disruptions = status.copies.map(({ node, state, assignment }) =>
+    state === 'ready' && assignment.version !== null ? observation.ofCopy(name, node) : null,
+  )
+  const found = disruptions.flatMap((each) => each ?? [])
+  const first = found.find(({ state }) => state === 'unknown') ?? found[0]
+  if (first === undefined) return status
+  // The copy is not called sick, since commands of earlier releases would give up on a change for that.
+  const copies = status.copies.map((copy, index): CopySummary => {
+    const seen = disruptions[index]
+    return seen
+      ? { ...copy, state: seen.state === 'unknown' ? 'unreachable' : 'working', text: seen.cause }
+      : copy
+  })
+  const ready = Math.max(0, status.ready - found.length)
+  const corrected = { ...status, copies, ready }
+  if (status.state !== 'running' && status.state !== 'degraded') return corrected
+  return ready === 0
+    ? { ...corrected, state: first.state, text: first.cause }
+    : { ...corrected, state: 'degraded', text: `${ready} of ${status.wanted} copies serve; ${first.cause}` }
+}

@@ -1,0 +1,137 @@
+import t, { type Test } from 'tap'
+import { outageLines } from '../../../../../agent/cli/doctor/lines.ts'
+import { projectOutages } from '../../../../../agent/features/projects/serving/outages.ts'
+import { ownDisruptions } from '../../../../../agent/features/projects/serving/own-copies.ts'
+import type { Disruption } from '../../../../../agent/findings/outages.ts'
+import { whyNotServing } from '../../../../../providers/projects/runner/serving.ts'
+import { systemClock } from '../../../../../runtime/clock.ts'
+import { site } from '../standby/site.ts'
+
+const PAUSED: Disruption = { state: 'down', cause: 'n1: "db" is paused' }
+const SILENT: Disruption = { state: 'unknown', cause: 'n1 does not answer' }
+
+/** `shop` has reported `ready` on n1. `says` returns its states in the list and in the detail, and the first lines of `status`. */
+async function shop(t: Test) {
+  const server = await site(t)
+  await server.protect()
+  const get = async (path: string) => (await server.anonymous(`GET /api/v1/projects${path}`)).json()
+  const says = async (
+    copy: Disruption | null | undefined,
+    routes: Disruption | null = null,
+  ): Promise<string[]> => {
+    const observation = {
+      ofCopy: (_: string, node: string) => (node === 'n1' ? copy : undefined),
+      ofRoutes: () => routes,
+    }
+    server.world.observation = observation
+    const { projects, mayBeStale } = await get('')
+    const outages = projectOutages({ cluster: server.context.clusterOf(), mayBeStale, observation })
+    return [projects[0].state, (await get('/shop')).summary.state, ...outageLines(outages)]
+  }
+  return { ...server, get, says }
+}
+
+t.test('a project runs only while its host and its routes confirm that', async (t) => {
+  const { says, get, change, lose, consensus } = await shop(t)
+  t.same(await says(null), ['running', 'running'])
+  t.same(await says(undefined), ['running', 'running'], 'a host of an earlier release is taken at its report')
+  t.same(await says(PAUSED), ['down', 'down', 'shop is down: n1: "db" is paused'])
+  t.equal((await get('/shop?reported=true')).summary.state, 'running')
+  t.same(await says(SILENT), ['unknown', 'unknown', 'shop is in an unknown state: n1 does not answer'])
+  t.same(await says(null, { state: 'down', cause: 'no address' }), [
+    'down',
+    'down',
+    'shop is down: no address',
+  ])
+  consensus.leader = null
+  t.same(await says(null), ['running', 'running'], 'an answer needs no quorum')
+  t.match(await says(undefined), ['unknown', 'unknown', /unknown state: .*no quorum/, /the last report was/])
+  consensus.leader = 'peer-1'
+  await change({ move: { id: 'm', from: 'n1', to: 'n2', step: 'stopping', sinceMs: 0 } })
+  t.same(await says(null), ['moving', 'moving'], 'a change is no outage while the copy serves')
+  t.match(await says(PAUSED), ['moving', 'moving', /^shop is down: it is moving \(from n1 to n2/])
+  await change({ move: null })
+  lose('n1')
+  t.match(await says(SILENT), ['down', 'down', 'shop is down: n1 is away', /projects takeover shop/])
+  await change({ wanted: 'stopped' })
+  t.match((await says(undefined))[2], /^shop is stopped: .*projects start shop/)
+})
+
+t.test('an armed project without a spare voter, and without a quorum', async (t) => {
+  const { says, get, change, record, world, consensus } = await shop(t)
+  await change({
+    standby: { ...record().standby, state: 'armed', takeover: 'auto' },
+    assignments: record().assignments.map((each) => ({ ...each, isGuarded: true, mayRunUnguarded: false })),
+  })
+  t.equal((await get('/shop')).standby.state, 'armed')
+  world.neededVoters = ['n1', 'n2']
+  t.match((await get('/shop')).standby, { state: 'alone', lacksVoter: true })
+  t.equal((await get('?protection=true')).projects[0].protection.data[0].standby.state, 'alone')
+  consensus.leader = null
+  t.match(await says(PAUSED), ['down', 'down', /^shop is down: .*no quorum/, /start shop --without-quorum/])
+})
+
+const container = (id: string, more = {}) => ({
+  id,
+  state: 'running',
+  exitCode: 0,
+  health: null,
+  labels: { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': id.replace(/\d/, '') },
+  ...more,
+})
+
+/** Returns what n1 answers about a copy with a working `db`, a finished job, and these containers of `web`. */
+async function answer(
+  webs: readonly object[],
+  { listed = webs, engine = async () => {}, isLinked = true, aside = '', clock = systemClock } = {},
+) {
+  const others = [container('db'), container('job', { state: 'exited' })]
+  const services = ['web', 'db', 'job'].map((name) => ({ name, isJob: name === 'job' }))
+  const context = {
+    project: { current: 1, rollout: null, versions: [{ number: 1, shape: { services } }] },
+    assignment: { version: 1 },
+    saved: { now: { running: 1, containers: { web: { isKept: true } } } },
+    tracked: () => ({}),
+    containers: { list: async () => [...others, ...listed] },
+    with: { traffic: { problemOf: () => null } },
+  }
+  const fates = () =>
+    [...others, ...webs].map((each) => ({ translation: { container: each }, stopping: each.stopping }))
+  const containers = {
+    engine: { use: engine },
+    source: { fates, standing: { connected: true } },
+    shares: { of: (id) => (id === aside ? 'none' : undefined) },
+  }
+  const now = { held: [{ name: 'back' }], uses: [{ record: 'shop', network: 'back' }], allocations: [] }
+  const runner = {
+    copyOf: () => ({
+      whyNotServing: (known, signal) => whyNotServing(context, { known, isReady: true }, signal),
+    }),
+    clusterNetworks: { state: { now }, links: { isUp: () => isLinked } },
+  }
+  const { shop } = await ownDisruptions({ node: 'n1', views: { containers }, clock }, runner, ['shop'])
+  return shop && `${shop.state}: ${shop.cause}`
+}
+
+t.test('a host tells at once what keeps its copy from serving', async (t) => {
+  const well = [container('web')]
+  const starting = { health: { status: 'starting' } }
+  t.equal(await answer(well), null)
+  for (const [fault, text] of [
+    [{ state: 'exited' }, 'has stopped'],
+    [{ state: 'paused' }, 'is paused'],
+    [{ stopping: true }, 'is stopping'],
+    [starting, 'is starting'],
+    [{ health: { status: 'unhealthy' } }, 'is unhealthy'],
+  ])
+    t.equal(await answer([container('web', fault)]), `down: n1: "web" ${text}`)
+  t.equal(await answer(well, { aside: 'web' }), 'down: n1: "web" gets no requests')
+  t.equal(await answer([]), 'down: n1: a container was removed')
+  t.equal(await answer([...well, container('web2', starting)]), null, 'a start beside the old container')
+  t.equal(await answer([container('web', starting)], { listed: well }), null, 'an event that is not read yet')
+  t.equal(await answer(well, { isLinked: false }), 'down: n1: the link of the network "back" is down')
+  const silent = 'unknown: Docker on n1 does not answer'
+  t.equal(await answer(well, { engine: () => Promise.reject(new Error('refused')) }), silent)
+  const clock = { after: (_ms, act) => systemClock.after(0, act) }
+  t.equal(await answer(well, { engine: () => new Promise(() => {}), clock }), silent)
+})
