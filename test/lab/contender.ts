@@ -37,6 +37,8 @@ export interface Contender {
    * invariants, and plays the faults of `rows/faults.ts`.
    */
   findings?(host: Host): Promise<readonly Found[]>
+  /** Asks an agent for `/api/v1/PATH`. Other contenders have no `status`, so `truth/watch.ts` does not judge them. */
+  api?<T>(host: Host, path: string): Promise<T>
 }
 
 /** One finding of `constellation status`. */

@@ -3,6 +3,7 @@
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
+import { TRUTH } from './ordinary/truth.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
 import { README } from './readme/scenes.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
@@ -24,6 +25,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
   { ...TRUST, groups: TRUST_GROUPS },
+  { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },
   { ...UPGRADE, groups: UPGRADE_GROUPS },
   { name: README.name, what: README.what, groups: [README] },

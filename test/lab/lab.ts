@@ -5,7 +5,10 @@ import { until } from '../until.ts'
 import type { Contender } from './contender.ts'
 import { AddressWatch } from './machines/address-watch.ts'
 import { mixedHosts } from './machines/docker-hosts.ts'
-import { Visitor } from './machines/visitor.ts'
+import { nowMs, Visitor } from './machines/visitor.ts'
+import { attemptsFrom } from './truth/attempts.ts'
+import { HostStatements } from './truth/statements.ts'
+import { TruthWatch } from './truth/watch.ts'
 
 /** These three are those of the quick start in docs/guides/website.md. */
 export const FLOATING_ADDRESS = '10.0.0.50'
@@ -28,6 +31,7 @@ export class Lab {
   readonly enterVisitor: readonly string[]
   readonly visitor: Visitor
   readonly address: AddressWatch
+  readonly truth: TruthWatch
 
   private constructor(contender: Contender, network: Hosts, hosts: Lab['hosts'], enterVisitor: string[]) {
     this.contender = contender
@@ -36,6 +40,12 @@ export class Lab {
     this.enterVisitor = enterVisitor
     this.visitor = new Visitor(enterVisitor, FLOATING_ADDRESS, SITE)
     this.address = new AddressWatch(hosts, FLOATING_ADDRESS)
+    const { api } = contender
+    this.truth = new TruthWatch(
+      api ? new HostStatements(hosts, api) : { learn: () => {}, about: () => [] },
+      nowMs,
+    )
+    attemptsFrom(enterVisitor).add((attempt) => this.truth.see(attempt))
   }
 
   /**

@@ -14,6 +14,8 @@ export interface Played {
   readonly median: Figures
   /** The codes with which `status` has explained outages. */
   readonly named: readonly string[]
+  /** How many answers of hosts were judged during outages. */
+  readonly judged?: number
   /** Broken invariants. */
   readonly violations: readonly string[]
   /** Why the row did not reach its end. */
@@ -30,6 +32,7 @@ export interface PlayOptions {
 /** Plays the rounds of a row under the invariants, and mends the lab after each. It does not reject. */
 export async function play(lab: Lab, row: Row, { rounds, isShort, tell }: PlayOptions): Promise<Played> {
   const from = nowMs()
+  lab.truth.take()
   const explanations = new Explanations(lab, row.causes ?? [], isShort ? SHORT_PATIENCE_MS : undefined)
   const measured: Figures[] = []
   const violations: string[] = []
@@ -49,13 +52,15 @@ export async function play(lab: Lab, row: Row, { rounds, isShort, tell }: PlayOp
     error = messageOf(thrown)
   }
   await explanations.stop()
-  violations.push(...twoHolders(lab, from), ...explanations.violations)
+  const truth = lab.truth.take()
+  violations.push(...twoHolders(lab, from), ...truth.violations, ...explanations.violations)
   const names = new Set(measured.flatMap(Object.keys))
   const medians = [...names].map((name) => [name, median(measured.map((figures) => figures[name] ?? 0))])
   return {
     rounds: measured,
     median: Object.fromEntries(medians),
     named: [...explanations.named],
+    judged: truth.judged,
     violations,
     error,
   }

@@ -3,6 +3,7 @@ import { Lab } from './lab.ts'
 import { messageOf, type Played, play } from './play.ts'
 import type { Row } from './row.ts'
 import { figuresText } from './table.ts'
+import { judgedText } from './truth/watch.ts'
 
 /** What to run. `shared` is the folder with the package. */
 export interface Plan {
@@ -50,6 +51,7 @@ export async function playSideBySide(plan: Plan): Promise<Map<Row, Map<string, P
           })
         : { rounds: [], median: {}, named: [], violations: [], error: reason }
     results.get(row)?.set(name, played)
+    if (played.judged) tell(`${name}: ${row.name}: ${judgedText(played.judged)}`)
     for (const violation of played.violations) tell(`${name}: ${row.name}: ${violation}`)
     if (played.error === null || reason !== undefined) return
     tell(`${name}: ${row.name}: ${played.error}`)

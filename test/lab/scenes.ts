@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../until.ts'
+import type { Lab } from './lab.ts'
 import { nowMs } from './machines/visitor.ts'
 import { messageOf } from './play.ts'
+import { judgedText } from './truth/watch.ts'
 
 /** One thing that must hold for a site. Each builds on those before it. */
 export interface Scene<Site> {
@@ -21,19 +23,23 @@ export interface Outcome {
   readonly isSlow?: true
 }
 
-/** Plays the scenes up to the first that fails. `tell` gets a line for each. */
+/** Plays the scenes up to the first that throws. One in which a host has denied an outage fails too. `tell` gets a line for each. */
 export async function playScenes<Site>(
-  site: Site,
+  site: Site & { readonly lab?: Pick<Lab, 'truth'> },
   scenes: readonly Scene<Site>[],
   { isShort, tell }: { readonly isShort: boolean; tell(line: string): void },
 ): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
   for (const { what, play } of scenes.filter((scene) => !isShort || scene.isShort)) {
     const from = nowMs()
-    const error = await play(site).then(() => null, messageOf)
+    site.lab?.truth.take()
+    const thrown = await play(site).then(() => null, messageOf)
+    const { judged = 0, violations = [] } = site.lab?.truth.take() ?? {}
+    if (judged > 0) tell(judgedText(judged))
+    const error = violations.length === 0 ? thrown : [thrown ?? [], violations].flat().join('\n')
     outcomes.push({ what, tookMs: nowMs() - from, error })
     tell(`${what}: ${error ?? 'holds'}`)
-    if (error !== null) break
+    if (thrown !== null) break
   }
   return outcomes
 }

@@ -2,6 +2,9 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
+import { FLOATING_ADDRESS } from '../lab.ts'
+import { nowMs } from '../machines/visitor.ts'
+import { attemptsFrom } from '../truth/attempts.ts'
 
 /** A name that is asked for at one address. */
 export interface Target {
@@ -36,13 +39,27 @@ export class Verifier {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
 
   /** @param enter the words that run a program in the visitor's network namespace */
-  constructor([program = '', ...words]: readonly string[]) {
+  constructor(enter: readonly string[]) {
+    const [program = '', ...words] = enter
     this.#child = spawn(program, [...words, process.execPath, join(import.meta.dirname, 'verify.ts')], {
       stdio: ['pipe', 'pipe', 'inherit'],
       detached: true,
     })
     this.#child.stdin.on('error', () => {})
-    createInterface({ input: this.#child.stdout }).on('line', (line) => this.#visits.push(JSON.parse(line)))
+    createInterface({ input: this.#child.stdout }).on('line', (line) => {
+      const visit: Verified = JSON.parse(line)
+      this.#visits.push(visit)
+      const { name: site, address, at, result, isRefused } = visit
+      // The cluster cannot know which roots a visitor trusts, or that it insists on one host while the floating address works.
+      if (!isRefused && address === FLOATING_ADDRESS)
+        attemptsFrom(enter).notify({
+          site,
+          address,
+          at,
+          endedAt: nowMs(),
+          failure: ['200', 'no redirect'].includes(result) ? null : result,
+        })
+    })
   }
 
   follow(plan: Plan): void {

@@ -46,6 +46,7 @@ export function constellation(access: 'off' | 'on', edit = (step: Step) => step)
       removeService(lab, host, name, `${PUT} localhost/v1/agent/service/deregister/${name}`),
     counters,
     findings,
+    api,
   }
 }
 

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { runCommand } from '../../real/command.ts'
 import { FLOATING_ADDRESS, type Lab } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
+import { attemptsFrom } from '../truth/attempts.ts'
 
 const REPOSITORY = '/api/v1/repos/ada/notes'
 const PAUSE_MS = 400
@@ -54,10 +55,13 @@ export class Writer {
   writes: GiteaWrite[] = []
   readonly #curl: readonly string[]
   readonly #address: string
+  readonly #announce: (at: number, failure: string | null) => void
 
   /** @param newUser the output of {@link NEW_USER} */
   constructor(lab: Pick<Lab, 'enterVisitor'>, site: string, newUser: string, address = FLOATING_ADDRESS) {
     this.#address = address
+    this.#announce = (at, failure) =>
+      attemptsFrom(lab.enterVisitor).notify({ site, address, at, endedAt: nowMs(), failure })
     const token = /\b[0-9a-f]{40}\b/.exec(newUser)?.[0]
     const headers = ['-H', `Host: ${site}`, '-H', `Authorization: token ${token}`]
     this.#curl = [...lab.enterVisitor, 'curl', '-sS', '--noproxy', '*', ...headers]
@@ -161,7 +165,9 @@ export class Writer {
 
   async #run(...options: readonly string[]): Promise<string> {
     const [program = '', ...words] = this.#curl
+    const at = nowMs()
     const { code, out, err } = await runCommand(program, [...words, ...options], { timeoutMs: 120_000 })
+    this.#announce(at, code === 0 ? null : err.trim().slice(0, 200))
     if (code !== 0) throw new Error(`${options.at(-1)}: ${err.slice(0, 200)}${out.slice(0, 300)}`)
     return out
   }

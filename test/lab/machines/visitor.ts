@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { until } from '../../until.ts'
+import { attemptsFrom } from '../truth/attempts.ts'
 
 /** The time between two GET requests. */
 export const EVERY_MS = 50
@@ -60,7 +61,8 @@ export class Visitor {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
 
   /** @param enter the words that run a program in the visitor's network namespace */
-  constructor([program = '', ...words]: readonly string[], address: string, site: string, requests = ORDERS) {
+  constructor(enter: readonly string[], address: string, site: string, requests = ORDERS) {
+    const [program = '', ...words] = enter
     const command = [
       process.execPath,
       join(import.meta.dirname, 'visit.ts'),
@@ -79,6 +81,13 @@ export class Visitor {
       if (visit.name !== site) this.#routes.set(visit.name, visit.endedAt)
       else if (visit.method === 'GET') this.#visits.push(visit)
       else this.#posts.push(visit)
+      if (visit.name === site && visit.method === 'GET')
+        attemptsFrom(enter).notify({
+          ...visit,
+          site,
+          address,
+          failure: visit.result === '200' ? null : visit.result,
+        })
       for (const kept of [this.#visits, this.#posts]) if (kept.length > KEPT_MAX) kept.splice(0, KEPT_MAX / 2)
     })
   }
