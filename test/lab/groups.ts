@@ -4,6 +4,7 @@ import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
 import { TRUTH } from './ordinary/truth.ts'
+import { SLOW } from './ordinary/slow.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
 import { README } from './readme/scenes.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
@@ -27,6 +28,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...TRUST, groups: TRUST_GROUPS },
   { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },
+  { name: SLOW.name, what: SLOW.what, groups: [SLOW] },
   { ...UPGRADE, groups: UPGRADE_GROUPS },
   { name: README.name, what: README.what, groups: [README] },
 ]

@@ -21,6 +21,8 @@ export class Host {
   readonly name: string
   /** The times of the power cuts of its present disks, in milliseconds since 1970. */
   readonly powerCuts: number[] = []
+  /** The control group of this machine that commands join, so that a quota of the host applies to them. */
+  commandGroup: string | null = null
   readonly #cords: Cords
   #address: string
   #power: Running | undefined
@@ -63,6 +65,8 @@ export class Host {
     // The clock and the kernel belong to this machine. setpriv must run before nsenter: it reads its capabilities from /proc/PID,
     // and in the host's /proc its process id may be that of another process, such as the agent, which has none.
     const limited = ['setpriv', '--bounding-set=-sys_time,-sys_module']
+    if (this.commandGroup !== null)
+      limited.unshift('sh', '-ec', 'echo 0 >"$0/cgroup.procs"; exec "$@"', this.commandGroup)
     return [...limited, 'nsenter', '--target', String(this.#systemd), '--all', '--root', '--wd']
   }
 
