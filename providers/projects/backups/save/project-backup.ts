@@ -117,12 +117,14 @@ class ProjectBackup {
       tell('taking a snapshot')
       // The export of the images takes long enough for a switchover.
       await this.#requireUnchanged()
+      let isUploading = false
       return withSnapshotPlaces(host, project, signal, async (places) => {
         await this.#requireUnchanged()
+        isUploading = true
         await this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, places)) }, signal)
       }).catch(async (error) => {
         // A pool refuses an outdated record with words about newer data, which would alarm users without cause.
-        await this.#requireUnchanged()
+        if (!isUploading) await this.#requireUnchanged()
         throw error
       })
     }

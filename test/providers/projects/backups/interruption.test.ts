@@ -4,16 +4,20 @@ import { stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 import { StandbyModel } from '../schedule/standby/model.ts'
 
-/** Has the standby make a backup whose snapshot is refused. The project changes at the step that `changesAt` names. */
-async function backUp(changesAt: 'images' | 'snapshot' | 'never') {
+/** Has the standby make a backup that fails. The project changes at the step that `changesAt` names. */
+async function backUp(changesAt: 'images' | 'snapshot' | 'upload' | 'never') {
   const model = new StandbyModel().deploy('good', { isWanted: true }).pass(20)
   const steps: string[] = []
   const reach = async (step: string) => {
     steps.push(step)
     if (step === changesAt) model.command(stopped)
-    if (step === 'snapshot') throw new Error('the holder refuses')
+    if (step === 'upload') throw new Error('the disk fails')
+    if (step === 'snapshot' && changesAt !== 'upload') throw new Error('the holder refuses')
   }
+  const index = Object.fromEntries(model.record.versions[0].shape.data.map(({ key }) => [key, 'data']))
+  const pool = { files: { path: '/pool', readText: async () => JSON.stringify(index) } }
   const host = {
+    storage: { look: () => reach('upload') },
     node: 'n2',
     wall: () => 0,
     spoolRoots: { durable: t.testdir() },
@@ -25,7 +29,9 @@ async function backUp(changesAt: 'images' | 'snapshot' | 'never') {
     restic: { open: () => ({ resticSnapshots: async () => [] }) },
     engineImages: { platform: async () => 'linux/amd64', save: async () => [] },
     images: { fetch: () => reach('images') },
-    standbys: () => ({ keeperOf: () => ({ receiver: { pull: () => reach('snapshot') } }) }),
+    standbys: () => ({
+      keeperOf: () => ({ pool, receiver: { pull: () => reach('snapshot').then(() => 's') } }),
+    }),
   }
   const outcomes = await saveProject(
     host,
@@ -42,6 +48,7 @@ t.test(
   async (t) => {
     t.match(await backUp('images'), ['images', /a change of the project has interrupted it/])
     t.match(await backUp('snapshot'), ['snapshot', /a change of the project has interrupted it/])
+    t.match(await backUp('upload'), ['upload', /the disk fails/], 'a later change hides no failure')
     t.match(await backUp('never'), ['snapshot', /the holder refuses/])
   },
 )
