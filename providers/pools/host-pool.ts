@@ -5,7 +5,7 @@ import type { DockerEngine } from '../docker/engine/docker-engine.ts'
 import { resultOf } from '../helpers/exchange.ts'
 import type { HelperArguments, HelperResult } from '../helpers/protocol.ts'
 import { containersOf, pathOfPlace } from './engine-view.ts'
-import { PoolError } from './errors.ts'
+import { DISCARDED, PoolError } from './errors.ts'
 import type { StoredPool } from './helper/stored-pool.ts'
 import type { CopyOrder, Pool, PoolContents, PoolSpace, SnapshotOrder } from './pool.ts'
 import type { PoolHelper } from './pool-helper.ts'
@@ -82,8 +82,8 @@ export class HostPool implements Pool {
       return pauseMs
     }
     throw new PoolError(
-      'POOL_FAILED',
-      `containers have started during each of ${SNAPSHOT_TRIES} snapshots in a row`,
+      'POOL_DISCARDED',
+      `${DISCARDED}, because containers have started during each of ${SNAPSHOT_TRIES} snapshots in a row`,
     )
   }
 

@@ -8,7 +8,18 @@ export interface PoolSupport {
   readonly freeBytes: number
   /** The host's disk is btrfs, so its pools need no loop file. */
   readonly isNative: boolean
+  /** The host's disk is ZFS, which cannot reserve the space of a pool. Releases before 0.8.0 lack this and the next fields. */
+  readonly isOnZfs?: boolean
+  /** The size of the sectors that a new pool gets, if the kernel tells. */
+  readonly sectorBytes?: number | undefined
+  /** The same for the existing pools, by their names. */
+  readonly sectorBytesOfPools?: Readonly<Record<string, number | undefined>>
 }
+
+/** A pool with sectors of this size can receive the snapshots of any other. */
+export const SECTOR_BYTES = 4096
+/** How a user gets rid of a pool with larger sectors. */
+export const NEW_POOL_REMEDY = 'create new pools by deploying without the standby and then with it'
 
 /** The subvolumes of a pool. All of them are complete and on the disk. */
 export interface PoolContents {

@@ -4,10 +4,9 @@ import { existsSync } from 'node:fs'
 import { open, readdir, readFile } from 'node:fs/promises'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { logFailure, run } from '../../helpers/inside/programs.ts'
+import { demandMountableSectors } from './sectors.ts'
 
 const CONTROL_NUMBERS = { loop: '10:237', btrfs: '10:234' } as const
-/** A discard would punch holes into the preallocated image. */
-const MOUNT_OPTIONS = 'loop,noatime,nodiscard'
 const MOUNT_TRIES = 3
 
 const creations = new SerialQueue()
@@ -26,16 +25,19 @@ export async function hasDriver(driver: keyof typeof CONTROL_NUMBERS): Promise<b
  * Mounts an image through a loop device that goes away with its last mount. Two devices on one image would destroy it. `mount` reuses
  * a device that still has the image, such as for a running container, but it needs the nodes of all devices to recognize that one.
  */
-export async function mountImage(image: string, path: string): Promise<void> {
+export async function mountImage(image: string, path: string, isSparse: boolean): Promise<void> {
+  // A discard would punch holes into a preallocated image. Without it, deleting snapshots from a sparse one would free nothing.
+  const options = `loop,noatime,${isSparse ? 'discard=async' : 'nodiscard'}`
   await hasDriver('loop')
   for (let tries = 1; ; tries++) {
     // This has the kernel add a device if none is free. Another program may take that one first.
     await run(['losetup', '--find']).catch(logFailure)
     for (const name of await readdir('/sys/block')) if (/^loop\d+$/.test(name)) await createLoopNode(name)
     try {
-      await run(['mount', '--no-mtab', '-t', 'btrfs', '-o', MOUNT_OPTIONS, image, path])
+      await run(['mount', '--no-mtab', '-t', 'btrfs', '-o', options, image, path])
       return
     } catch (error) {
+      await demandMountableSectors(image)
       if (tries === MOUNT_TRIES) throw error
     }
   }

@@ -13,7 +13,8 @@ import { HELPER_PATHS } from '../../helpers/mounts.ts'
 import { DISCARDED, PoolError } from '../errors.ts'
 import { type FreezeTarget, SLICE_NAME } from '../protocol.ts'
 
-const FREEZE_MS_MAX = 1900
+/** The thaw begins this long before the limit of a pause. */
+const THAW_MS = 100
 const GROUPS = join(HELPER_PATHS.host, 'sys/fs/cgroup')
 const CONTAINER_ID = '[0-9a-f]{64}'
 /** Version 2 comes first, because a process that it has frozen can still be killed. */
@@ -38,13 +39,14 @@ const VERSIONS = [
 /** The hierarchies through which the engine pauses or kills the processes of a container. */
 const ENGINE_CONTROLLERS = ['', 'freezer', 'devices', 'name=systemd']
 /**
- * Joins the control groups before `--`. Unless it then reads a line in time, it writes each following value to the file after it.
- * Its input ends at once if the helper dies.
+ * Joins the control groups before `--`, and reads a number of seconds. Unless it reads another line in that time, it writes each
+ * following value to the file after it. Its input ends at once if the helper dies.
  */
 const WATCHDOG = `trap '' TERM PIPE
 while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs" || exit; shift; done; shift
 echo ready
-timeout ${FREEZE_MS_MAX / 1000} sh -c 'read -r line' && exit
+read -r seconds && [ -n "$seconds" ] || exit 0
+timeout "$seconds" sh -c 'read -r line' && exit
 while [ $# -gt 0 ]; do echo "$1" >"$2"; shift 2; done`
 
 type Freezer = (typeof VERSIONS)[number] & { readonly folder: string }
@@ -63,21 +65,23 @@ export function canFreeze(): boolean {
  */
 export async function whileFrozen(
   targets: readonly FreezeTarget[],
+  limitMs: number,
   work: () => Promise<unknown>,
 ): Promise<number> {
   if (targets.length === 0) return work().then(() => 0)
   return freezes.run(async () => {
     const candidates = targets.flatMap(({ pid, id }) => freezerOf(pid, id) ?? []).filter(isThawed)
+    await using watchdog = await startWatchdog(candidates)
     // This is earlier than the start of the watchdog's time.
-    const deadline = performance.now() + FREEZE_MS_MAX
+    const deadline = performance.now() + limitMs - THAW_MS
     const checkTime = (): void => {
       if (performance.now() < deadline) return
       throw new PoolError(
         'POOL_DISCARDED',
-        `${DISCARDED}, because it would have paused the containers for over 2 s; the disk or the CPU may be overloaded`,
+        `${DISCARDED}, because it would have paused the containers for over ${limitMs / 1000} s; the disk or the CPU may be overloaded`,
       )
     }
-    await using _watchdog = await startWatchdog(candidates)
+    await watchdog.arm(limitMs - THAW_MS)
     checkTime()
     const freezers = candidates.filter(isThawed)
     const thaw = (): void => {
@@ -105,7 +109,9 @@ export async function whileFrozen(
 }
 
 /** Starts a process that thaws if the helper hangs, is paused or is killed. For that it runs in a control group beside the helper's. */
-async function startWatchdog(freezers: readonly Freezer[]): Promise<AsyncDisposable> {
+async function startWatchdog(
+  freezers: readonly Freezer[],
+): Promise<AsyncDisposable & { arm(ms: number): Promise<void> }> {
   const groups = ENGINE_CONTROLLERS.flatMap(
     (controller) => groupOf(process.pid, CONTAINER_ID, controller) ?? [],
   ).map((own) =>
@@ -116,6 +122,10 @@ async function startWatchdog(freezers: readonly Freezer[]): Promise<AsyncDisposa
   const { stdin, stdout, ended } = start(['sh', '-c', WATCHDOG, 'watchdog', ...groups, '--', ...thaws])
   await Promise.race([once(stdout, 'data'), ended])
   return {
+    arm: (ms) =>
+      new Promise((resolve, reject) =>
+        stdin.write(`${ms / 1000}\n`, (error) => (error ? reject(error) : resolve())),
+      ),
     async [Symbol.asyncDispose]() {
       stdin.end('\n')
       await ended.catch(() => {})

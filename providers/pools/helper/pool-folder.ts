@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { readdir, rename } from 'node:fs/promises'
+import { readdir, rename, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncPath } from '../../../runtime/atomic-file.ts'
 import { onPath } from '../../../runtime/program.ts'
@@ -15,7 +15,8 @@ import { checkedName, POOL_NAME } from '../protocol.ts'
 import { hasDriver } from './devices.ts'
 import { canFreeze } from './freezer.ts'
 import { PoolSlices } from './slices.ts'
-import { allocations, MIB, spareBytes } from './space.ts'
+import { mountableSectorBytes } from './sectors.ts'
+import { allocations, isOnZfs, MIB, spareBytes } from './space.ts'
 import { PoolStorage } from './storage.ts'
 import { StoredPool } from './stored-pool.ts'
 import { isOnBtrfs } from './subvolumes.ts'
@@ -76,7 +77,20 @@ export class PoolFolder {
 
   async support(): Promise<PoolSupport> {
     const isNative = await isOnBtrfs(ROOT)
-    return { problem: await findProblem(isNative), freeBytes: spareBytes(), isNative }
+    // This loads btrfs, which only then tells its sizes of sectors.
+    const problem = await findProblem(isNative)
+    const sectorBytes = isNative ? (await statfs(ROOT)).bsize : mountableSectorBytes()[0]
+    const sectorBytesOfPools: Record<string, number | undefined> = {}
+    for (const name of await this.list())
+      sectorBytesOfPools[name] = await this.#find(name)?.storage.sectorBytes()
+    return {
+      problem,
+      freeBytes: spareBytes(),
+      isNative,
+      isOnZfs: await isOnZfs(ROOT),
+      sectorBytes,
+      sectorBytesOfPools,
+    }
   }
 
   async list(): Promise<string[]> {

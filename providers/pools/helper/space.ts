@@ -1,4 +1,5 @@
 import { readFileSync, statfsSync, statSync } from 'node:fs'
+import { statfs, truncate } from 'node:fs/promises'
 import { syncPath } from '../../../runtime/atomic-file.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { logFailure, run } from '../../helpers/inside/programs.ts'
@@ -16,6 +17,7 @@ const STEP_BYTES_MIN = 32 * MIB
 const LEAD_SECONDS = 4
 const LEAD_BYTES_MAX = 4096 * MIB
 const RETRY_MS = 5000
+const ZFS_MAGIC = 0x2fc12fc1
 
 /** Pools take room from the disk one at a time, so that together they leave the reserve. */
 export const allocations = new SerialQueue()
@@ -26,14 +28,21 @@ export function reserveBytes(diskBytes: number): number {
 }
 
 /** Returns the room that pools may still take. */
-export function spareBytes(): number {
-  const { bavail, blocks, bsize } = statfsSync(POOLS_PATH)
+export function spareBytes(disk = POOLS_PATH): number {
+  const { bavail, blocks, bsize } = statfsSync(disk)
   return Math.max(0, Math.floor((bavail * bsize - reserveBytes(blocks * bsize)) / MIB) * MIB)
 }
 
-/** Gives a file this size, without holes: a full disk below a sparse image would turn its btrfs read-only. */
-export async function preallocate(image: string, bytes: number): Promise<void> {
-  await run(['fallocate', '--length', `${bytes}`, image])
+/** Tells whether a folder is on ZFS. That writes each block to a new place, so it cannot reserve the space of an image. */
+export async function isOnZfs(folder: string): Promise<boolean> {
+  return (await statfs(folder)).type === ZFS_MAGIC
+}
+
+/** Gives a file at least this size, without holes if the disk allows: a full disk below a sparse image turns its btrfs read-only. */
+export async function extendImage(image: string, bytes: number, isSparse: boolean): Promise<void> {
+  // On ZFS, fallocate allocates nothing, but fails unless the whole length is free once more.
+  if (!isSparse) await run(['fallocate', '--length', `${bytes}`, image])
+  else if (statSync(image).size < bytes) await truncate(image, bytes)
   await syncPath(image)
 }
 
@@ -53,6 +62,8 @@ interface Usage {
 interface MountedImage {
   readonly image: string
   readonly path: string
+  /** The disk reserves nothing, so the pool's free room exists only as long as the disk has it. */
+  readonly isSparse: boolean
   readonly device: string
   readonly allocation: string
 }
@@ -74,19 +85,23 @@ export class ImageGrowth {
     this.#timer = setInterval(() => this.#check(), CHECK_EVERY_MS)
   }
 
-  static async start(image: string, path: string): Promise<ImageGrowth> {
+  static async start(image: string, path: string, isSparse: boolean): Promise<ImageGrowth> {
     const found = await deviceAt(path)
     // Without direct I/O the data are cached twice, but they are as safe. Some file systems lack it.
     await run(['losetup', '--direct-io=on', found.device]).catch(logFailure)
-    return new ImageGrowth({ image, path, ...found })
+    return new ImageGrowth({ image, path, isSparse, ...found })
   }
 
   async maintain(): Promise<PoolSpace> {
     await this.#growIfNeeded(this.#usage())
     const { sizeBytes, usedBytes, freeBytes, wantedFreeBytes } = this.#usage()
-    const spare = spareBytes()
+    const spare = spareBytes(this.#mounted.image)
     const growthBytes = spare < STEP_BYTES_MIN || isRecent(this.#failedAt) ? 0 : spare
-    return { sizeBytes, usedBytes, pressure: pressureAt(freeBytes + growthBytes, wantedFreeBytes) }
+    const roomBytes = Math.min(
+      freeBytes + growthBytes,
+      this.#mounted.isSparse ? spare : Number.POSITIVE_INFINITY,
+    )
+    return { sizeBytes, usedBytes, pressure: pressureAt(roomBytes, wantedFreeBytes) }
   }
 
   async stop(): Promise<void> {
@@ -124,16 +139,18 @@ export class ImageGrowth {
     }
   }
 
-  #growIfNeeded({ sizeBytes, usedBytes, freeBytes, wantedFreeBytes }: Usage): Promise<void> | null {
+  #growIfNeeded(usage: Usage): Promise<void> | null {
+    const { sizeBytes, usedBytes, freeBytes, wantedFreeBytes } = usage
     if (this.#growing !== null || isRecent(this.#failedAt)) return this.#growing
     const lead = Math.min(LEAD_BYTES_MAX, LEAD_SECONDS * (usedBytes - (this.#recent[0] ?? usedBytes)))
     const wanted = Math.max(wantedFreeBytes, lead)
     const stepBytes = freeBytes < wanted ? Math.ceil((1.5 * wanted - freeBytes) / MIB) * MIB : 0
     // fstrim punches holes into the image.
-    const needsRefill = this.#allocatedBytes() < sizeBytes && !isRecent(this.#refilledAt)
+    const needsRefill =
+      !this.#mounted.isSparse && this.#allocatedBytes() < sizeBytes && !isRecent(this.#refilledAt)
     if (stepBytes === 0 && !needsRefill) return null
     if (needsRefill) this.#refilledAt = performance.now()
-    this.#growing = this.#grow(sizeBytes, stepBytes, needsRefill)
+    this.#growing = this.#grow(usage, stepBytes, needsRefill)
       .catch((error) => {
         this.#failedAt = performance.now()
         logFailure(error)
@@ -144,12 +161,14 @@ export class ImageGrowth {
     return this.#growing
   }
 
-  async #grow(sizeBytes: number, stepBytes: number, needsRefill: boolean): Promise<void> {
-    const { image, path, device } = this.#mounted
+  async #grow({ sizeBytes, freeBytes }: Usage, stepBytes: number, needsRefill: boolean): Promise<void> {
+    const { image, path, device, isSparse } = this.#mounted
     const newBytes = await allocations.run(async () => {
-      const possible = Math.floor((this.#allocatedBytes() + spareBytes()) / MIB) * MIB - sizeBytes
+      // The blocks of a sparse image say little, because ZFS compresses them.
+      const storedBytes = isSparse ? sizeBytes - freeBytes : this.#allocatedBytes()
+      const possible = Math.floor((storedBytes + spareBytes(image)) / MIB) * MIB - sizeBytes
       const bytes = sizeBytes + (possible < STEP_BYTES_MIN ? 0 : Math.min(stepBytes, possible))
-      if (bytes > sizeBytes || needsRefill) await preallocate(image, bytes)
+      if (bytes > sizeBytes || needsRefill) await extendImage(image, bytes, isSparse)
       return bytes
     })
     if (newBytes === sizeBytes) return

@@ -8,7 +8,8 @@ import { flush, logFailure, run } from '../../helpers/inside/programs.ts'
 import type { PoolSpace } from '../pool.ts'
 import { MOUNT_NAME } from '../protocol.ts'
 import { mountImage } from './devices.ts'
-import { ImageGrowth, preallocate, pressureAt, spareBytes } from './space.ts'
+import { mountableSectorBytes, sectorBytesOf } from './sectors.ts'
+import { extendImage, ImageGrowth, isOnZfs, pressureAt, spareBytes } from './space.ts'
 import { commitDeletions, deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
 
 /** The target of the link `live` while there are no data for containers. Docker cannot create folders through a dangling link. */
@@ -23,13 +24,16 @@ export class PoolStorage {
   readonly #folder: string
   readonly #image: string
   readonly #subvolume: string
+  readonly #isSparse: () => Promise<boolean>
   readonly #mounts = new SerialQueue()
   #isPrepared = false
   #committing: Promise<void> | null = null
   #growth: ImageGrowth | null = null
   #measured = { bytes: 0, at: Number.NEGATIVE_INFINITY }
 
-  constructor(folder: string) {
+  /** @param isSparse tells whether the disk of a folder cannot reserve the space of an image */
+  constructor(folder: string, isSparse = isOnZfs) {
+    this.#isSparse = () => isSparse(folder)
     this.#folder = folder
     this.path = join(folder, MOUNT_NAME)
     this.#image = join(folder, 'image')
@@ -46,8 +50,15 @@ export class PoolStorage {
     if (await isOnBtrfs(this.#folder))
       return void (await run(['btrfs', 'subvolume', 'create', this.#subvolume]))
     await writeFile(this.#image, '', { mode: 0o600 })
-    await preallocate(this.#image, bytes)
-    await run(['mkfs.btrfs', '--quiet', '--nodiscard', this.#image])
+    await extendImage(this.#image, bytes, await this.#isSparse())
+    const [sectorBytes] = mountableSectorBytes()
+    const sectors = sectorBytes === undefined ? [] : ['--sectorsize', `${sectorBytes}`]
+    await run(['mkfs.btrfs', '--quiet', '--nodiscard', ...sectors, this.#image])
+  }
+
+  /** Returns the size of the image's sectors; undefined if the pool has no readable image. */
+  sectorBytes(): Promise<number | undefined> {
+    return sectorBytesOf(this.#image).catch(() => undefined)
   }
 
   /** Mounts the pool, unless it is mounted. */
@@ -58,8 +69,9 @@ export class PoolStorage {
       this.#isPrepared = false
       await this.#growth?.stop()
       if (existsSync(this.#image)) {
-        if (!isMounted) await mountImage(this.#image, this.path)
-        this.#growth = await ImageGrowth.start(this.#image, this.path)
+        const isSparse = await this.#isSparse()
+        if (!isMounted) await mountImage(this.#image, this.path, isSparse)
+        this.#growth = await ImageGrowth.start(this.#image, this.path, isSparse)
       } else if (!isMounted) await this.#mountSubvolume()
       for (const name of FOLDERS) await mkdir(join(this.path, name), { recursive: true })
       if (!(await exists(join(this.path, 'live')))) await symlink(NO_LIVE, join(this.path, 'live'))

@@ -9,6 +9,7 @@ import type { PoolContents, PoolSpace } from '../pool.ts'
 import { checkedName, type FreezeTarget, SNAPSHOT_NAME } from '../protocol.ts'
 import { Copier, type PathCopyOrder } from './copier.ts'
 import { whileFrozen } from './freezer.ts'
+import { PauseLimit } from './pause-limit.ts'
 import { createFolderIn, existsIn, readTextIn, writeTextIn } from './pool-paths.ts'
 import { NO_LIVE, type PoolStorage } from './storage.ts'
 import { receiveSnapshot, sendSnapshot } from './streams.ts'
@@ -25,6 +26,7 @@ export class StoredPool {
   readonly #path: string
   readonly #snapshots: string
   readonly #copier: Copier
+  readonly #pauseLimit = new PauseLimit()
   readonly #changes = new SerialQueue()
   readonly #receipts = new SerialQueue()
   /** When each draft was finished, by its path. */
@@ -102,8 +104,10 @@ export class StoredPool {
     return this.#change(call, async () => {
       this.#drafts.delete(draft)
       await this.#deleteStaleDrafts()
-      const pauseMs = await whileFrozen(targets, () =>
-        run(['btrfs', 'subvolume', 'snapshot', '-r', this.#live(epoch), draft]),
+      const pauseMs = await this.#pauseLimit.apply((limitMs) =>
+        whileFrozen(targets, limitMs, () =>
+          run(['btrfs', 'subvolume', 'snapshot', '-r', this.#live(epoch), draft]),
+        ),
       )
       this.#drafts.set(draft, performance.now())
       return pauseMs

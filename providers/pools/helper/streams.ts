@@ -1,3 +1,4 @@
+import { statfs } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -7,6 +8,7 @@ import type { HelperError } from '../../helpers/errors.ts'
 import { flush, logFailure, run, start } from '../../helpers/inside/programs.ts'
 import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
+import { withSectorCause } from './sectors.ts'
 import { deleteSubvolumesIn, describeSubvolume, isSubvolume } from './subvolumes.ts'
 
 const chunkSize = 256 * 1024
@@ -50,7 +52,10 @@ export async function receiveSnapshot(
     const commands = createZstdDecompress({ chunkSize })
     // A failure reaches the reader of `commands`.
     pipeline(Readable.from(call.input), commands, { signal: call.signal }).catch(() => {})
-    await unpack(commands, incoming, parent !== null, call.signal)
+    await unpack(commands, incoming, parent !== null, call.signal).catch(async (error) => {
+      // A full copy may still succeed where an increment has failed.
+      throw parent === null ? withSectorCause(error, (await statfs(pool)).bsize) : error
+    })
     const received = join(incoming, basename(snapshot))
     if (!(await isSubvolume(received)))
       throw new PoolError('POOL_FAILED', `the stream does not contain the snapshot "${basename(snapshot)}"`)

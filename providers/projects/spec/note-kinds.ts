@@ -42,6 +42,7 @@ export const NOTE_KINDS = {
   'once-restarts': 'once',
   'plain-compose': 'always',
   'plain-http': 'once',
+  'pool-risk': 'data',
   'private-file': 'once',
   'published-port': 'once',
   'republished-port': 'always',

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { diskScenarios } from './disks.ts'
 import { faultScenarios } from './faults.ts'
 import { fileScenarios } from './files.ts'
 import { PoolSite } from './site.ts'
@@ -14,6 +15,7 @@ t.test('pools on a real Docker engine', { timeout: 240_000 }, async (t) => {
   await streamScenarios(t, site)
   await snapshotScenarios(t, site)
   await fileScenarios(t, site)
+  await diskScenarios(t, site)
   await upgradeScenario(t, site)
   await faultScenarios(t, site)
 })

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Test } from 'tap'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
@@ -141,6 +142,12 @@ export async function snapshotScenarios(t: Test, site: PoolSite): Promise<void> 
     t.match(killed, { code: 'POOL_AWAY' })
     t.ok(await snapshot(pool, 'later'))
     t.notMatch(await sh(pool.path, 'ls snapshots'), /hung|killed/, safety('the late snapshots are discarded'))
+  })
+
+  await t.test('a host that needs more than two seconds gets its third snapshot', async (t) => {
+    for (const name of ['slow1', 'slow2'])
+      t.match(await stuck(name, () => sleep(2000)), { code: 'POOL_DISCARDED', message: /over 2 s/ })
+    t.ok(Number(await stuck('slow3', () => sleep(2000))) >= 2000)
   })
   await site.remove('labelled')
   await pools.delete('shop', signal)

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import type { PoolSupport } from '../../../../providers/pools/pool.ts'
 import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
 import { dataHolderOf, epochOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
@@ -9,6 +10,8 @@ import type { ProjectsContext } from '../api/context.ts'
 export interface StandbyInquiry extends StandbyOrder {
   /** The size of the present data, if this deploy needs a new pool for them. */
   readonly dataBytes?: number
+  /** What the hosts have said about their disks, if they were asked. */
+  readonly support?: ReadonlyMap<string, PoolSupport>
   /** The file names another host for the standby, and the present one has snapshots that the holder lacks. */
   readonly leavesSnapshots?: boolean
 }
@@ -35,8 +38,12 @@ export async function inquireStandby(
   const needsPool =
     old?.standby || found ? on !== undefined && on !== 'any' && !clusterOf().poolsOf(name).has(on) : true
   if (!isWanted || !needsPool) return order
-  const { obstacles, dataBytes } = await pools.inquire(name, old?.homes[0] ?? survey?.homes[0], signal)
-  return { ...order, obstacles, ...(!found && { dataBytes }) }
+  const { obstacles, support, dataBytes } = await pools.inquire(
+    name,
+    old?.homes[0] ?? survey?.homes[0],
+    signal,
+  )
+  return { ...order, obstacles, support, ...(!found && { dataBytes }) }
 }
 
 /** Tells whether the standby has history from before the holder got the data. Unsent writes keep their pool anyway. */

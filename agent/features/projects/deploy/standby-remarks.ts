@@ -6,13 +6,14 @@ import type { PlanRemarks } from './adoption.ts'
 import type { DeployChange } from './effects.ts'
 import { declaredVolumes, knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
+import { poolNotes } from './pool-notes.ts'
 
 /** Refuses a standby that has nothing to copy, and says what becomes of a pool that was found on a host. */
 export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: DeployChange): PlanRemarks {
   const {
     name,
     survey,
-    standby: { found },
+    standby: { found, support = [] },
   } = inquiry
   const remarks: PlanRemarks = { refusals: [], notes: [] }
   const refuse = (message: string, remedy: string) => remarks.refusals.push({ where: null, message, remedy })
@@ -29,6 +30,12 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
         'the files name no local data, so the standby works only if an image has a VOLUME',
         'standby-without-data',
       )
+  }
+  if (next.standby?.isWanted) {
+    const hosts = [dataHolderOf(next), next.standby.node]
+    remarks.notes.push(
+      ...poolNotes(next.standby.pool, new Map([...support].filter(([node]) => hosts.includes(node)))),
+    )
   }
   if (found || (old !== null && isRemoved(old) && isPooled(old)))
     note(

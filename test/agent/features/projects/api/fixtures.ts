@@ -75,6 +75,7 @@ export function projectsOver(client: ConsensusClient) {
     /** The ids of the places that hosts were told to delete. */
     deleted: [] as string[],
     /** Why hosts cannot have a pool. */
+    support: {} as Record<string, object>,
     obstacles: {} as Record<string, string>,
     poolReports: [] as PoolReport[],
     /** What hosts answer about their pools. */
@@ -171,7 +172,7 @@ export function projectsOver(client: ConsensusClient) {
     pools: {
       inquire: async () => ({
         dataBytes: world.dataBytes,
-        support: new Map(),
+        support: new Map(Object.entries(world.support)),
         obstacles: new Map(Object.entries(world.obstacles)),
       }),
       statusOf: async (_project, node) => world.pools[node] ?? null,

@@ -3,6 +3,7 @@ import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import { goalAfter } from '../../../../../agent/features/projects/cli/watching/goals.ts'
 import { ProgressPrinter } from '../../../../../agent/features/projects/cli/watching/progress.ts'
 import { thenStandby } from '../../../../../agent/features/projects/cli/watching/standby-goal.ts'
+import { poolNotes } from '../../../../../agent/features/projects/deploy/pool-notes.ts'
 import { until } from '../../../../until.ts'
 import { requestOf, WEB, WITH_DB } from '../api/server.ts'
 import { ended, rolling, shop } from '../cli/scripted.ts'
@@ -59,6 +60,23 @@ t.test('a confirmation outlasts a change of size, but not of the host', async (t
   Object.assign(world, { obstacles: {}, dataBytes: 5e9 })
   t.match((await put(confirmed)).json().project.standby, { state: 'converting', holder: 'n1', node: 'n2' })
   t.equal((await plan(WITH_DB, WANTED)).changesNothing, true)
+})
+
+t.test('the plan warns of ZFS and of unequal sectors, for the two hosts only', async (t) => {
+  const { deploy, world } = await site(t)
+  const planned = async () => (await deploy('--dry-run --standby')).out.replace(/\s+/g, ' ')
+  const [usual, odd] = [{ sectorBytes: 4096 }, { sectorBytes: 16_384, isOnZfs: true }]
+  world.support = { n1: usual, n2: {}, n3: odd }
+  t.notMatch(await planned(), /ZFS|sectors/)
+  world.support = { n1: odd, n2: usual }
+  t.match(
+    await planned(),
+    /ZFS cannot reserve the pool's space on n1.*16 KiB on n1 and of 4 KiB on n2.*Linux 5.19/,
+  )
+  const old = { ...usual, sectorBytesOfPools: { shop: 16_384 } }
+  t.match(poolNotes('shop', new Map(Object.entries({ n1: old, n2: usual }))), [
+    { message: /create new pools/ },
+  ])
 })
 
 t.test('refusals come before any change', async (t) => {
