@@ -1,4 +1,5 @@
 import { messageOf } from '../../runtime/errors.ts'
+import { deadline } from '../../runtime/wait.ts'
 import { MeshError } from './errors.ts'
 import type { Mesh, PeerId, RequestOptions } from './types.ts'
 
@@ -6,6 +7,15 @@ const CHANNEL = 'report'
 const CONCURRENCY = 128
 /** A remote error crosses the network as text, and agents of other releases send and match these words. Do not reword them. */
 const NO_SUCH_REPORT = 'no such report'
+
+/** A node answers this report with true while it is short of processor time. */
+export const OVERLOADED_REPORT = 'overloaded'
+const PATIENT_FACTOR = 4
+
+interface ReportOptions extends RequestOptions {
+  /** A node that says that it is overloaded gets four times `timeoutMs`. It is for reports without which a command fails. */
+  readonly isPatient?: boolean
+}
 
 /** Tells a caller of `ask` whether the node answered that it does not offer the report, as a node of an older release does. */
 export function isUnknownReport(error: unknown): boolean {
@@ -16,7 +26,7 @@ export function isUnknownReport(error: unknown): boolean {
 type Reporter = (question: unknown, from: PeerId, signal: AbortSignal) => unknown
 
 /** A request to several nodes. `timeoutMs` counts for each node from the moment when it is asked. */
-interface GroupRequest<Node, Report> extends RequestOptions {
+interface GroupRequest<Node, Report> extends ReportOptions {
   readonly name: string
   readonly question: (node: Node) => unknown
   /** Checks an answer as soon as it arrives; it may come from another release. If this throws, the node counts as missing. */
@@ -51,7 +61,13 @@ export class NodeReports {
    * Asks a node, which may be this one.
    * @throws MeshError as `Mesh.request`, also if the node is of a release without this report
    */
-  async ask(peer: PeerId, name: string, question: unknown, options: RequestOptions): Promise<unknown> {
+  async ask(
+    peer: PeerId,
+    name: string,
+    question: unknown,
+    { isPatient, ...options }: ReportOptions,
+  ): Promise<unknown> {
+    if (isPatient) return this.#askPatiently(peer, name, question, options)
     const payload = encode({ name, question })
     if (peer !== this.#mesh.id) return decode(await this.#mesh.request(peer, CHANNEL, payload, options))
     const signals = [AbortSignal.timeout(options.timeoutMs), ...(options.signal ? [options.signal] : [])]
@@ -67,6 +83,26 @@ export class NodeReports {
       options.signal?.throwIfAborted()
       return read(await this.ask(node.id, name, question(node), options), node)
     })
+  }
+
+  async #askPatiently(
+    peer: PeerId,
+    name: string,
+    question: unknown,
+    { timeoutMs, signal }: RequestOptions,
+  ): Promise<unknown> {
+    const late = deadline(timeoutMs, () => new MeshError('MSH_TIMEOUT', `no answer within ${timeoutMs} ms`))
+    const asking = setTimeout(async () => {
+      const isOverloaded = await this.ask(peer, OVERLOADED_REPORT, null, { timeoutMs }).catch(() => false)
+      if (isOverloaded === true) late.cancel()
+    }, timeoutMs / 2)
+    try {
+      const ended = AbortSignal.any([late.signal, ...(signal ? [signal] : [])])
+      return await this.ask(peer, name, question, { timeoutMs: PATIENT_FACTOR * timeoutMs, signal: ended })
+    } finally {
+      clearTimeout(asking)
+      late.cancel()
+    }
   }
 
   async #answer(from: PeerId, payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {

@@ -52,7 +52,8 @@ export class HostRestic implements Restic {
       options.node,
       join(options.stateDir, 'cache'),
       this.#helpers,
-      (node, signal) => (node === options.node ? this.#store.connect() : collaborators.connect(node, signal)),
+      (node, signal, onWaiting) =>
+        node === options.node ? this.#store.connect(onWaiting) : collaborators.connect(node, signal),
     )
   }
 
@@ -118,7 +119,8 @@ export class HostRestic implements Restic {
     if (socket.destroyed) return
     const closed = new Promise((resolve) => socket.on('error', () => {}).once('close', resolve))
     try {
-      splice(socket, await this.#store.connect())
+      // These interim answers renew the other host's time limit. An older release skips them.
+      splice(socket, await this.#store.connect(() => socket.write('HTTP/1.1 102 Processing\r\n\r\n')))
     } catch (error) {
       socket.setTimeout(REFUSAL_MS, () => socket.destroy())
       socket

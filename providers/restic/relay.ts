@@ -9,10 +9,10 @@ import { byLine } from '../../runtime/by-line.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { messageOf } from '../../runtime/errors.ts'
 import { Garbage } from '../../runtime/garbage.ts'
-import { abortable, deadline, within } from '../../runtime/wait.ts'
+import { abortable, within } from '../../runtime/wait.ts'
 import { decodeError, ResticError } from './errors.ts'
 
-type Dial = (signal: AbortSignal) => Promise<Socket>
+type Dial = (signal: AbortSignal, onWaiting: () => void) => Promise<Socket>
 
 interface Relay {
   /** The repository, as restic takes it. */
@@ -50,13 +50,16 @@ export async function withRelay<T>(
   { name, path }: { readonly name: string; readonly path: string | null },
   signal: AbortSignal,
   work: (relay: Relay, signal: AbortSignal) => Promise<T>,
+  openMs = OPEN_MS,
 ): Promise<T> {
   const auth = `restic:${randomBytes(24).toString('hex')}`
   const failure = new AbortController()
   const fail = (error: unknown): void =>
     failure.abort(error instanceof ResticError ? error : away(messageOf(error)))
-  const late = deadline(OPEN_MS, () => away(`no answer within ${OPEN_MS / 1000} s`))
-  const ended = AbortSignal.any([signal, failure.signal, late.signal])
+  const late = setTimeout(() => fail(away(`no answer within ${openMs / 1000} s`)), openMs).unref()
+  // A slow host says so while it starts its store, and limits that time itself.
+  const onWaiting = (): void => void late.refresh()
+  const ended = AbortSignal.any([signal, failure.signal])
   // The connections outlast an abort, so that restic can end in order.
   const closed = new AbortController()
   const sockets = new Set<Socket>()
@@ -64,7 +67,7 @@ export async function withRelay<T>(
     sockets.add(socket.on('error', () => {}).once('close', () => sockets.delete(socket)))
     return closed.signal.aborted ? socket.destroy() : socket
   }
-  const connect = (): Promise<Socket> => dial(closed.signal).then(keep)
+  const connect = (): Promise<Socket> => dial(closed.signal, onWaiting).then(keep)
   let carriedBytes = 0
   const passOn = async (socket: Socket): Promise<void> => {
     splice(socket, await connect())
@@ -76,16 +79,16 @@ export async function withRelay<T>(
   server.on('connection', keep).on('error', fail)
   try {
     const query = new URLSearchParams({ name, ...(path !== null && { path }) })
-    const opening = connect().then((socket) => openSession(socket, auth, query, fail))
+    const opening = connect().then((socket) => openSession(socket, auth, query, fail, onWaiting))
     opening.catch(fail)
     const closeSession = await abortable(opening, ended).finally(() => ended.throwIfAborted())
-    late.cancel()
+    clearTimeout(late)
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const { port } = server.address() as AddressInfo
     const url = `rest:http://${auth}@127.0.0.1:${port}/`
     return await work({ url, carriedBytes: () => carriedBytes }, ended).finally(closeSession)
   } finally {
-    late.cancel()
+    clearTimeout(late)
     closed.abort()
     server.close()
     for (const socket of sockets) socket.destroy()
@@ -98,10 +101,12 @@ async function openSession(
   auth: string,
   query: URLSearchParams,
   fail: (error: unknown) => void,
+  onWaiting: () => void,
 ): Promise<() => Promise<unknown>> {
   const session = request({ method: 'POST', path: `/session?${query}`, auth, createConnection: () => socket })
   session
     .on('error', fail)
+    .on('information', onWaiting)
     .once('socket', () => socket.resume())
     .flushHeaders()
   const [response] = (await once(session, 'response')) as [IncomingMessage]

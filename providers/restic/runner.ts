@@ -39,7 +39,7 @@ export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNe
 
 /** Runs a command on one repository, and returns its exit code. */
 export type RunRestic = (call: ResticCall) => Promise<number>
-type DialStore = (node: string, signal: AbortSignal) => Promise<Socket>
+type DialStore = (node: string, signal: AbortSignal, onWaiting: () => void) => Promise<Socket>
 
 const CACHE = '/tmp/cache'
 const FRESH_CACHE = `${CACHE}/fresh-`
@@ -101,7 +101,8 @@ export class ResticRunner {
       demandProgram('ssh', this.node)
       return this.#execute(sftpLogin(target, access), password, call, signal)
     }
-    const dial = (closed: AbortSignal): Promise<Socket> => this.#dial(target.node ?? this.node, closed)
+    const dial = (closed: AbortSignal, onWaiting: () => void): Promise<Socket> =>
+      this.#dial(target.node ?? this.node, closed, onWaiting)
     return withRelay(dial, { name, path: target.path }, signal, ({ url, carriedBytes }, ended) => {
       // On a slow line, the buffers of the sockets drain long after restic's last write.
       const steps = (): number => carriedBytes() + (call.steps?.() ?? 0)

@@ -6,7 +6,8 @@ import type { BackupHelpers } from './helpers.ts'
 interface Server {
   readonly dataDir: string
   readonly helper: SocketHelper
-  readonly idle: NodeJS.Timeout
+  /** Counts from the helper's first connection, because a slow host takes long to start it. */
+  idle?: NodeJS.Timeout
   readonly sockets: Set<Socket>
 }
 
@@ -19,6 +20,8 @@ export interface StoreOptions {
 
 /** The server stays this long without a connection, so that the calls of one backup share a container. */
 const IDLE_MS = 30_000
+const START_MS_MAX = 180_000
+const WAITING_MS = 5_000
 
 /** Runs the server for the repositories on this host's disks (`helper/rest-server.ts`) while it has connections. */
 export class RepositoryStore {
@@ -33,19 +36,30 @@ export class RepositoryStore {
     this.#prepareDataDir = prepareDataDir
   }
 
-  /** Connects to the server, and starts it if necessary. @throws ResticError or DockerError */
-  async connect(): Promise<Socket> {
+  /**
+   * Connects to the server, and starts it if necessary.
+   * @param onWaiting is called every few seconds while the server starts
+   * @throws ResticError or DockerError
+   */
+  async connect(onWaiting: () => void): Promise<Socket> {
     if (this.#server?.dataDir !== this.#dataDir() || this.#server.helper.isStopped)
       this.#server = this.#start()
-    const { helper, idle, sockets } = this.#server
-    idle.refresh()
-    const socket = await helper.connect()
+    const server = this.#server
+    const { helper, sockets } = server
+    server.idle?.refresh()
+    const giveUp = setTimeout(() => helper.stop(), START_MS_MAX).unref()
+    const waiting = setInterval(onWaiting, WAITING_MS).unref()
+    const socket = await helper.connect().finally(() => {
+      clearInterval(waiting)
+      clearTimeout(giveUp)
+    })
     if (socket === null)
       throw new ResticError('RESTIC_AWAY', 'the container that stores backups has ended; try again')
     sockets.add(socket)
+    server.idle ??= setTimeout(() => sockets.size === 0 && helper.stop(), IDLE_MS).unref()
     return socket.once('close', () => {
       sockets.delete(socket)
-      idle.refresh()
+      server.idle?.refresh()
     })
   }
 
@@ -57,10 +71,6 @@ export class RepositoryStore {
       const env = { UV_THREADPOOL_SIZE: '32' }
       return { ...this.#helpers.commandFor('serveStore', dataDir), env, capabilities: [] }
     })
-    const sockets = new Set<Socket>()
-    const idle = setTimeout(() => {
-      if (sockets.size === 0) helper.stop()
-    }, IDLE_MS).unref()
-    return { dataDir, helper, idle, sockets }
+    return { dataDir, helper, sockets: new Set() }
   }
 }

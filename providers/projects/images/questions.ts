@@ -67,6 +67,7 @@ export async function askHoldings(
       question: () => names,
       read: (answer, host) => (answer as readonly unknown[]).map((each) => readHeld(each, host.name)),
       timeoutMs: HOLDINGS_MS,
+      isPatient: true,
       signal,
     },
   )

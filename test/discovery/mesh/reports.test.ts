@@ -1,7 +1,7 @@
-import { setImmediate as turn } from 'node:timers/promises'
+import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
 import { ReportCache } from '../../../discovery/mesh/report-cache.ts'
-import { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { NodeReports, OVERLOADED_REPORT } from '../../../discovery/mesh/reports.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
 import { fakeReports } from '../fake-reports.ts'
 
@@ -18,6 +18,12 @@ t.test('a node asks another, or itself, for a report by name', async (t) => {
   t.same(await b.ask('b', 'echo', 'x', options), { question: 'x', from: 'b' })
   await t.rejects(a.ask('b', 'other', null, options), { code: 'MSH_REMOTE' })
   await t.rejects(one.request('b', 'report', Buffer.from('{'), options), { code: 'MSH_REMOTE' })
+
+  const askSlowly = () => a.ask('b', 'slow', null, { timeoutMs: 400, isPatient: true })
+  b.offer('slow', (_question, _from, signal) => sleep(600, 'done', { signal }))
+  await t.rejects(askSlowly(), { cause: { name: 'AbortError' } })
+  b.offer(OVERLOADED_REPORT, () => true)
+  t.equal(await askSlowly(), 'done', 'an overloaded node gets more time')
   t.throws(() => b.offer('echo', () => null), /twice/)
 })
 

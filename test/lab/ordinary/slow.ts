@@ -50,8 +50,9 @@ async function play(site: ProjectSite): Promise<void> {
     assert.match(await site.command('projects exec shop db -- cat /data/log'), /job 1\s+web 1/)
   })
   await underWriter('a backup', async () => {
-    await site.command(`projects backup ${gitea.name} --to n1 --yes`)
-    assert.match(await site.command(`projects ${gitea.name}`), /backup: succeeded/)
+    // A verification would start a second Gitea, and take longer than the backup.
+    const command = `constellation projects backup ${gitea.name} --to n1 --verify-every never --yes`
+    assert.match(await hosts[0].must(command, '', 2 * PATIENCE_MS), /^Done: backup to n1/m)
   })
   const shares = quotas.map(({ throttledShare }) => throttledShare)
   site.options.tell(

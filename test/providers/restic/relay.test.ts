@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { createServer, get } from 'node:http'
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { withRelay } from '../../../providers/restic/relay.ts'
 
@@ -28,4 +29,19 @@ t.test('the relay passes on only requests with its password, and only during the
     },
   )
   await t.rejects(ask(used), { code: 'ECONNREFUSED' })
+})
+
+t.test('a store gets more time while its host says that it starts', async (t) => {
+  const store = createServer(async (request, response) => {
+    for (let turn = 0; turn < 12; turn++, await sleep(100))
+      if (request.url?.endsWith('slow')) response.writeProcessing()
+    response.flushHeaders()
+    request.resume().once('end', () => response.end())
+  })
+  t.teardown(() => store.close())
+  await once(store.listen(0, '127.0.0.1'), 'listening')
+  const dial = async (): Promise<Socket> => connect((store.address() as AddressInfo).port, '127.0.0.1')
+  const open = (name: string) =>
+    withRelay(dial, { name, path: null }, new AbortController().signal, async () => {}, 1000)
+  await Promise.all([t.resolves(open('slow')), t.rejects(open('silent'), /no answer within 1 s/)])
 })

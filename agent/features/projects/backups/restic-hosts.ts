@@ -17,7 +17,13 @@ export async function resticHostsOf(
   const up = upHostsOf(clusterOf())
   const members = membership.members().filter(({ name, status }) => status === 'alive' && up.includes(name))
   const { answers } = await reports.askAll(members, {
-    ...{ name: RESTIC_REPORT, question: () => null, timeoutMs: ASK_MS, ...(signal && { signal }) },
+    ...{
+      name: RESTIC_REPORT,
+      question: () => null,
+      timeoutMs: ASK_MS,
+      isPatient: true,
+      ...(signal && { signal }),
+    },
     read: (answer): ResticHost => {
       const { version, dataDir } = fieldsOf(answer)
       return { version: typeof version === 'string' ? version : null, dataDir: String(dataDir) }

@@ -101,7 +101,11 @@ export async function askRepository<Result>(
       .members()
       .find(({ name, status }) => name === node && status === 'alive')
     const answer = (await context.reports
-      .ask(member?.id ?? '', REPOSITORY_REPORT, question, { timeoutMs: ASK_MS, ...(signal && { signal }) })
+      .ask(member?.id ?? '', REPOSITORY_REPORT, question, {
+        timeoutMs: ASK_MS,
+        isPatient: true,
+        ...(signal && { signal }),
+      })
       .catch((error) => ({
         code: 'RESTIC_UNSUPPORTED',
         message: `${node}: ${messageOf(error)}`,

@@ -11,8 +11,8 @@ import type { ProjectDetail } from '../api/answers.ts'
 
 export const PROJECTS_PATH = '/api/v1/projects'
 export const SECRETS_PATH = '/api/v1/secrets'
-/** A change may ask registries and all hosts first. */
-export const CHANGE_TIMEOUT_MS = 120_000
+/** A change may ask registries and all hosts first, and an overloaded host may take minutes to answer. */
+export const CHANGE_TIMEOUT_MS = 420_000
 
 export function pathOf(project: string, verb?: string): string {
   return `${PROJECTS_PATH}/${encodeURIComponent(project)}${verb === undefined ? '' : `/${verb}`}`

@@ -54,6 +54,7 @@ export async function surveyNetworks(host: Host, signal: AbortSignal): Promise<N
     question: () => null,
     read,
     timeoutMs: SURVEY_MS,
+    isPatient: true,
     signal,
   })
   const stored = (await host.client.read('stale', { signal })).view.kvGet(allocationsKey(host))

@@ -1,3 +1,4 @@
+import { OVERLOADED_REPORT } from '../../../../discovery/mesh/reports.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import type { SurveyQuestion } from '../../../../providers/projects/data/host-survey.ts'
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
@@ -7,6 +8,7 @@ import type { ProjectStore } from '../../../../providers/projects/model/store.ts
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import { fieldsOf, isObject } from '../../../../runtime/json.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import { isOverloaded } from '../../../../runtime/overload.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
@@ -46,6 +48,7 @@ export function setUpData(
   const engine = optionsOf(host.config(), DOCKER_SETTINGS)?.projects
     ? host.views.containers?.engine
     : undefined
+  host.reports.offer(OVERLOADED_REPORT, isOverloaded)
   const survey: ProjectsData['survey'] = async (name, shape, { signal, folder = null } = {}) => {
     // A host that has left may only have stopped its agent, and keeps its data.
     const hosts = host.membership.members().filter(({ meta }) => meta[RUNS_PROJECTS] !== undefined)
@@ -56,6 +59,7 @@ export function setUpData(
         question: ({ id }): SurveyQuestion => ({ name, shape, folder: id === host.mesh.id ? folder : null }),
         read: readSurvey,
         timeoutMs: SURVEY_MS,
+        isPatient: true,
         ...(signal && { signal }),
       },
     )

@@ -95,8 +95,10 @@ export class ClusterPools {
     const { membership, reports } = this.#host
     const member = membership.members().find(({ name, status }) => name === node && status === 'alive')
     if (member === undefined) throw new ProjectError('PRJ_REFUSED', `${node} is away`)
-    return (await reports.ask(member.id, POOLS_REPORT, question, { timeoutMs, signal }).catch((cause) => {
-      throw new ProjectError('PRJ_REFUSED', `${node}: ${messageOf(cause)}`, { cause })
-    })) as T
+    return (await reports
+      .ask(member.id, POOLS_REPORT, question, { timeoutMs, signal, isPatient: timeoutMs === SLOW_MS })
+      .catch((cause) => {
+        throw new ProjectError('PRJ_REFUSED', `${node}: ${messageOf(cause)}`, { cause })
+      })) as T
   }
 }

@@ -117,11 +117,14 @@ export async function startContainer(): Promise<void> {
 }
 
 /** Waits until the container answers its ping. @throws JoinError if it ends, or after a minute in which it makes no progress */
-export async function untilAnswering(patience = new Patience(START_MS)): Promise<void> {
+export async function untilAnswering(
+  patience = new Patience(START_MS),
+  answers = answersPing,
+): Promise<void> {
   let [work, overload] = ['', '']
   for (;;) {
     const lookedAtMs = performance.now()
-    const isAnswering = await answersPing()
+    const isAnswering = await answers()
     const found = await inspect(NAME)
     if (found?.State.Status !== 'running' || found.RestartCount > 0) break
     if (isAnswering) return

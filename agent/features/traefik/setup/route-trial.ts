@@ -4,6 +4,8 @@ import type { Poll } from '../../../../providers/traefik/polls/polls.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { type Json, objectAt } from '../../../../providers/traefik/syntax/json.ts'
 import { httpRequest } from '../../../../runtime/http-request.ts'
+import { isOverloaded } from '../../../../runtime/overload.ts'
+import { Patience } from '../../../../runtime/patience.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
 import { isLoopback } from '../../../config/host-port.ts'
@@ -40,10 +42,10 @@ export class RouteTrial {
 
   /** Notes what the running Traefik does. @throws JoinError if the agent has no routes to give to a new one, CliError */
   static async begin(api: ApiClient): Promise<RouteTrial> {
-    for (const deadline = performance.now() + READY_MS; ; await sleep(PAUSE_MS)) {
+    for (const patience = new Patience(READY_MS); ; await sleep(PAUSE_MS)) {
       const { reason } = await statusOf(api)
       if (reason === null) break
-      if (performance.now() >= deadline)
+      if (await patience.isOver())
         throw refusal(`a new Traefik would get no routes, because ${reason}. Repeat this command later`)
     }
     const urls = (await urlsOf(api)).slice(0, 2 * ROUTES_MAX)
@@ -58,14 +60,16 @@ export class RouteTrial {
    */
   async pass(sinceMs: number): Promise<string> {
     let open = this.#served
-    for (const deadline = performance.now() + TRIAL_MS; ; await sleep(PAUSE_MS)) {
+    for (const patience = new Patience(TRIAL_MS); ; await sleep(PAUSE_MS)) {
       const faults = await Promise.all(open.map(faultOf))
       // A route may have gone meanwhile.
       const present = await urlsOf(this.#api)
       open = open.filter((url, at) => faults[at] !== null && present.includes(url))
       const isSilent = this.#polled && !(await hasPolled(this.#api, sinceMs))
       if (!isSilent && open.length === 0) break
-      if (performance.now() < deadline) continue
+      // Visitors may be failing meanwhile, so only a Traefik that has yet to fetch its routes gets more time, and only once.
+      if (!(await patience.isOver(() => isSilent && patience.waitedMs < 2 * TRIAL_MS && isOverloaded())))
+        continue
       throw refusal(
         isSilent
           ? 'the new Traefik does not fetch its routes'

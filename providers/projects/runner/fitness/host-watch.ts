@@ -26,7 +26,6 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
 const RETRY_MS = 2_000
 /** The projects of a host share one list of its occupants for this long, unless a container starts or ends. */
 const OCCUPANTS_MS = 9_000
-const CALL_MS = 10_000
 
 /** Looks at the host on behalf of all projects that check it, so that the load does not grow with their number. */
 export class HostWatch {
@@ -83,7 +82,7 @@ export class HostWatch {
 
   async #findOccupants(): Promise<HostOccupants> {
     const [containers, tcp, udp] = await Promise.all([
-      this.#with.engine.use(AbortSignal.timeout(CALL_MS), (docker, abortSignal) =>
+      this.#with.engine.use(new AbortController().signal, (docker, abortSignal) =>
         docker.listContainers({ all: true, abortSignal }),
       ),
       listeners('tcp'),

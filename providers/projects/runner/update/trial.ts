@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
+import { overloadClause } from '../../../../runtime/overload.ts'
 import { abortable, waitFor } from '../../../../runtime/wait.ts'
 import { serviceFailure } from '../../model/diagnosis.ts'
 import { NotYet } from '../../model/errors.ts'
@@ -112,7 +113,7 @@ async function awaitVerdict(
       // If there is no previous container to restore, an unhealthy container may use its whole time limit.
       if (replaces || isLate) throw await failure(context, container, verdict.text, signal)
     } else if (verdict.kind === 'starting' && isLate) {
-      const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}`
+      const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}${overloadClause()}`
       throw await failure(context, container, text, signal)
     }
     const isDue = verdict.kind === 'serving' && service.isRouted && nowMs - startedMs >= FOLLOWER_STEADY_MS
