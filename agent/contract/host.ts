@@ -23,6 +23,7 @@ import type { Part } from '../process/parts.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
 import type { SealedMap } from '../security/secrets/sealed-map.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
+import type { Belonging, BelongingsSource } from './belongings.ts'
 import type { Consequence } from './consequence.ts'
 import type { ForecastSource } from './forecast.ts'
 import type { FeatureViews } from './views.ts'
@@ -94,6 +95,8 @@ export interface Host<Options = unknown> {
   readonly routes: Routes
   /** What `constellation what-if` asks about the loss of hosts. Each feature sets the kinds that it knows. */
   readonly forecasts: Map<Consequence['kind'], ForecastSource>
+  /** What `what-if`, `drain` and `forget` ask about a host that is replaced. A source that fails is reported under its `kind`. */
+  readonly belongings: { readonly kind: Belonging['kind']; readonly list: BelongingsSource }[]
   readonly findings: Pick<Findings, 'add' | 'examine' | 'excuse' | 'subscribe'>
   readonly leases: ClusterLeases
   /** Adds a field to /api/v1/status. */

@@ -38,6 +38,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     waitForOtherHost: (waitMs) => core.otherHostWaits.push(waitMs),
     stopWaitingForOtherHost: () => core.consensus.pair.stopWaiting(),
     forecasts: new Map(),
+    belongings: [],
     clock: systemClock,
     descriptors: core.descriptors,
     secrets: core.secrets,

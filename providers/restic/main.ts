@@ -1,6 +1,7 @@
 /* The program of the helper containers, which work on the files of the host as root. It loads no library, so that it starts fast. */
 
 import { encodeError } from './errors.ts'
+import { listStored } from './helper/listing.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
 import { lookAt, putInPlace } from './helper/place-files.ts'
 import { serveStore } from './helper/rest-server.ts'
@@ -10,7 +11,7 @@ import { completeSwap, createPaths, discardSwap, planSwap } from './helper/swaps
 const TASKS = {
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
-  ...{ surveyParts, lookAt, putInPlace },
+  ...{ surveyParts, lookAt, putInPlace, listStored },
 }
 export type BackupHelperTasks = typeof TASKS
 

@@ -2,6 +2,7 @@
 
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
+import { REPLACE } from './ordinary/replace.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
 import { SLOW } from './ordinary/slow.ts'
 import { TRUTH } from './ordinary/truth.ts'
@@ -29,6 +30,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },
   { name: SLOW.name, what: SLOW.what, groups: [SLOW] },
+  { name: REPLACE.name, what: REPLACE.what, groups: [REPLACE] },
   { ...UPGRADE, groups: UPGRADE_GROUPS },
   { name: README.name, what: README.what, groups: [README] },
 ]

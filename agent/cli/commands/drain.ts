@@ -2,9 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import { counted } from '../../../runtime/words.ts'
+import { askBelongings, replacementLines } from '../belongings.ts'
 import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
-import { heldBackupLines } from '../held-backups.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'
 
@@ -38,7 +38,6 @@ async function drain(
   const { id, name } = record(await api.expectJson(path, order))
   const who = cell(name)
   if (options.json !== true) io.print(`draining: ${who}`)
-  io.note(await heldBackupLines(api, String(name)))
   const deadline = performance.now() + options.timeout * 1000
   let told = ''
   for (;;) {
@@ -55,7 +54,7 @@ async function drain(
       if (options.json === true) return printBody(io, await api.expect(path, order))
       const rest = leasesOf(row).join(', ')
       io.print(`drained: ${who} holds no lease${rest && ` but ${rest}`} and does not lead; it can be stopped`)
-      return
+      return io.note(replacementLines(await askBelongings(api, String(name))))
     }
     if (performance.now() >= deadline) {
       const why =

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
+import { askBelongings, belongingLines } from '../belongings.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
-import { heldBackupLines } from '../held-backups.ts'
 import type { CliIo } from '../io.ts'
 
 /** Longer than an agent takes to leave, so that its own message arrives. */
@@ -14,7 +14,8 @@ export function leaveCommand(io: CliIo): Command {
     ['constellation leave', 'constellation leave --http-addr 10.0.0.3:8500'],
   ).action(async (options: ClientOptions) => {
     const api = await connect(options, io)
-    io.note(await heldBackupLines(api))
+    const left = await askBelongings(api)
+    if (left?.belongings.some(({ state }) => state === 'needed')) io.note(belongingLines(left))
     await api.expect('/v1/agent/leave', { method: 'PUT', timeoutMs: LEAVE_TIMEOUT_MS })
     io.print(`the agent at ${api.address} leaves`)
   })

@@ -75,13 +75,22 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
         `hosts     ${present.filter(isAlive).length} of ${present.length} alive`,
         `leader    ${isLed ? cell(leader) : 'none'}`,
         `services  ${services === null ? 'not known' : servicesLine(services)}`,
-        ...(drill === undefined ? [] : [drillLine(record(drill))]),
+        ...(drill === undefined
+          ? present
+              .filter(({ draining }) => draining === true)
+              .slice(0, 1)
+              .map(drainedLine)
+          : [drillLine(record(drill))]),
       ],
       hostLines(isLed ? present : present.map((host) => ({ ...host, leases: 'unknown' }))),
       findingLines(findings),
       [`status: ${status}`],
     ]),
   )
+}
+
+function drainedLine({ name }: AnswerFields): string {
+  return `drained   ${cell(name)}; \`sudo constellation what-if ${cell(name)}\` lists what only it has`
 }
 
 function drillLine({ node, since, seconds }: AnswerFields): string {

@@ -48,3 +48,17 @@ export async function confirmByName(io: CliIo, name: string, warning: readonly s
   if ((await dialogue.ask([...warning, `Type "${name}" to go ahead.`])) !== name)
     throw new CliError('CLI_ABORTED', 'that is not its name, so nothing has changed')
 }
+
+/**
+ * As `confirmByName`, for a command that scripts have always run without `--yes`: without a terminal it only warns.
+ * @throws CliError `CLI_ABORTED`
+ */
+export async function confirmOnTerminal(
+  io: CliIo,
+  name: string,
+  { yes }: { readonly yes?: boolean },
+  warning: readonly string[],
+): Promise<void> {
+  if (yes === true || Dialogue.on(io) === null) io.note(warning)
+  else await confirmByName(io, name, warning)
+}

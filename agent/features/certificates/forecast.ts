@@ -1,6 +1,7 @@
 import type { OrderStatus } from '../../../providers/certificates/ordering/status.ts'
 import { listed } from '../../../runtime/words.ts'
 import { preferredHolder } from '../../cluster/lease-eligibility/eligibility.ts'
+import { ADD_HOST_STEP, type Belonging, type LeavingHost } from '../../contract/belongings.ts'
 import type { Consequence, Judgement } from '../../contract/consequence.ts'
 import type { Forecast, Loss } from '../../contract/forecast.ts'
 import type { HealthAnswer } from './health/model.ts'
@@ -21,6 +22,22 @@ export function servingForecast(health: HealthAnswer): Forecast {
 /** Judges whether a remaining host could renew. A failure is only `reduced`, because certificates stay valid until they expire. */
 export function renewalForecast(facts: RenewalFacts): Forecast {
   return (loss, earlier) => [{ kind: 'renewal', ...renewal(facts, loss, earlier) }]
+}
+
+/** Lists what ordering needs, if only the leaving host can order. */
+export function orderingBelongings({ member, others }: LeavingHost): readonly Belonging[] {
+  if (member === undefined || !canOrder(member) || others.some(canOrder)) return []
+  const step = others[0]
+    ? `copy the settings below "certificates" with their files, and check them, on ${others[0].name}: \`sudo constellation doctor\``
+    : ADD_HOST_STEP
+  return [
+    {
+      kind: 'credential',
+      state: 'needed',
+      text: 'the settings and keys that renew certificates',
+      steps: [step],
+    },
+  ]
 }
 
 function serving({ hosts, certificates }: HealthAnswer, { remaining }: Loss): Judgement {

@@ -92,6 +92,17 @@ export function setUp(host: Host<ProjectsOptions>): void {
     (await import('./forecast/forecast.ts')).projectForecast(host, context, signal),
   )
   host.forecasts.set('backups', async () => (await import('./forecast/backups.ts')).backupForecast(context))
+  host.belongings.push(
+    {
+      kind: 'data',
+      list: async (...asked) =>
+        (await import('./belongings/recorded.ts')).recordedBelongings(context, ...asked),
+    },
+    {
+      kind: 'disk',
+      list: async (...asked) => (await import('./belongings/on-disk.ts')).diskBelongings(context, ...asked),
+    },
+  )
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)
   setUpNetworkMetrics(host, () => runner?.clusterNetworks ?? null)

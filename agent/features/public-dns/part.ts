@@ -69,6 +69,13 @@ export function setUp(host: Host<PublicDnsConfig | null>): void {
     const { dnsFactsOf, publicDnsForecast } = await import('./forecast.ts')
     return publicDnsForecast(await dnsFactsOf(host, zones.options(), signal))
   })
+  host.belongings.push({
+    kind: 'credential',
+    async list(leaving) {
+      const files = [inForce?.cloudflare?.tokenFile ?? [], inForce?.rfc2136?.keyFile ?? []].flat()
+      return (await import('./belongings.ts')).dnsBelongings(leaving, files)
+    },
+  })
   host.run('public DNS', zones)
 }
 

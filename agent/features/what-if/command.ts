@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { askBelongings, replacementLines } from '../../cli/belongings.ts'
 import { type ClientOptions, clientCommand, connect, printBody } from '../../cli/client-command.ts'
 import { CliError } from '../../cli/errors.ts'
 import type { CliIo } from '../../cli/io.ts'
@@ -13,6 +14,7 @@ export function whatIfCommand(io: CliIo): Command {
   return clientCommand(
     'what-if',
     'Show what would stop or move if a host or a zone failed now, and how to close each gap. It changes nothing. ' +
+      'For one host, living or dead, it also lists what only that host has, and leads through its replacement. ' +
       'Exits with 1 if something would stay down, and with 2 if that cannot be told.',
     ['constellation what-if', 'constellation what-if n2', 'constellation what-if zone=home'],
   )
@@ -21,11 +23,24 @@ export function whatIfCommand(io: CliIo): Command {
     .action(async (target: string | undefined, options: ClientOptions) => {
       const path = `/api/v1/what-if${queryOf(target)}`
       const api = await connect(options, io)
-      const body = await api.expect(path, { timeoutMs: ANSWER_MS })
+      const response = await api.send(path, { timeoutMs: ANSWER_MS })
+      const { status, body } = response
+      const isAboutOne = target !== undefined && !target.includes('=') && options.json !== true
+      const ask = async () => (isAboutOne ? askBelongings(api, target, { searchesDisk: true }) : null)
+      if (status !== 200) {
+        const left = status === 404 || status === 409 ? await ask() : null
+        if (left === null) throw api.refusal(response)
+        io.note(`${target} is down already; \`sudo constellation status\` shows what that has stopped`)
+        io.print(replacementLines(left))
+        io.exitCode = 1
+        return
+      }
       const answer = api.parse(body) as WhatIfAnswer
       if (answer.mayBeStale) io.note(STALE_NOTE)
       if (options.json === true) printBody(io, body)
       else io.print((await import('./lines.ts')).answerLines(answer))
+      const left = await ask()
+      if (left !== null) io.print(['', ...replacementLines(left)])
       const verdicts = answer.scenarios.map(({ verdict }) => verdict)
       io.exitCode = verdicts.includes('down') ? 1 : verdicts.includes('unknown') ? 2 : 0
     })

@@ -1,4 +1,5 @@
 import { Type } from 'typebox'
+import { BELONGING_KINDS, BELONGING_STATES, type BelongingsAnswer } from '../../contract/belongings.ts'
 import { OUTCOMES, SUBJECT_KINDS } from '../../contract/consequence.ts'
 import { badRequest } from '../../http/base/errors.ts'
 import { firstParam } from '../../http/base/query.ts'
@@ -12,6 +13,18 @@ export interface Target {
   readonly node?: string | undefined
   readonly zone?: string | undefined
 }
+
+/** Which host is to be replaced; by default the one that answers. */
+export interface BelongingsQuestion {
+  readonly node?: string | undefined
+  readonly searchesDisk: boolean
+}
+
+/** An answer without what the caller may not read could say that nothing stays down or is left, so such a caller is refused. */
+const READS_ALL = {
+  permission: 'operator:read',
+  andPermissions: ['node:read', 'service:read', 'project:read'],
+} as const
 
 const text = (description: string) => Type.String({ description })
 const hosts = (description: string) => Type.Array(Type.String(), { description })
@@ -42,6 +55,19 @@ const AnswerSchema = Type.Object({
   ),
 })
 
+const BelongingsSchema = Type.Object({
+  node: Type.String(),
+  belongings: Type.Array(
+    Type.Object({
+      kind: text(BELONGING_KINDS.join(', ')),
+      state: text(BELONGING_STATES.join(', ')),
+      text: text('One line for people'),
+      steps: Type.Array(text('How to move it, with commands in backticks')),
+    }),
+  ),
+  next: Type.Array(text('What to do next to replace the host')),
+})
+
 /** /api/v1/what-if. */
 export function addWhatIfRoute(
   routes: Routes,
@@ -50,9 +76,7 @@ export function addWhatIfRoute(
   routes.add({
     method: 'GET',
     url: '/api/v1/what-if',
-    // An answer without what the caller may not read could say that nothing stays down, so such a caller is refused.
-    permission: 'operator:read',
-    andPermissions: ['node:read', 'service:read', 'project:read'],
+    ...READS_ALL,
     summary:
       'What would stop or move if a host or a zone failed; without a parameter, for every host in turn.',
     query: query({ node: 'The host that fails', zone: 'The zone whose hosts fail together' }),
@@ -67,5 +91,31 @@ export function addWhatIfRoute(
       if (node !== undefined && zone !== undefined) throw badRequest('give either ?node or ?zone, not both')
       return whatIf({ node, zone }, clientSignal(reply))
     },
+  })
+}
+
+/** /api/v1/belongings. */
+export function addBelongingsRoute(
+  routes: Routes,
+  list: (question: BelongingsQuestion, signal: AbortSignal) => Promise<BelongingsAnswer>,
+): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/belongings',
+    ...READS_ALL,
+    summary: 'What only one host has, how to move each thing, and the next step to replace that host.',
+    query: query({
+      node: 'The name of the host; by default this one',
+      disk: 'With the value false: read only the records, and do not search its disk',
+    }),
+    responses: { 200: { description: 'OK', json: BelongingsSchema }, 404: 'There is no such host' },
+    answer: (request, reply) =>
+      list(
+        {
+          node: firstParam(request.query, 'node'),
+          searchesDisk: firstParam(request.query, 'disk') !== 'false',
+        },
+        clientSignal(reply),
+      ),
   })
 }

@@ -1,3 +1,4 @@
+import { backupAdvice } from '../backups/advice.ts'
 import { splitKey } from '../model/data-keys.ts'
 import { ProjectError } from '../model/errors.ts'
 import { groupsOf, projectOf, splitOf } from '../model/groups.ts'
@@ -5,7 +6,7 @@ import { modeOf } from '../model/mode.ts'
 import { dataHolderOf } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { liveVersions } from '../model/record.ts'
-import { type Cluster, zoneOf } from '../schedule/cluster.ts'
+import type { Cluster } from '../schedule/cluster.ts'
 import { candidates } from '../schedule/eligibility.ts'
 import { deployCommandOf } from '../schedule/following.ts'
 import { standbyCandidates } from '../schedule/standby/choosing.ts'
@@ -31,22 +32,9 @@ export function remediesFor(record: Project, cause: Cause, run: DryRun): readonl
 }
 
 /** Returns the remedy for data of which no copy remains. */
-export function backupRemedy(record: Project, { cluster }: DryRun): Remedy {
-  const hosts = cluster.nodes.flatMap(({ name, status }) => (status === 'up' ? name : [])).sort()
-  const others = hosts.filter((name) => !record.homes.some(({ node }) => node === name))
-  const target =
-    others.find((name) => zoneOf(cluster, name) !== zoneOf(cluster, dataHolderOf(record))) ??
-    others[0] ??
-    hosts[0]
-  const text = target === undefined ? 'back it up to S3 or SFTP' : 'back it up to another host'
-  const [main = record] = groupsOf(projectOf(record), cluster.projects)
-  const to = target ?? 'TARGET'
-  if (main.declared === undefined)
-    return { text, command: `sudo constellation projects backup ${projectOf(record)} --to ${to}` }
-  return {
-    text: `${text}: add \`{ to: ${to} }\` to \`backup:\` in the file (${main.declared.where})`,
-    command: deployCommandOf(main, []),
-  }
+export function backupRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
+  const { text, command } = backupAdvice(projectOf(record), { avoid: outage.lost }, cluster)
+  return { text, command }
 }
 
 function remedyFor(record: Project, cause: Exclude<Cause, 'dependency'>, run: DryRun): Remedy | null {
@@ -114,7 +102,7 @@ function standbyRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
 }
 
 /** Prefixes the value of a flag with the service that a user has placed. A plain value applies to the remaining services. */
-function forGroup(record: Project, value: string): string {
+export function forGroup(record: Project, value: string): string {
   const service = splitOf(record)?.groups.find(({ name }) => name === record.name)?.placed[0]
   return service === undefined ? value : `${service}=${value}`
 }

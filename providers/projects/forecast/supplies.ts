@@ -33,7 +33,12 @@ export function missingSupplyOf(
     : { cause: 'source', text: `no remaining host has the files of the source "${source}"` }
 }
 
-function isAvailable({ reference, origin, build }: PinnedImage, platform: string, cluster: Cluster): boolean {
+/** Tells whether a registry or a host that is up can provide an image for a platform. */
+export function isAvailable(
+  { reference, origin, build }: PinnedImage,
+  platform: string,
+  cluster: Cluster,
+): boolean {
   const keepers = build?.results[platform]?.hosts ?? (origin === undefined ? null : [origin])
   const canSend = (node: string): boolean =>
     statusOf(cluster, node) === 'up' && nodeOf(cluster, node)?.platform === platform

@@ -120,10 +120,14 @@ export function followStatusOf(
 }
 
 /** Returns the command that deploys a project again with these flags, from its source if it follows one. */
-export function deployCommandOf({ name, partOf, follows }: Project, flags: readonly string[]): string {
+export function deployCommandOf(
+  { name, partOf, follows }: Project,
+  flags: readonly string[],
+  folder = 'FOLDER',
+): string {
   const files = follows
     ? ['--from', follows.source, follows.path, ...follows.files.flatMap((file) => ['-f', file])]
-    : ['FOLDER']
+    : [folder]
   const words = [...files, '--name', partOf ?? name, ...flags]
   return `sudo constellation deploy ${words.map(shellQuote).join(' ')}`
 }

@@ -2,7 +2,7 @@ import t from 'tap'
 import { until } from '../../until.ts'
 import { localCluster } from '../local-cluster.ts'
 import { installedHost } from './doctor-host.ts'
-import { inProcess } from './run.ts'
+import { inProcess, runInProcess } from './run.ts'
 
 t.test('one command takes a dead host out of the members, the Raft group and the cordons', async (t) => {
   const { n1, n3 } = await localCluster(t, ['n1', 'n2', 'n3'])
@@ -38,4 +38,28 @@ t.test('it finishes a partial removal, stops at a refusal, and spares a successo
   }
   answers['DELETE /api/v1/raft/peers/n3'] = { body: JSON.stringify(unnamed) }
   t.match(await forget(), { code: 0 }, 'only the Raft group knew it, and a new host has its name')
+})
+
+t.test('it names what the host has before it acts, and asks only on a terminal', async (t) => {
+  const { agent, answers } = await installedHost(t)
+  const forget = (input?: string, ...flags: string[]) =>
+    runInProcess(
+      ['forget', 'n3', '--http-addr', agent.address, ...flags],
+      input ? { input, isTyped: true } : {},
+    )
+  const belongings = [{ state: 'needed', text: 'the only backups', steps: [] }]
+  const list = 'GET /api/v1/belongings?node=n3&disk=false'
+  answers[list] = { body: JSON.stringify({ node: 'n3', belongings, next: ['add a target'] }) }
+  answers['GET /api/v1/nodes'] = { body: JSON.stringify([{ name: 'n3', id: 'old', status: 'failed' }]) }
+  answers['PUT /v1/agent/force-leave/n3?prune'] = {}
+  t.match(await forget('no\n'), { out: /the only backups\nType "n3"/, err: /nothing has changed/ })
+  t.same(
+    agent.seen.filter(({ method }) => method !== 'GET'),
+    [],
+  )
+  t.match(await forget('n3\n'), { code: 0 })
+  for (const done of [await forget(), await forget('no\n', '--yes')])
+    t.match(done, { code: 0, out: /^forgotten: n3\n$/, err: /the only backups.*add a target\n$/s })
+  answers[list] = { status: 403 }
+  t.match(await forget(), { code: 0, err: /unknown .*403/ })
 })

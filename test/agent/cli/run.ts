@@ -65,6 +65,8 @@ export async function runInProcess(
     readonly input?: string | Uint8Array
     /** Standard output is a terminal. */
     readonly isTTY?: boolean
+    /** Standard input is a terminal too, at which somebody types `input`. */
+    readonly isTyped?: boolean
     readonly features?: readonly Feature[]
   } = {},
 ): Promise<Finished> {
@@ -74,9 +76,11 @@ export async function runInProcess(
     args,
     {
       env: options.env ?? {},
-      stdin: Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]),
+      stdin: Object.assign(Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]), {
+        isTTY: options.isTyped,
+      }),
       stdout: {
-        isTTY: options.isTTY,
+        isTTY: options.isTTY ?? options.isTyped,
         write(chunk, done) {
           out.push(Buffer.from(chunk))
           done?.()

@@ -39,7 +39,7 @@ import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
 import { addPollersRoute } from '../../../agent/features/traefik/pollers.ts'
 import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
 import { addTraefikRoutes, traefikStatus } from '../../../agent/features/traefik/routes.ts'
-import { addWhatIfRoute } from '../../../agent/features/what-if/routes.ts'
+import { addBelongingsRoute, addWhatIfRoute } from '../../../agent/features/what-if/routes.ts'
 import { notFound } from '../../../agent/http/base/errors.ts'
 import { KnownHosts } from '../../../agent/http/base/known-hosts.ts'
 import type { FeatureInterfaces, HttpCollaborators } from '../../../agent/http/collaborators.ts'
@@ -221,6 +221,7 @@ function featuresOver(
   addDrillRoutes(routes, () => ({ plan: noDrill, begin: noDrill, follow: noDrill }))
   addShutdownRoutes(routes, { isUnderWay: false, lines: [] }, () => {})
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
+  addBelongingsRoute(routes, async () => ({ node: 'n1', belongings: [], next: [] }))
   addWhatIfRoute(routes, async () => ({ mayBeStale: false, alreadyDown: [], scenarios: [] }))
   addRolesRoutes(routes, {
     report: async () => [],

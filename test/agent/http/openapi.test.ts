@@ -88,7 +88,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/projects/*/jobs',
     'POST /api/v1/projects/*/jobs/*/runs',
     'GET /api/v1/backups',
-    'GET /api/v1/backups/held',
+    'GET /api/v1/belongings',
     'GET /api/v1/outdated',
     'POST /api/v1/outdated',
     'GET /api/v1/snapshot/backups',

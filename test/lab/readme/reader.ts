@@ -6,12 +6,12 @@ import { JOIN, type Step, sameButToken } from '../quick-start.ts'
 const COMMAND_MS_MAX = 400_000
 
 /**
- * Types a command as `admin` on a pseudo-terminal, and returns what the screen shows. It answers one question with yes.
+ * Types a command as `admin` on a pseudo-terminal, and returns what the screen shows. It answers one question, with yes or with the name that it asks for.
  * @throws Error with the output if the command fails
  */
 export async function type(site: ProjectSite, command: string, host = 'n1'): Promise<string> {
-  const replies = `until [ -e .code ] || grep -qsi '\\[y/n\\]' .screen; do sleep 0.3; done
-    [ -e .code ] || echo y; until [ -e .code ]; do sleep 0.3; done`
+  const replies = `until [ -e .code ] || grep -qsiE '\\[y/n\\]|^Type ".*" to go' .screen; do sleep 0.3; done
+    [ -e .code ] || grep -oP '^Type "\\K[^"]+' .screen || echo y; until [ -e .code ]; do sleep 0.3; done`
   const session = quoted(`stty cols 100 rows 50; ${command}; echo $? >.code`)
   const script = `rm -f .code .screen; (${replies}) | SHELL=/bin/sh script -qfc ${session} .screen`
   const raw = await asAdmin(site.lab.host(host), script, COMMAND_MS_MAX)

@@ -54,9 +54,9 @@ t.test(
 t.test('what-if and drain name the backups that a host holds', { timeout: 400_000 }, async (t) => {
   t.match(
     (await cli('what-if n2')).out,
-    /backups of shop +out of reach: the only backups of "shop".*\n.*--to TARGET/,
+    /backups of shop +out of reach: the only backups of "shop".*\n.*projects backup shop --to (n3|TARGET)/,
   )
-  t.match(await cli('drain n2'), { code: 0, err: /n2 holds the only backups of "shop"/ })
+  t.match(await cli('drain n2'), { code: 0, err: /needed +the only backups of "shop"/ })
   await run('uncordon n2')
 })
 
@@ -198,7 +198,7 @@ t.test(
     await withoutTarget(() =>
       sh('echo other >other; restic -r "$1" --no-cache key passwd --new-password-file other', repository),
     )
-    await reported(/the backups of the project "shop" in n2 cannot be read.*password does not open/s)
+    await reported(/the backups of the project "shop" cannot be read.*n2.*password does not open/s)
     await withoutTarget(() => sh('rm -r "$1"', repository))
     await reported(/cannot be read.*its repository has vanished/s)
     t.match(await run('projects shop'), /backup: unreadable/)

@@ -53,6 +53,10 @@ export function setUpOrdering(
       orders: await service.orders(),
     }),
   )
+  host.belongings.push({
+    kind: 'credential',
+    list: async (leaving) => (await import('../forecast.ts')).orderingBelongings(leaving),
+  })
   host.findings.add({
     isShared: true,
     async find() {

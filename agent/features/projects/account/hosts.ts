@@ -3,6 +3,7 @@ import type { DeletionOrder } from '../../../../providers/projects/data/account/
 import type { Intent } from '../../../../providers/projects/data/account/users.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
+import type { StoredOnHost } from '../../../../providers/restic/helper/listing.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { Host } from '../../../contract/host.ts'
 
@@ -27,6 +28,7 @@ export interface HostRefusal {
 export type AccountQuestion =
   | RefusalQuestion
   | { readonly kind: 'inventory'; readonly records: readonly string[]; readonly isMeasured: boolean }
+  | { readonly kind: 'stored'; readonly targets: readonly string[] }
   | ({ readonly kind: 'delete' } & DeletionOrder)
 
 /** What the hosts have of some records. */
@@ -66,6 +68,15 @@ export class AccountHosts {
       inventories: answers.flatMap((answer) => (Array.isArray(answer) ? (answer as Inventory[]) : [])),
       silent: nodes.filter((_, at) => !Array.isArray(answers[at])),
     }
+  }
+
+  /**
+   * Asks one host which projects and repositories its disk has.
+   * @param targets the folders that backup targets name
+   * @throws ProjectError `PRJ_REFUSED` if the host is away or cannot tell
+   */
+  async stored(node: string, targets: readonly string[], signal: AbortSignal): Promise<StoredOnHost> {
+    return (await this.#ask(node, { kind: 'stored', targets }, ASK_MS, signal)) as StoredOnHost
   }
 
   /** Returns null also if the host does not answer: it checks again before it changes anything. Never rejects. */

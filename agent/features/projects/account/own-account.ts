@@ -5,6 +5,7 @@ import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
 import { refusalFor, removalRefusal, usersOfData } from '../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { OwnPools } from '../wiring/own-pools.ts'
@@ -43,6 +44,12 @@ export async function answerAccount(
       // An old record could call data replaced that the project has gone back to.
       await store.refresh({ signal, timeoutMs: CONFIRM_MS })
       return deleteReplaced(pools().host, pools().standbys, question, signal).then(() => null)
+    case 'stored': {
+      const helper = data.names?.()
+      if (!helper || !(await helper.isAvailable(signal)))
+        throw new ProjectError('PRJ_REFUSED', 'it runs Podman, or its agent runs in a container')
+      return inventories.run(() => helper.run('listStored', [data.dataDir(), question.targets], signal))
+    }
     case 'inventory': {
       const { host } = pools()
       const take = async (name: string) => {

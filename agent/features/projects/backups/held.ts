@@ -1,6 +1,6 @@
 /* The backups that lie on a host of the cluster, for everybody who is about to do without that host. */
 
-import { standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { type BackupRecords, standingOf } from '../../../../providers/projects/backups/standing.ts'
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../providers/projects/model/backups/policy.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
@@ -16,12 +16,10 @@ export interface HeldBackups {
   readonly name: string
   /** Its targets on those hosts. */
   readonly addresses: readonly string[]
-  /** Its other targets that have backups and are not known to be unreadable. */
+  /** Its other targets that have a backup of each group, and are not known to be unreadable. */
   readonly others: readonly string[]
   /** One line for people. */
   readonly text: string
-  /** The command that adds a target; null if there is another one. */
-  readonly remedy: string | null
 }
 
 /** Reads only the records, and asks no target. A path without a host counts as a disk of the host that has last written to it. */
@@ -30,47 +28,50 @@ export function backupsHeldBy(
   cluster: Cluster,
   nodes: ReadonlySet<string>,
 ): readonly HeldBackups[] {
-  return [...store.backups.values.values()].sort(byName).flatMap((policy): HeldBackups | [] => {
-    const records = backupRecordsOf(store, policy, cluster)
-    const targets = policy.targets.flatMap(({ id, address }) => {
-      // The results outlast the tasks of a removed project.
-      const keys = Object.keys(records.queue.tasks).filter((key) => key.startsWith(`backup/${id}/`))
-      const writers = keys.flatMap((key) => taskStateOf(records.queue, key).lastOk?.node ?? [])
-      const hosts = address.startsWith('/') ? writers : [parseTarget(address).node ?? []].flat()
-      const isReadable =
-        writers.length > 0 &&
-        !hosts.some((node) => isLost(cluster, node)) &&
-        !records.tasks.some(
-          (task) => keys.includes(task.key) && standingOf(task, records, cluster)?.state === 'unreadable',
-        )
-      return { address, isHeld: hosts.some((node) => nodes.has(node)), isReadable }
-    })
-    const addresses = targets.flatMap(({ address, isHeld }) => (isHeld ? address : []))
-    const others = targets.flatMap(({ address, isHeld, isReadable }) =>
-      !isHeld && isReadable ? address : [],
-    )
-    return addresses.length === 0
-      ? []
-      : { name: policy.name, addresses, others, ...wordsFor(policy, addresses, others) }
-  })
+  return [...store.backups.values.values()]
+    .sort(byName)
+    .flatMap((policy) => heldOf(policy, backupRecordsOf(store, policy, cluster), cluster, nodes) ?? [])
 }
 
-function wordsFor(
-  { name }: BackupPolicy,
-  addresses: readonly string[],
-  others: readonly string[],
-): Pick<HeldBackups, 'text' | 'remedy'> {
-  const [owner, command] =
-    name === CLUSTER_POLICY ? ['the cluster', 'snapshot backup'] : [`"${name}"`, `projects backup ${name}`]
+/** As `backupsHeldBy`, for one policy; null if those hosts have none of its backups. */
+export function heldOf(
+  policy: BackupPolicy,
+  records: BackupRecords,
+  cluster: Cluster,
+  nodes: ReadonlySet<string>,
+): HeldBackups | null {
+  const targets = policy.targets.flatMap(({ id, address }) => {
+    // The results outlast the tasks of a removed project.
+    const keys = Object.keys(records.queue.tasks).filter((key) => key.startsWith(`backup/${id}/`))
+    const writers = keys.flatMap((key) => taskStateOf(records.queue, key).lastOk?.node ?? [])
+    const hosts = address.startsWith('/') ? writers : [parseTarget(address).node ?? []].flat()
+    const isReadable =
+      writers.length > 0 &&
+      records.tasks.every(
+        ({ kind, target, key }) =>
+          kind !== 'backup' || target.id !== id || taskStateOf(records.queue, key).lastOk !== null,
+      ) &&
+      !hosts.some((node) => isLost(cluster, node)) &&
+      !records.tasks.some(
+        (task) => keys.includes(task.key) && standingOf(task, records, cluster)?.state === 'unreadable',
+      )
+    return { address, isHeld: hosts.some((node) => nodes.has(node)), isReadable }
+  })
+  const addresses = targets.flatMap(({ address, isHeld }) => (isHeld ? address : []))
+  const others = targets.flatMap(({ address, isHeld, isReadable }) => (!isHeld && isReadable ? address : []))
+  return addresses.length === 0
+    ? null
+    : { name: policy.name, addresses, others, text: textOf(policy, addresses, others) }
+}
+
+function textOf({ name }: BackupPolicy, addresses: readonly string[], others: readonly string[]): string {
+  const owner = name === CLUSTER_POLICY ? 'the cluster' : `"${name}"`
   const where = listed(
     addresses.map((each) =>
       each.startsWith('/') ? `${each} (unless that is mounted from elsewhere)` : each,
     ),
   )
   return others.length === 0
-    ? {
-        text: `the only backups of ${owner}, in the target ${where}`,
-        remedy: `sudo constellation ${command} --to TARGET`,
-      }
-    : { text: `backups of ${owner}, in the target ${where}; others are in ${listed(others)}`, remedy: null }
+    ? `the only backups of ${owner}, in the target ${where}`
+    : `backups of ${owner}, in the target ${where}; others are in ${listed(others)}`
 }

@@ -343,7 +343,7 @@ export const PROJECT_CODES = {
     severity: 'warn',
     dependsOn: STALE,
     meaning:
-      'The repository of a project has vanished, no longer opens, lacks the last backup, or has been out of reach for 15 minutes. Each is checked twice an hour.',
+      'The repository of a project has vanished, no longer opens, lacks the last backup, or has been out of reach for 15 minutes. Each is checked twice an hour. The loss of the host with the only backups counts at once.',
     remedy:
       'Bring back its host, its disk or its keys. If the backups are lost, begin anew with `sudo constellation projects backup NAME --to TARGET`, and drop a former target with `--remove`.',
   },

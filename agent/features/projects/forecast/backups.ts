@@ -1,3 +1,4 @@
+import { backupAdvice } from '../../../../providers/projects/backups/advice.ts'
 import { CLUSTER_POLICY } from '../../../../providers/projects/model/backups/policy.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
 import type { Forecast } from '../../../contract/forecast.ts'
@@ -8,13 +9,14 @@ import { backupsHeldBy } from '../backups/held.ts'
 export function backupForecast({ store, clusterOf }: ProjectsContext): Forecast {
   const cluster = clusterOf()
   return ({ lost }) =>
-    backupsHeldBy(store, cluster, lost).map(
-      ({ name, text, remedy }): Consequence => ({
+    backupsHeldBy(store, cluster, lost).map(({ name, text, others }): Consequence => {
+      const advice = backupAdvice(name, { avoid: lost }, cluster)
+      return {
         kind: 'backups',
         name: name === CLUSTER_POLICY ? 'the cluster' : name,
         outcome: 'reduced',
         text: `out of reach: ${text}`,
-        ...(remedy !== null && { remedy: `add a target elsewhere: \`${remedy}\`` }),
-      }),
-    )
+        ...(others.length === 0 && { remedy: `${advice.text}: \`${advice.command}\`` }),
+      }
+    })
 }

@@ -39,6 +39,20 @@ export function setUpApi(
       )
     return new Map(pushed.map((name) => [name, holdersOf(name)]))
   }
+  host.belongings.push({
+    kind: 'files',
+    async list({ name: node }, signal) {
+      const pushed = (await host.views.holdersOfPushed?.([...records.sources.values.keys()], signal)) ?? []
+      return [...pushed]
+        .filter(([, holders]) => holders.join() === node)
+        .map(([name]) => ({
+          kind: 'files',
+          state: 'needed',
+          text: `the pushed files of the source "${name}"`,
+          steps: [`see why no other host has a copy: \`sudo constellation files ${name}\``],
+        }))
+    },
+  })
   setUpFindings(host, records, own, askHosts)
   setUpMetrics(host, records, own)
   announceRevisions(host, records)

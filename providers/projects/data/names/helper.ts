@@ -4,9 +4,9 @@ import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
 import { BackupHelpers } from '../../../restic/helpers.ts'
 import type { BackupHelperTasks } from '../../../restic/main.ts'
 
-type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap'
+type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap' | 'listStored'
 
-/** Renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
+/** Lists, renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
 export class NameHelper {
   readonly #helpers: BackupHelpers
   readonly #engine: CommandHelpersCollaborators['engine']

@@ -15,7 +15,7 @@ t.test('what-if on three agents', async (t) => {
   await endsWith(0)
   t.match(
     (await n1.run('what-if', 'n2')).out,
-    /^If n2 fails, nothing stays down.\n +holds +quorum +2 of 3 voters left\n.*\n\nNot set up: floating address, public DNS, Traefik, certificates, certificate renewal.\n$/,
+    /^If n2 fails, nothing stays down.\n +holds +quorum +2 of 3 voters left\n.*\n\nNot set up: floating address, public DNS, Traefik, certificates, certificate renewal.\n\nOnly n2 has:\n +optional +one of 3 votes/,
   )
   t.match(await n1.run('what-if', 'zone=a'), {
     code: 1,
@@ -49,11 +49,33 @@ t.test('what-if on three agents', async (t) => {
     (await n1.run('what-if', 'n1')).out,
     /^Down already.*: n3.*down +quorum +1 of 3 .*fix: bring n3 back/s,
   )
-  t.match(await n1.run('what-if', 'n3'), { code: 1, err: /n3 is down already/ })
+  t.match(await n1.run('what-if', 'n3'), {
+    code: 1,
+    err: /n3 is down already/,
+    out: /unknown +n3 does not answer.*forget n3`\n$/s,
+  })
 
   await n2.stop()
   await until(async () => (await n1.run('what-if')).err.includes('this node has no leader'))
   t.match(await n1.run('what-if'), { code: 1, out: /n2 and n3.*If n1 fails/s })
+})
+
+t.test('the commands lead from the only voter to its successor', async (t) => {
+  const { n1, n2 } = await localCluster(t, ['n1', 'n2'], ({ cluster }) => ({
+    cluster: { ...cluster, bootstrap_expect: undefined },
+  }))
+  const shows = (expected: RegExp) =>
+    until(async () => expected.test((await n2.run('what-if', 'n1')).out), {
+      within: 30_000,
+      why: () => [n2.run('what-if', 'n1')],
+    })
+  await shows(/needed +the only vote.*Next.*`sudo constellation drain n1/s)
+  await n1.put('/v1/agent/service/register', { Name: 'printer' })
+  await shows(/needed +the service "printer"/)
+  t.match(await n2.run('drain', 'n1'), { code: 0, err: /needed +the service "printer".*Next/s })
+  t.match((await n2.run('status')).out, /^drained +n\d; `sudo constellation what-if n\d`/m)
+  await n1.put('/v1/agent/service/deregister/printer', {})
+  await shows(/Nothing that the cluster manages is left.*disable --now.*forget n\d`\n$/s)
 })
 
 t.test('a token that may not read everything is refused', async (t) => {
@@ -93,6 +115,10 @@ t.test('public DNS counts once its first plan is confirmed', async (t) => {
   t.match((await n1.run('what-if')).out, /Not set up: .*public DNS/)
   await until(async () => (await n1.run('dns', 'apply')).code === 0)
   t.match((await n1.run('what-if')).out, /down +public DNS .* would still lead to a lost host/)
+  t.match(
+    (await n1.run('what-if', 'n1')).out,
+    /needed +the token for DNS.*the only running agent.*Next.*invite/s,
+  )
 })
 
 t.test(

@@ -1,10 +1,12 @@
 import t from 'tap'
 import { backupsHeldBy } from '../../../../agent/features/projects/backups/held.ts'
 import { backupRecordsOf } from '../../../../agent/features/projects/backups/records.ts'
+import { backupBelongings } from '../../../../agent/features/projects/belongings/backups.ts'
 import {
   policyFindings,
   verificationHints,
 } from '../../../../agent/features/projects/findings/rules/backups.ts'
+import { backupAdvice } from '../../../../providers/projects/backups/advice.ts'
 import { checkTargets, checkTasksOf } from '../../../../providers/projects/backups/checks.ts'
 import { fingerprintOf } from '../../../../providers/projects/backups/fingerprint.ts'
 import { standingOf, withSettingsNoted } from '../../../../providers/projects/backups/standing.ts'
@@ -184,12 +186,46 @@ t.test('the host of a target holds the backups, and its absence counts at once',
   backUp()
   await check()
   policy.targets.push({ ...policy.targets[0], id: 'u', address: 'n2' })
-  t.match(held('n3'), [{ text: 'the only backups of "shop", in the target n3', remedy: /--to TARGET/ }])
-  t.match(held('n2'), [{ text: /others are in n3/, remedy: null }])
+  t.match(held('n3'), [{ text: 'the only backups of "shop", in the target n3' }])
+  t.match(held('n2'), [{ text: /others are in n3/ }])
   t.same(held('n1'), [])
   model.set('n3', 'off').pass(30)
   t.has([standing(), dueIn('check')], [{ state: 'unreadable' }, 0])
   t.match(held('n2'), [{ text: /the only backups/ }])
+})
+
+t.test('the loss of the only backups is a finding before any check has failed', async (t) => {
+  const { model, policy, store, cluster, backUp, findings } = setUp()
+  backUp()
+  model.set('n3', 'off').pass(30)
+  t.match(policyFindings(policy, store, cluster()), [
+    { code: 'project-backup-unreadable', remedy: /`sudo constellation projects backup shop --to n2`/ },
+  ])
+  policy.targets.unshift({ ...policy.targets[0], id: 'u', address: 'n2' })
+  backUp()
+  t.same(findings(), [])
+})
+
+t.test('a host that is replaced gives up its target only after another one has a backup', async (t) => {
+  const { model, policy, store, cluster, backUp } = setUp()
+  const steps = () =>
+    backupBelongings({ store, cluster: cluster(), leaving: { name: 'n3' } }).flatMap((each) => each.steps)
+  backUp()
+  t.match(steps(), [/another host: `sudo constellation projects backup shop --to n2`/])
+  policy.targets.unshift({ ...policy.targets[0], id: 'u', address: 'n2' })
+  t.match(steps(), [/create a backup in its other target/])
+  backUp()
+  t.match(steps(), [/backup shop --remove n3`/])
+  const projects = [{ ...model.record, declared: { where: 'compose.yaml:2' } }]
+  t.match(backupAdvice('shop', { avoid: ['n3'] }, { ...cluster(), projects }), {
+    text: /add `{ to: n2 }` to `backup:`/,
+    command: /deploy/,
+  })
+  t.match(
+    backupAdvice('shop', { avoid: ['n2', 'n3'] }, cluster()).command,
+    /--to TARGET$/,
+    'the holder would be refused',
+  )
 })
 
 t.test('the fingerprint changes with the mounts, the dumps and the images of databases', async (t) => {

@@ -221,17 +221,3 @@ export const BackedUpProjects = Type.Object({
   mayBeStale,
 })
 export type BackedUpProjects = Static<typeof BackedUpProjects>
-
-export const HeldBackupList = Type.Object({
-  node: Type.String(),
-  backups: Type.Array(
-    Type.Object({
-      name: text('Of the project, or _cluster'),
-      addresses: Type.Array(text('A target on that host')),
-      others: Type.Array(text('Another target that has backups')),
-      text: Type.String(),
-      remedy: nullable(text('The command that adds a target, if there is no other')),
-    }),
-  ),
-})
-export type HeldBackupList = Static<typeof HeldBackupList>

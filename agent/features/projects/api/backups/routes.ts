@@ -2,15 +2,13 @@ import type { FastifyRequest } from 'fastify'
 import { authorOf, bodyOf } from '../../../../http/base/api-requests.ts'
 import { badRequest } from '../../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../../http/base/leader-call.ts'
-import { firstParam } from '../../../../http/base/query.ts'
-import { query } from '../../../../http/base/schemas.ts'
 import type { Routes } from '../../../../http/route-table.ts'
 import { isCurrent } from '../../deploy/records.ts'
 import { BackupRestoreAnswer } from '../answers.ts'
 import type { ProjectsContext } from '../context.ts'
 import { detailOf, projectName } from '../project-routes.ts'
 import { answering } from '../requests.ts'
-import { BackedUpProjects, BackupRestoreRequest, HeldBackupList } from './answers.ts'
+import { BackedUpProjects, BackupRestoreRequest } from './answers.ts'
 import { addPolicyRoutes, BACKUP_REFUSALS } from './policy-routes.ts'
 
 /** Adds the routes about the backups of projects. `projectName` keeps them away from the cluster's own policy. */
@@ -65,23 +63,6 @@ export function addBackupRoutes(routes: Routes, context: ProjectsContext): void 
       const { backedUpProjects } = await import('./status.ts')
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       return { projects: backedUpProjects(context), mayBeStale }
-    },
-  })
-  routes.add({
-    method: 'GET',
-    url: '/api/v1/backups/held',
-    permission: 'project:read',
-    summary: 'The backups that lie on a host. It asks no target.',
-    query: query({ node: 'The name of the host; by default this one' }),
-    responses: { 200: { description: 'OK', json: HeldBackupList } },
-    async answer(request): Promise<HeldBackupList> {
-      const { backupsHeldBy } = await import('../../backups/held.ts')
-      const node = firstParam(request.query, 'node') || context.node
-      const held = backupsHeldBy(context.store, context.clusterOf(), new Set([node]))
-      return {
-        node,
-        backups: held.map((each) => ({ ...each, addresses: [...each.addresses], others: [...each.others] })),
-      }
     },
   })
 }

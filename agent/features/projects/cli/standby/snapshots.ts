@@ -4,6 +4,7 @@ import { lasting } from '../../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../../cli/client-command.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
+import { confirmOnTerminal } from '../../../../cli/setup/dialogue.ts'
 import { localTime, renderTable } from '../../../../cli/table.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
 import type { PoolSnapshotList } from '../../api/standby-answers.ts'
@@ -18,6 +19,7 @@ const LOSS_LINE =
 
 export interface PoolSnapshotsOptions extends ClientOptions {
   readonly delete?: string
+  readonly yes?: boolean
 }
 
 /** `projects snapshots`. */
@@ -26,11 +28,16 @@ export async function runSnapshots(io: CliIo, address: string, options: PoolSnap
   const { delete: id } = options
   if (id === undefined) return show(io, options, pathOf(name, 'snapshots'), listLines)
   // The id becomes part of a URL, where ".." would address the project itself.
-  if (snapshotsIn([id]).length === 0)
+  const [snapshot] = snapshotsIn([id])
+  if (snapshot === undefined)
     throw new CliError(
       'CLI_USAGE',
       `${JSON.stringify(id)} is not the id of a snapshot; \`constellation projects snapshots ${name}\` lists them`,
     )
+  if (snapshot.kind === 'unsent')
+    await confirmOnTerminal(io, address, options, [
+      `${id} has writes that no other host has received. They are deleted for good.`,
+    ])
   const rest = await call<PoolSnapshotList>(await connect(options, io), pathOf(name, `snapshots/${id}`), {
     method: 'DELETE',
   })

@@ -29,7 +29,12 @@ export function snapshotsCommand(io: CliIo): Command {
       'gitea --delete 1-20260131T120000000Z-v3-unsent',
     ),
   )
-    .option('--delete <id>', 'delete this snapshot for good', nonEmpty)
+    .option(
+      '--delete <id>',
+      'delete this snapshot for good; on a terminal, it asks before it deletes unsent writes',
+      nonEmpty,
+    )
+    .option(...YES_OPTION)
     .option(...JSON_OPTION)
     .action(async (name: string, options: PoolSnapshotsOptions) =>
       (await import('./snapshots.ts')).runSnapshots(io, name, options),

@@ -1,3 +1,4 @@
+import { backupAdvice } from '../../../../../providers/projects/backups/advice.ts'
 import {
   type BackupRecords,
   failedVerificationOf,
@@ -12,10 +13,12 @@ import type { Project } from '../../../../../providers/projects/model/project.ts
 import { isRemoved, liveVersions } from '../../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { withAddress } from '../../../../../providers/projects/model/wording.ts'
-import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, isLost, nodeOf } from '../../../../../providers/projects/schedule/cluster.ts'
+import { parseTarget } from '../../../../../providers/restic/target.ts'
 import { overdueMs, type QueueState, taskStateOf } from '../../../../../providers/schedules/queue.ts'
 import { lasting, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding, hint, type Summary } from '../../../../findings/finding.ts'
+import { heldOf } from '../../backups/held.ts'
 import { backupRecordsOf } from '../../backups/records.ts'
 import { finding } from '../codes.ts'
 import { withNames } from './with-names.ts'
@@ -35,7 +38,7 @@ export function policyFindings(
   const records = backupRecordsOf(store, policy, cluster)
   return [
     ...records.tasks.flatMap((task) => taskFinding(policy, task, records.queue, cluster) ?? []),
-    ...unreadable(policy, records),
+    ...unreadable(policy, records, cluster),
     ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy, cluster)),
   ].map((each) => withNames(each, policy.name))
 }
@@ -135,29 +138,36 @@ function taskFinding(
   })
 }
 
-function unreadable({ name, targets }: BackupPolicy, records: BackupRecords): readonly Finding[] {
+function unreadable(policy: BackupPolicy, records: BackupRecords, cluster: Cluster): readonly Finding[] {
+  const { name, targets } = policy
   return targets.flatMap((target) => {
     const tasks = records.tasks.filter((task) => task.kind === 'backup' && task.target === target)
-    const [reason] = tasks.flatMap((task) => lastingLossOf(task, records) ?? [])
+    const { node } = parseTarget(target.address)
+    // The absence of the only backups cannot wait for the checks, unless a drain has announced it.
+    const areOnlyOnesLost =
+      node !== null &&
+      isLost(cluster, node) &&
+      !nodeOf(cluster, node)?.isCordoned &&
+      heldOf(policy, records, cluster, new Set([node]))?.others.length === 0
+    const [reason] = tasks.flatMap(
+      (task) =>
+        (areOnlyOnesLost ? standingOf(task, records, cluster)?.reason : lastingLossOf(task, records)) ?? [],
+    )
     if (reason === undefined) return []
     const isOfCluster = name === CLUSTER_POLICY
     return finding(isOfCluster ? 'cluster-backup-unreadable' : 'project-backup-unreadable', {
       node: null,
       subject: `${name}:${target.id}`,
       ...explained(
-        `the backups of ${isOfCluster ? 'the cluster' : `the project "${name}"`} in ${target.address} cannot be read`,
-        reason,
+        `the ${areOnlyOnesLost ? 'only ' : ''}backups of ${isOfCluster ? 'the cluster' : `the project "${name}"`} cannot be read`,
+        withAddress({ address: target.address, text: reason }),
       ),
+      ...(areOnlyOnesLost && { remedy: `Bring their host back, or ${newTargetText(name, node, cluster)}.` }),
     })
   })
 }
 
-function besideData(
-  { name, homes }: Project,
-  policy: BackupPolicy,
-  { projects }: Cluster,
-): readonly Finding[] {
-  const isInFile = projects.some((each) => each.name === policy.name && each.declared)
+function besideData({ name, homes }: Project, policy: BackupPolicy, cluster: Cluster): readonly Finding[] {
   return homes
     .filter(({ node }) => areAllOn(node, policy.targets))
     .map(({ node }) =>
@@ -165,9 +175,12 @@ function besideData(
         node: null,
         subject: name,
         seen: `${node} has both the data of the project "${name}" and all its backups`,
-        ...(isInFile && {
-          remedy: 'Add a target elsewhere to `backup:` in the file and deploy it, or move the project.',
-        }),
+        remedy: `Move the project, or ${newTargetText(policy.name, node, cluster)}.`,
       }),
     )
+}
+
+function newTargetText(policy: string, avoided: string, cluster: Cluster): string {
+  const { text, command } = backupAdvice(policy, { avoid: [avoided] }, cluster)
+  return `${text}: \`${command}\``
 }

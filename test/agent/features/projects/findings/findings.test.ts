@@ -406,7 +406,7 @@ t.test(
 )
 
 function policyOf(target: Partial<BackupTarget> = {}, name = 'shop'): BackupPolicy {
-  const access = { address: 'n9', secret: null, hostKey: null, password: 'p' }
+  const access = { address: 'sftp:ann@n9:/b', secret: null, hostKey: null, password: 'p' }
   const targets = [
     { ...access, id: 't', everyMs: DAY, verifyEveryMs: null, keep: {}, sinceMs: 1e12, ...target },
   ]
@@ -425,7 +425,7 @@ t.test('failed, overdue and unverified backups, and those beside their data', as
   t.same([found(NEW_QUEUE), found(good)], [[], []])
   const failed = found(ran('backup', false, good))
   t.match(failed, [
-    { code: 'project-backup-failed', node: null, detail: `n9: ${WORDS}`, remedy: /backup shop`/ },
+    { code: 'project-backup-failed', node: null, detail: `sftp:ann@n9:/b: ${WORDS}`, remedy: /backup shop`/ },
   ])
   t.notMatch(JSON.stringify(shownTo({ findings: failed, hidden: [] }, () => false)), /sesame|n9/)
   t.match(found(ran('verify', false, good)), [{ code: 'project-backup-unverified' }])

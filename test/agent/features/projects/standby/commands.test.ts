@@ -90,6 +90,22 @@ t.test('snapshots are listed and deleted on all hosts', async (t) => {
   ])
 })
 
+t.test('a terminal asks before unsent writes are deleted, and a script goes on', async (t) => {
+  const { protect, cli, world } = await site(t)
+  await protect()
+  for (const [words, typed, left] of [
+    [UNSENT, 'no\n', 2],
+    [UNSENT, 'shop\n', 1],
+    [`${UNSENT} --yes`, 'no\n', 1],
+    [UNSENT, undefined, 1],
+    [EARLY, 'no\n', 1],
+  ] as const) {
+    world.pools = { n1: poolWith([]), n2: poolWith([EARLY, UNSENT]) }
+    await cli(`projects snapshots shop --delete ${words}`, typed)
+    t.equal(world.pools.n2.snapshots.length, left, `${words} ${typed}`)
+  }
+})
+
 t.test("restore shows its choice, and takes only the holder's snapshots", async (t) => {
   const { protect, cli, world, record } = await site(t)
   await protect()

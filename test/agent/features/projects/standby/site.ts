@@ -44,7 +44,8 @@ export async function site(t: Test) {
   return {
     ...server,
     reportPool,
-    cli: (line: string) => runInProcess(line.split(' '), { env }),
+    cli: (line: string, typed?: string) =>
+      runInProcess(line.split(' '), { env, ...(typed && { input: typed, isTyped: true }) }),
     deploy(flags: string, compose = WITH_DB) {
       writeFileSync(join(folder, 'compose.yaml'), compose)
       return runInProcess(['deploy', folder, '--name', 'shop', ...flags.split(' ')], { env })

@@ -1,0 +1,102 @@
+/* The live data, the copies and the unsent writes that one record has on a host. */
+
+import { addressOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { copiesOf, withHostReplaced } from '../../../../providers/projects/model/record.ts'
+import { serves } from '../../../../providers/projects/schedule/cluster.ts'
+import { ranked, whyNot } from '../../../../providers/projects/schedule/eligibility.ts'
+import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
+import { parseTarget } from '../../../../providers/restic/target.ts'
+import { ADD_HOST_STEP, type Belonging } from '../../../contract/belongings.ts'
+import type { Replacement } from './steps.ts'
+
+/** Lists the data of a record on the host, or else a copy that no other host stands in for. */
+export function copyBelongings(record: Project, replacement: Replacement): readonly Belonging[] {
+  const {
+    leaving: { name, isAlive },
+    cluster,
+  } = replacement
+  const { hasLocalData, pinnedHosts } = modeOf(record)
+  const { move } = record
+  const hosts = pinnedHosts ?? copiesOf(record).map(({ node }) => node)
+  const needed = (...steps: readonly string[]): Belonging[] => [
+    {
+      kind: hasLocalData ? 'data' : 'copy',
+      state: 'needed',
+      text: `${hasLocalData ? 'the data' : 'a copy'} of "${addressOf(record)}"${record.wanted === 'stopped' ? ', which is stopped' : ''}`,
+      steps,
+    },
+  ]
+  // A move whose start fails goes back to its source.
+  if (move?.from === name || move?.to === name)
+    return needed(waitStep(`it has arrived on ${move.to}`, record))
+  if (!hosts.includes(name)) return []
+  if (
+    pinnedHosts === null &&
+    copiesOf(record).some((copy) => copy.node !== name && serves(record, copy, cluster))
+  )
+    return []
+  const standby = standbyWithCopy(record, cluster)
+  if (!isAlive && standby !== null)
+    return needed(
+      `make sure that ${name} is off, and go on with the copy on ${standby}: \`sudo constellation projects takeover ${addressOf(record)}\``,
+    )
+  const to = targetOf(record, hosts, replacement)
+  if (to === undefined) return needed(ADD_HOST_STEP)
+  const command = `sudo constellation projects move ${addressOf(record)} ${to}${hosts.length > 1 ? ` --from ${name}` : ''}`
+  if (isAlive || !hasLocalData) return needed(`move it: \`${command}\``)
+  return targetHostsOf(record, replacement).some((node) => node !== name)
+    ? needed(
+        `make sure that ${name} is off, and restore the newest backup: \`sudo constellation projects restore ${addressOf(record)} --on ${to}\``,
+      )
+    : needed(
+        `no standby and no backup remains, so bring ${name} back, or put your own copy of the data on ${to} and then run \`${command} --existing\``,
+      )
+}
+
+/** Lists the snapshots with unsent writes that the host has reported. */
+export function unsentWrites(
+  record: Project,
+  { leaving: { name, isAlive }, cluster }: Replacement,
+): readonly Belonging[] {
+  const command = `sudo constellation projects snapshots ${addressOf(record)}`
+  return (cluster.poolsOf(record.name).get(name)?.unsent ?? []).map((id) => ({
+    kind: 'unsent-writes',
+    state: isAlive ? 'needed' : 'optional',
+    text: `writes of "${addressOf(record)}" that it had not sent before a takeover`,
+    steps: isAlive
+      ? [
+          `copy what you need from the folder that this shows: \`${command}\``,
+          `then delete them: \`${command} --delete ${id}\``,
+        ]
+      : [`start ${name} again to read them`],
+  }))
+}
+
+/** Returns the step of waiting for something that the cluster does by itself. */
+export function waitStep(until: string, record: Project): string {
+  return `wait until ${until}: \`sudo constellation projects ${projectOf(record)}\``
+}
+
+/** Prefers a host that has neither the backups nor the standby, because those would then have to move too. */
+function targetOf(record: Project, hosts: readonly string[], replacement: Replacement): string | undefined {
+  const { leaving, cluster } = replacement
+  const able = cluster.nodes
+    .map(({ name }) => name)
+    .filter(
+      (name) =>
+        !hosts.includes(name) && whyNot(withHostReplaced(record, leaving.name, name), name, cluster) === null,
+    )
+  const backups = targetHostsOf(record, replacement)
+  const cost = (name: string): number =>
+    2 * Number(backups.includes(name)) + Number(name === record.standby?.node)
+  return ranked(record, able, cluster).toSorted((a, b) => cost(a) - cost(b))[0]
+}
+
+/** Returns the host of each backup target; null for a target that names none. */
+function targetHostsOf(record: Project, { store }: Replacement): readonly (string | null)[] {
+  return (store.backups.values.get(projectOf(record))?.targets ?? []).map(
+    ({ address }) => parseTarget(address).node,
+  )
+}

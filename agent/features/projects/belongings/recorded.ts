@@ -1,0 +1,107 @@
+import { isAvailable } from '../../../../providers/projects/forecast/supplies.ts'
+import { splitKey } from '../../../../providers/projects/model/data-keys.ts'
+import { addressOf, byProject } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { copiesOf, isRemoved, isVerification } from '../../../../providers/projects/model/record.ts'
+import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
+import { listed } from '../../../../runtime/words.ts'
+import type { Belonging, LeavingHost } from '../../../contract/belongings.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { isCurrent } from '../deploy/records.ts'
+import { declaredInForce } from '../deploy/settings/in-force.ts'
+import { backupBelongings } from './backups.ts'
+import { copyBelongings, unsentWrites } from './copies.ts'
+import { settingBelongings } from './settings.ts'
+import { archiveStep, type Replacement } from './steps.ts'
+
+const REFRESH_MS = 2000
+
+/** Lists what the records of projects and backups have only on one host. It asks no host, so it works for a dead one too. */
+export async function recordedBelongings(
+  context: ProjectsContext,
+  leaving: LeavingHost,
+  signal: AbortSignal,
+): Promise<readonly Belonging[]> {
+  const { store } = context
+  const doubts = [
+    ...((await isCurrent(context, { signal, timeoutMs: REFRESH_MS }))
+      ? []
+      : ['no leader has confirmed the records of the projects']),
+    ...store.projects.unreadable.keys().map((name) => `${context.node} cannot read the record of "${name}"`),
+  ]
+  const replacement = { leaving, store, cluster: context.clusterOf() }
+  const found = doubts.map((text): Belonging => ({ kind: 'data', state: 'unknown', text, steps: [] }))
+  for (const groups of byProject(
+    replacement.cluster.projects.filter((each) => !isRemoved(each) && !isVerification(each)),
+  )) {
+    const [main] = groups
+    const declared = await declaredInForce(context, main.name)
+    for (const record of groups)
+      found.push(
+        ...unsentWrites(record, replacement),
+        ...copyBelongings(record, replacement),
+        ...settingBelongings({ record, main, declared }, replacement),
+        ...images(record, replacement),
+      )
+    found.push(...composeFolder(groups, replacement))
+  }
+  return [...found, ...backupBelongings(replacement)]
+}
+
+/** The images of a version that has a copy travel with that copy. */
+function images(record: Project, { leaving: { name }, cluster }: Replacement): readonly Belonging[] {
+  const platform = nodeOf(cluster, name)?.platform ?? ''
+  const without = { ...cluster, nodes: cluster.nodes.filter((node) => node.name !== name) }
+  const running = record.versions.filter(({ number }) =>
+    copiesOf(record).some(({ version }) => version === number),
+  )
+  const travelling = running.flatMap((version) =>
+    Object.values(version.images).map(({ reference }) => reference),
+  )
+  const only = record.versions.flatMap(({ number, images }) =>
+    Object.values(images)
+      .filter(
+        (image) =>
+          !travelling.includes(image.reference) &&
+          isAvailable(image, platform, cluster) &&
+          !isAvailable(image, platform, without),
+      )
+      .map(({ reference }) => ({ number, reference })),
+  )
+  if (only.length === 0) return []
+  const references = [...new Set(only.map(({ reference }) => shellQuote(reference)))].join(' ')
+  return [
+    {
+      kind: 'image',
+      state: 'optional',
+      text: `images of "${addressOf(record)}" that no registry has, for version ${listed([...new Set(only.map(({ number }) => String(number)))])}`,
+      steps: [
+        `save them for "docker load", on ${name}: \`sudo docker save -o ${record.name}-images.tar ${references}\``,
+      ],
+    },
+  ]
+}
+
+function composeFolder(
+  groups: readonly [Project, ...Project[]],
+  { leaving }: Replacement,
+): readonly Belonging[] {
+  const [{ name, folders = {}, follows }] = groups
+  const folder = folders[leaving.name]
+  if (folder === undefined || follows || !leaving.isAlive) return []
+  const keys = groups.flatMap(({ versions }) =>
+    versions.flatMap(({ shape }) => shape.data.map(({ key }) => key)),
+  )
+  const excludes = [...new Set(keys)]
+    .map(splitKey)
+    .flatMap(({ kind, rest }) => (kind === 'folder' && rest !== '.' ? `--exclude=./${rest}` : []))
+  return [
+    {
+      kind: 'files',
+      state: 'optional',
+      text: `the folder ${folder}, from which "${name}" was deployed`,
+      steps: [archiveStep(leaving.name, `${name}-files`, [...excludes, '-C', folder, '.'].map(shellQuote))],
+    },
+  ]
+}
