@@ -58,7 +58,16 @@ export function allEntries(): readonly Entry[] {
     ...rowEntries(),
     ...[CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) => lab([group])),
     { name: 'data-model', kind: 'data-model', args: SEEDS, isCore: true },
+    replay('shutdowns'),
+    replay('docker'),
+    replay('two-hosts', '--hosts', '2'),
   ]
+}
+
+/** Five minutes of seeds reach few operations on hosts, so the slow ones have sequences of their own. */
+function replay(name: string, ...flags: readonly string[]): Entry {
+  const args = ['--replay', `test/data-model/sequences/${name}.txt`, '--no-shrink', ...flags]
+  return { name: `data-model ${name}`, kind: 'data-model', args, isCore: false }
 }
 
 function lab(played: readonly { name: string }[], ...flags: readonly string[]): Entry {

@@ -1,4 +1,4 @@
-/* Three hosts with the Debian package and a Docker engine each, on which several sequences are played side by side. */
+/* Two or three hosts with the Debian package and a Docker engine each, on which several sequences are played side by side. */
 
 import { copyFileSync, globSync } from 'node:fs'
 import { join } from 'node:path'
@@ -44,12 +44,12 @@ export class Cluster {
   }
 
   /** Boots the hosts, which see the folder `shared` with the package as /mnt. The product is not installed yet. */
-  static async boot(shared: string): Promise<Cluster> {
+  static async boot(shared: string, size: number): Promise<Cluster> {
     const [library] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
     if (library !== undefined) copyFileSync(library, join(shared, 'libfaketimeMT.so.1'))
     const network = await Hosts.open(shared, { ...(await dockerHosts()), onDisk: ON_DISK })
     try {
-      const hosts = await Promise.all(HOST_NAMES.map((name) => network.boot(name)))
+      const hosts = await Promise.all(HOST_NAMES.slice(0, size).map((name) => network.boot(name)))
       return new Cluster(network, hosts, library !== undefined)
     } catch (error) {
       await network.close()
@@ -78,21 +78,32 @@ export class Cluster {
     return found
   }
 
+  get names(): string[] {
+    return this.hosts.map(({ name }) => name)
+  }
+
   /** The hosts that have power. */
   get living(): Host[] {
     return this.hosts.filter(({ isOn }) => isOn)
   }
 
-  /** Boots the hosts that are off, and waits until each knows three living voters. */
+  /** Boots the hosts that are off, and waits until each knows that all run projects. Three hosts must all vote, and two must have a leader. */
   async whole(): Promise<void> {
     await Promise.all(this.hosts.filter(({ isOn }) => !isOn).map((host) => host.boot()))
     const isWhole = async (host: Host): Promise<boolean> => {
       const nodes = await api<{ status: string; role: string }[]>(host, 'nodes')
-      const voters = nodes.filter(({ status, role }) => status === 'alive' && /voter|leader/.test(role))
-      return voters.length === 3 && (await api<{ hosts: string[] }>(host, 'projects')).hosts.length === 3
+      const roles = nodes.flatMap(({ status, role }) => (status === 'alive' ? role : []))
+      const { length } = this.hosts
+      const hasVoters = length === 2 || roles.every((role) => /voter|leader/.test(role))
+      return (
+        roles.length === length &&
+        hasVoters &&
+        roles.includes('leader') &&
+        (await api<{ hosts: string[] }>(host, 'projects')).hosts.length === length
+      )
     }
     for (const host of this.hosts)
-      await until(() => isWhole(host), { within: 180_000, why: `${host.name} knows three voters` })
+      await until(() => isWhole(host), { within: 180_000, why: `${host.name} knows the whole cluster` })
   }
 
   close(): Promise<void> {

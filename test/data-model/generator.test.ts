@@ -21,9 +21,18 @@ t.test('seeds that are played together agree on what happens to the hosts', asyn
 })
 
 t.test('every operation is drawn', async (t) => {
-  const drawn = Array.from({ length: 100 }, (_, at) => sequenceOf(at + 1, 60)).flat()
+  const drawn = Array.from({ length: 100 }, (_, at) => sequenceOf(3 * at + 1, 60, 2 + (at % 2))).flat()
   const all = ['new', ...Object.keys(PROJECT_OPERATIONS), ...Object.keys(HOST_OPERATIONS)]
   t.same([...new Set(drawn.map(([name]) => name))].sort(), all.sort())
+})
+
+t.test('a cluster of two gets only the hosts and operations that it has', async (t) => {
+  const steps = sequenceOf(1, 1000, 2).filter(isHostStep)
+  t.same(
+    steps.filter(([name, host]) => host === 'n3' || HOST_OPERATIONS[name].clusterSize === 3),
+    [],
+  )
+  t.ok(steps.some(([name]) => name === 'lose'))
 })
 
 t.test('shrinking leaves only the steps that a failure needs', async (t) => {

@@ -15,7 +15,8 @@ const HOST_STEP_EVERY = 10
 const ENABLED = 0.65
 
 /** The steps that write the first Compose files, and `count` further ones. A smaller count gives a part of the same sequence. */
-export function sequenceOf(seed: number, count: number): Step[] {
+export function sequenceOf(seed: number, count: number, size = 3): Step[] {
+  const hosts = HOST_NAMES.slice(0, size)
   const dice = diceOf(seed)
   const hostDice = diceOf(-Math.ceil(seed / SEEDS_TOGETHER))
   const enabled = Object.entries(PROJECT_OPERATIONS).filter(
@@ -24,10 +25,10 @@ export function sequenceOf(seed: number, count: number): Step[] {
   const sketches = (dice.chance(0.15) ? ['a', 'b', 'c'] : ['a', 'b']).map(newSketch)
   const othersOf = (sketch: Sketch): Sketch[] => sketches.filter((other) => other !== sketch)
   const steps: Step[] = []
-  const home = dice.pick(HOST_NAMES)
+  const home = dice.pick(hosts)
   for (const sketch of sketches) {
     const shares = sketch.letter !== 'a' && dice.chance(0.5)
-    steps.push(['new', sketch.letter, shares || sketch.letter === 'a' ? home : dice.pick(HOST_NAMES)])
+    steps.push(['new', sketch.letter, shares || sketch.letter === 'a' ? home : dice.pick(hosts)])
     for (let mounts = dice.pick(sketch.letter === 'a' ? [3, 4, 5] : [1, 1, 2]); mounts > 0; mounts--)
       steps.push(['add', sketch.letter, ...EDITS.add.draw(sketch, dice)])
     if (shares) steps.push(['share', sketch.letter, ...drawShare(sketch, dice, othersOf(sketch))])
@@ -37,10 +38,10 @@ export function sequenceOf(seed: number, count: number): Step[] {
     if (at % HOST_STEP_EVERY === 0) {
       const [name, operation] = weighted(
         hostDice,
-        Object.entries(HOST_OPERATIONS),
+        Object.entries(HOST_OPERATIONS).filter(([, { clusterSize = size }]) => clusterSize === size),
         ([, { weight }]) => weight,
       )
-      steps.push([name, hostDice.pick(HOST_NAMES), ...(operation.draw?.(hostDice) ?? [])])
+      steps.push([name, hostDice.pick(hosts), ...(operation.draw?.(hostDice) ?? [])])
       continue
     }
     // Faults need several steps on one project, so the user stays with it for a while, and mostly with the first.

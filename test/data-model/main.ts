@@ -38,6 +38,7 @@ interface Options {
   readonly seed?: number
   readonly seeds?: number
   readonly steps: number
+  readonly hosts: number
   readonly minutes?: number
   readonly deb?: string
   readonly replay?: readonly string[]
@@ -77,7 +78,7 @@ async function main(options: Options): Promise<void> {
   }
   const onNewHosts = async (sequences: readonly Sequence[], how: RunOptions): Promise<Played[]> => {
     for (const { name } of sequences) rmSync(logOf(name), { force: true })
-    cluster = await Cluster.boot(shared)
+    cluster = await Cluster.boot(shared, options.hosts)
     try {
       await cluster.install()
       return await playTogether(cluster, sequences, how)
@@ -117,7 +118,9 @@ async function main(options: Options): Promise<void> {
     for (const failure of failures) {
       for (const { rule, kind, text } of failure.violations)
         print(`${name} breaks rule ${rule} (${kind}): ${text}`)
-      print(`  npm run data-model -- --replay '${formatSequence(await shorten(failure))}'`)
+      print(
+        `  npm run data-model -- --hosts ${options.hosts} --replay '${formatSequence(await shorten(failure))}'`,
+      )
     }
   }
   print(summaryOf(all, options.logs))
@@ -125,7 +128,7 @@ async function main(options: Options): Promise<void> {
 }
 
 /** The sequences to play, in the groups that share a cluster. */
-function batchesOf({ replay, seed, seeds, steps, minutes }: Options): Sequence[][] {
+function batchesOf({ replay, seed, seeds, steps, minutes, hosts }: Options): Sequence[][] {
   if (replay !== undefined) {
     const sequences = replay.map((given, at) => ({
       name: `replay ${at + 1}`,
@@ -139,7 +142,7 @@ function batchesOf({ replay, seed, seeds, steps, minutes }: Options): Sequence[]
   const numbers = Array.from({ length: count }, (_, at) => first + at)
   const groups = Map.groupBy(numbers, (number) => Math.ceil(number / SEEDS_TOGETHER))
   return [...groups.values()].map((group) =>
-    group.map((number) => ({ name: `seed ${number}`, steps: sequenceOf(number, steps) })),
+    group.map((number) => ({ name: `seed ${number}`, steps: sequenceOf(number, steps, hosts) })),
   )
 }
 
@@ -193,6 +196,11 @@ function count(text: string): number {
   return Number(text)
 }
 
+function size(text: string): number {
+  if (text !== '2' && text !== '3') throw new InvalidArgumentError('Give 2 or 3.')
+  return Number(text)
+}
+
 function rules(text: string): Rule[] {
   const given = text.split(',')
   if (!given.every((each) => RULES.some((rule) => rule === each)))
@@ -208,7 +216,7 @@ for (const [signal, code] of [
 try {
   await new Command('npm run data-model --')
     .description(
-      'Play random sequences of all that touches the data of projects on three hosts, and check the rules after each step. Needs root.',
+      'Play random sequences of all that touches the data of projects, and check the rules after each step. Needs root.',
     )
     .option('--seed <number>', 'the first seed (default: a random one)', count)
     .option(
@@ -217,6 +225,7 @@ try {
       count,
     )
     .option('--steps <count>', 'steps of each seed', count, 40)
+    .option('--hosts <count>', 'the size of the cluster: 2 or 3', size, 3)
     .option('--minutes <count>', 'begin no step after this time', count)
     .option('--deb <file>', 'install this package instead of building one')
     .option('--replay <sequences...>', 'play these sequences, or those in these files, instead of seeds')

@@ -43,6 +43,8 @@ export interface ProjectOperation {
 /** An operation on a host, which meets all sequences that are played there. Its step is `NAME HOST ARGUMENT...`. */
 export interface HostOperation {
   readonly weight: number
+  /** It applies only to a cluster of this many hosts. */
+  readonly clusterSize?: 2 | 3
   draw?(dice: Dice): string[]
   /** Returns false if it does not apply. */
   run(cluster: Cluster, plays: readonly Play[], host: Host, ...more: string[]): Promise<unknown>

@@ -24,6 +24,7 @@ export const RULES = [
   'what-if',
   'backup',
   'file',
+  'takeover',
 ] as const
 export type Rule = (typeof RULES)[number]
 

@@ -92,6 +92,8 @@ export async function playTogether(
     const plays = open.map(({ play }) => play)
     await step(open, options, async ([name, hostName, ...more]) => {
       const [operation, host] = [HOST_OPERATIONS[name], cluster.host(hostName)]
+      if (operation.clusterSize && operation.clusterSize !== cluster.hosts.length)
+        throw new Error(`this step needs --hosts ${operation.clusterSize}`)
       if (end !== undefined) await end().then(() => checkAll(open))
       end = undefined
       if ((await operation.run(cluster, plays, host, ...more)) === false) return false

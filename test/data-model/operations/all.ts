@@ -6,6 +6,8 @@ import { CRASHES } from './crashes.ts'
 import { EDITS } from './edits.ts'
 import { FILES } from './files.ts'
 import { HOSTS } from './hosts.ts'
+import { ORDINARY } from './ordinary.ts'
+import { PAIR } from './pair.ts'
 import { PROJECTS } from './projects.ts'
 import { SETTINGS } from './settings.ts'
 
@@ -19,4 +21,9 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...ADVICE,
 }
 
-export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = { ...HOSTS, ...CRASHES }
+export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = {
+  ...HOSTS,
+  ...CRASHES,
+  ...ORDINARY,
+  ...PAIR,
+}

@@ -11,9 +11,8 @@ import { onHost } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Effect, Play } from '../play.ts'
 import { newestBackup } from './backups.ts'
-import { allowTakeover, forEach } from './hosts.ts'
+import { afterReturn, allowTakeover, forEach } from './hosts.ts'
 import { buildImage, holderOf, otherHost, standbyFlags } from './projects.ts'
-import { reunite } from './separation.ts'
 
 /** If no renaming begins within this time, the crash comes anyway. */
 const RENAMING_MS_MAX = 45_000
@@ -53,12 +52,7 @@ export const CRASHES = {
       await cluster.whole()
       crashed.resolve()
       await Promise.all(lanes.map(({ ended }) => ended))
-      await forEach(plays, async (play, project) => {
-        // A host on which its port is taken may have taken it over.
-        const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
-        if (hosts.some((name) => project.blocked.has(name))) project.mustRun = false
-      })
-      await Promise.all(plays.map(reunite))
+      await afterReturn(cluster, plays)
     },
   },
 } satisfies Record<string, HostOperation>

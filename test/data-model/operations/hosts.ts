@@ -16,7 +16,7 @@ import { restoreApart, reunite } from './separation.ts'
 /** By then a standby must have noticed that it lacks an image or a port. */
 const NOTICE_MS = 75_000
 /** The cut comes a moment after the forecast, and so it meets another phase of the copying. */
-const LOSS_SLACK_MS = 6_000
+export const LOSS_SLACK_MS = 6_000
 const RECOVERIES_MAX = 8
 const RECOVERY_PAUSE_MS = 10_000
 const FILLER = '/srv/filler'
@@ -26,6 +26,7 @@ export const HOSTS = {
   /** `cut n1 wait|recover`: a power cut. With `recover`, the user brings up elsewhere what stays down, before the host returns. */
   cut: {
     weight: 4,
+    clusterSize: 3,
     draw: (dice) => [dice.pick(['wait', 'recover', 'recover'])],
     async run(cluster, plays, host, then) {
       await sleep(
@@ -56,11 +57,7 @@ export const HOSTS = {
           project.mustRun = false
       })
       await host.cutPower()
-      const isLost = async () =>
-        (await api<{ name: string; status: string }[]>(witness, 'nodes')).some(
-          ({ name, status }) => name === host.name && status !== 'alive',
-        )
-      await until(isLost, { within: 120_000, why: `${witness.name} misses ${host.name}` })
+      await untilMissed(witness, host)
       await Promise.all(
         plays.map(async (play) => {
           await play.check(play.projects, { 4: 'what-if' })
@@ -70,13 +67,7 @@ export const HOSTS = {
           await play.check(play.projects)
         }),
       )
-      await cluster.whole()
-      await forEach(plays, async (play, project) => {
-        // It cannot come back by itself if it has been taken over by a host on which its port is taken.
-        const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
-        project.mustRun ||= ran.includes(project) && !hosts.some((name) => project.blocked.has(name))
-      })
-      await Promise.all(plays.map(reunite))
+      await afterReturn(cluster, plays, ran)
     },
   },
   /** `absent n1`: the agent is stopped for long enough to cause takeovers. Containers without a lease run on. */
@@ -84,12 +75,7 @@ export const HOSTS = {
     weight: 1.5,
     async run(cluster, plays, host) {
       await restartAgent(cluster, plays, host, 'systemctl stop constellation; sleep 45')
-      await forEach(plays, async (play, project) => {
-        const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
-        // A host on which its port is taken may have taken it over.
-        if (hosts.some((name) => project.blocked.has(name))) project.mustRun = false
-      })
-      await Promise.all(plays.map(reunite))
+      await afterReturn(cluster, plays)
     },
   },
   /** `prune n1 volumes|system|all [everywhere]`: `docker volume prune`, `docker system prune --volumes`, or that with all unused images. */
@@ -175,6 +161,34 @@ export async function forEach(
   action: (play: Play, project: Project) => Promise<unknown>,
 ): Promise<void> {
   await Promise.all(plays.flatMap((play) => play.projects.map((project) => action(play, project))))
+}
+
+/** Waits until one host no longer counts the other as alive. */
+export async function untilMissed(witness: Host, host: Host): Promise<void> {
+  const isLost = async (): Promise<boolean> =>
+    (await api<{ name: string; status: string }[]>(witness, 'nodes')).some(
+      ({ name, status }) => name === host.name && status !== 'alive',
+    )
+  await until(isLost, { within: 120_000, why: `${witness.name} misses ${host.name}` })
+}
+
+/**
+ * Boots the hosts that are off, and waits until the projects are at rest.
+ * @param ran the projects that were allowed to be down meanwhile, and must now run again
+ */
+export async function afterReturn(
+  cluster: Cluster,
+  plays: readonly Play[],
+  ran: readonly Project[] = [],
+): Promise<void> {
+  await cluster.whole()
+  await forEach(plays, async (play, project) => {
+    // It cannot come back by itself if it has been taken over by a host on which its port is taken.
+    const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
+    project.mustRun =
+      (project.mustRun || ran.includes(project)) && !hosts.some((name) => project.blocked.has(name))
+  })
+  await Promise.all(plays.map(reunite))
 }
 
 /** If the host holds the pool of the project, a takeover may lose as much as was claimed, or else what the standby lacks. */

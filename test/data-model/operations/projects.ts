@@ -164,7 +164,7 @@ async function crashAfterDeploy(play: Play, project: Project): Promise<boolean> 
   if (project.deployed === null || !project.mustRun || play.cluster.hasFullDisk) return false
   await buildImage(play, project, project.desk)
   play.edit(project, { revision: project.file.revision + 1 })
-  using _ = hook(play, project, HOST_NAMES, "trap 'exit 1' USR1")
+  using _ = hook(play, project, play.cluster.names, "trap 'exit 1' USR1")
   const interruption = async (): Promise<void> => {
     const web = `docker ps -q -f label=${PROJECT_LABEL}=${project.name} -f label=${SERVICE_LABEL}=web`
     for (const host of play.cluster.living) await host.run(`${web} | xargs -r docker kill -s USR1`)
@@ -207,8 +207,9 @@ export async function holderOf(play: Play, project: Project, service = 'db'): Pr
 export async function otherHost(play: Play, project: Project, which: string): Promise<string | undefined> {
   const detail = await play.watch.detail(project)
   if (detail === null) return undefined
-  const at = HOST_NAMES.findIndex((name) => name === (detail.groups?.[0] ?? detail).summary.hosts[0])
-  const others = [1, 2].map((step) => HOST_NAMES[(at + step) % HOST_NAMES.length])
+  const { names } = play.cluster
+  const at = names.findIndex((name) => name === (detail.groups?.[0] ?? detail).summary.hosts[0])
+  const others = [1, names.length - 1].map((step) => names[(at + step) % names.length])
   return (others[1] === detail.standby?.node ? others.reverse() : others)[Number(which) - 1]
 }
 
@@ -234,7 +235,7 @@ export async function failingIf<T>(
   using _ = hook(
     play,
     project,
-    HOST_NAMES,
+    play.cluster.names,
     [`[ \${REVISION:-${revision}} = ${revision} ] || exit 1`, ...needs].join('\n'),
   )
   const result = await action()
