@@ -49,6 +49,10 @@ export class MemberOrders {
     await promise
     // Another leader's entry may have replaced the change.
     if (members.has(id)) throw outcomeUnknown()
+    const demotion = members.leaveOneVoterOfTwo()
+    if (demotion === null) return
+    pump()
+    await applier.waitApplied(demotion, participation.ended).promise
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError, refused } from '../errors.ts'
+import { otherOf } from '../pair/rounds.ts'
 import { allNodes, isJoint, isVoter } from '../raft/configuration.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { ConfigChange, NodeId } from '../raft/types.ts'
@@ -342,6 +343,18 @@ export class Members {
       )
     }
     return this.change({ steps: [{ kind: 'remove', node: id }] })
+  }
+
+  /**
+   * Takes the vote from the other node if only two voters are left, because two voters stop when either of them does. Answers the
+   * index of the change; null if there is none. Only a removal calls this, so an operator can give the vote back.
+   */
+  leaveOneVoterOfTwo(): number | null {
+    const raft = this.#with.raft()
+    if (raft === null || (this.#with.autopilot()?.minQuorum ?? 0) > 1) return null
+    const node = otherOf(raft.id, allNodes(raft.configuration))
+    if (node === null || !this.isVoter(node)) return null
+    return this.#propose(raft, { steps: [{ kind: 'addLearner', node }] }) ? raft.log.lastIndex : null
   }
 
   /**

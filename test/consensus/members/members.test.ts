@@ -4,7 +4,7 @@ import { Members } from '../../../consensus/members/members.ts'
 import { initialConfiguration } from '../../../consensus/raft/configuration.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
-import { get, set, silent, TestCluster } from '../cluster.ts'
+import { get, type MemberOptions, set, silent, TestCluster } from '../cluster.ts'
 import { operationOf, TestNetwork } from '../network.ts'
 import { disk, drain, elect, message, raft } from '../raft/harness.ts'
 
@@ -14,6 +14,16 @@ function setUp(t: { teardown(fn: () => Promise<void>): void }) {
   const cluster = new TestCluster()
   t.teardown(() => cluster.close())
   return cluster
+}
+
+/**
+ * Founds a cluster in which a learner need not settle. Heartbeats missed on a busy machine count as losses and returns, and each
+ * return would make it wait four times as long.
+ */
+async function foundThree(cluster: TestCluster, options: Partial<MemberOptions>): Promise<string[]> {
+  const ids = await cluster.found(3, options)
+  await cluster.client('a').setAutopilot({ serverStabilizationMs: 0 })
+  return ids
 }
 
 /** The members as the leader knows them: `a b c (d)` with learners in brackets. */
@@ -28,14 +38,12 @@ function become(cluster: TestCluster, expected: string): Promise<unknown> {
     if (now !== expected) throw new Error(`members are ${now}`)
     return true
   }
-  // Heartbeats missed on a busy machine count as losses and returns, and each return makes a node wait four times as
-  // long.
-  return until(probe, { within: 60_000, why: `members are ${expected}` })
+  return until(probe, { why: `members are ${expected}` })
 }
 
 /** Voters a, b, c and learner d. Answers a voter that does not lead. */
 async function threeAndOne(cluster: TestCluster): Promise<{ victim: string; others: string[] }> {
-  const ids = await cluster.found(3, GRACE)
+  const ids = await foundThree(cluster, GRACE)
   await cluster.add('d', { expect: 0, ...GRACE })
   await become(cluster, 'a b c (d)')
   const leader = await cluster.leader()
@@ -96,7 +104,7 @@ t.test('a voter that was cut off and replaced joins again without a restart', as
 
 t.test('a node that lost its disk returns under a new identity and takes the place of the old', async (t) => {
   const cluster = setUp(t)
-  const ids = await cluster.found(3, GRACE)
+  const ids = await foundThree(cluster, GRACE)
   const leader = await cluster.leader()
   await cluster.client(leader).propose(set('k', '1'))
   const victim = ids.find((id) => id !== leader) ?? ''
@@ -109,7 +117,7 @@ t.test('a node that lost its disk returns under a new identity and takes the pla
 
 t.test('a dead voter that nobody replaces is kept, and needs no joining when it is back', async (t) => {
   const cluster = setUp(t)
-  const ids = await cluster.found(3, GRACE)
+  const ids = await foundThree(cluster, GRACE)
   const leader = await cluster.leader()
   const victim = ids.find((id) => id !== leader) ?? ''
   cluster.kill(victim)
@@ -122,7 +130,7 @@ t.test('a dead voter that nobody replaces is kept, and needs no joining when it 
 t.test('a learner that stays away is removed', async (t) => {
   const cluster = setUp(t)
   const grace = { deadVoterGraceMs: 60_000, deadLearnerGraceMs: 300 }
-  await cluster.found(3, grace)
+  await foundThree(cluster, grace)
   await cluster.add('d', { expect: 0, ...grace })
   await become(cluster, 'a b c (d)')
   cluster.kill('d')
@@ -146,7 +154,7 @@ t.test('more founders than voters wanted: the rest become learners', async (t) =
 
 t.test('leadership goes to whom it is given, asked on any node', async (t) => {
   const cluster = setUp(t)
-  const ids = await cluster.found(3, GRACE)
+  const ids = await foundThree(cluster, GRACE)
   const leader = await cluster.leader()
   const [first = '', second = ''] = ids.filter((id) => id !== leader)
   t.equal(await cluster.client(second).transferLeadership(first), first)
@@ -169,7 +177,7 @@ t.test('leadership goes to whom it is given, asked on any node', async (t) => {
 
 t.test('only a dead node can be removed, and never the leader', async (t) => {
   const cluster = setUp(t)
-  const ids = await cluster.found(3, { deadVoterGraceMs: 60_000 })
+  const ids = await foundThree(cluster, { deadVoterGraceMs: 60_000 })
   const leader = await cluster.leader()
   const [victim = '', other = ''] = ids.filter((id) => id !== leader)
   const client = cluster.client(other)
@@ -184,13 +192,34 @@ t.test('only a dead node can be removed, and never the leader', async (t) => {
     },
     { why: 'it is removed' },
   )
-  t.equal(await members(cluster), [leader, other].sort().join(' '))
-  await client.propose(set('k', '1'))
+  const voter = await cluster.leader()
+  const learner = voter === leader ? other : leader
+  const left = [leader, other].sort().join(' ')
+  t.equal(await members(cluster), left.replace(learner, `(${learner})`), 'one of two votes')
+  cluster.kill(learner)
+  await cluster.client(voter).propose(set('k', '1'))
+  await cluster.restart(learner)
+  await cluster.client(voter).addVoter(learner)
+  await become(cluster, left)
+})
+
+t.test('two voters stay after a removal if autopilot asks for them', async (t) => {
+  const cluster = setUp(t)
+  await cluster.found(3)
+  await cluster.client('a').setAutopilot({ minQuorum: 2 })
+  cluster.kill('c')
+  await until(() =>
+    cluster
+      .client('a')
+      .removePeer('c')
+      .then(() => true),
+  )
+  t.equal(await members(cluster), 'a b')
 })
 
 t.test('a node that lost its log is refused until its old self is removed', async (t) => {
   const cluster = setUp(t)
-  const ids = await cluster.found(3, { deadVoterGraceMs: 60_000 })
+  const ids = await foundThree(cluster, { deadVoterGraceMs: 60_000 })
   const leader = await cluster.leader()
   await cluster.client(leader).propose(set('k', '1'))
   const victim = ids.find((id) => id !== leader) ?? ''

@@ -199,3 +199,8 @@ t.test('there are never made to be fewer voters than are asked for', async (t) =
   t.equal(next('abcd', '', '', '', 5, { cordoned: 'c', votersMin: 4 }), '')
   t.equal(next('abcde', '', 'abcde', '', 3, { votersMin: 4 }), '~e', 'nor for the sake of the target')
 })
+
+t.test('the dead learner of a pair stays, because it may have taken over', async (t) => {
+  t.equal(next('a', 'b', '', 'b'), '')
+  t.equal(next('a', 'bc', '', 'b'), '-b')
+})

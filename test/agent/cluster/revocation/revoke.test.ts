@@ -59,6 +59,9 @@ void t.test('a living leader is revoked', { timeout: 110_000 }, async (t) => {
   for (const line of ['members', 'raft status', 'services'])
     await until(async () => !/\b(n3|lost)\b/.test(await out(n2, line)), { why: line })
   t.match(await out(n2, 'revoke --list'), /^n3 +12D3\w+ +\S+ +changed$/m)
+  // The removal has left only the leader with a vote.
+  for (const name of ['n1', 'n2']) await until(async () => (await n1.run('raft', 'add', name)).code === 0)
+  await until(async () => JSON.parse(await out(n1, 'raft status --json')).peers.every(({ voter }) => voter))
   t.match(await revoke('n2', `${newKey}2`), { code: 1, err: /1 of 2 voters can vote, which is no quorum/ })
   t.match(await n1.run('snapshot', 'restore', join(folder, 'before')), { code: 0 })
   t.equal(await knock(n2, join(folder, 'disguise'), oldKey), 'MSH_WRONG_KEY')
