@@ -10,7 +10,10 @@ const TABLE = /<!-- mutants -->\n.*<!-- end -->\n/s
 
 function row(mutant: Mutant): string {
   const { name, catalogue, sentence, foundBy } = mutant
-  const by = 'test' in foundBy ? `\`${foundBy.test}\`` : `the simulator, ${foundBy.seeds} seeds`
+  const by =
+    'test' in foundBy
+      ? `\`${foundBy.test}\``
+      : `the simulator${foundBy.hosts ? ' of hosts' : ''}, ${foundBy.seeds} seeds`
   const where = quickMutants.includes(mutant) ? '`test:long`' : '`--mutants`'
   return `| \`${name}\` | ${catalogue} | ${sentence} | ${by} | ${where} |`
 }

@@ -11,6 +11,7 @@ const HELP = `Simulates clusters of the consensus core under faults, one per see
   --seed S        first seed (default 1)
   --seeds N       how many seeds (default 100; 1 with --trace)
   --jobs J        threads (default 1)
+  --hosts         simulate whole hosts, with shutdowns and takeovers; one thread
   --trace         print every event; one thread
   --coverage      print how often each fault happened
   --keep-going    go on after a failure and count them
@@ -36,6 +37,7 @@ interface Flags {
   readonly first: number
   readonly count: number
   readonly jobs: number
+  readonly hosts: boolean
   readonly trace: boolean
   readonly coverage: boolean
   readonly keepGoing: boolean
@@ -60,20 +62,20 @@ function sentence(totals: Totals, count: number, elapsedMs: number): string {
   )
 }
 
-function document(totals: Totals, { first, count }: Flags, elapsedMs: number): string {
+function document(totals: Totals, { first, count, hosts }: Flags, elapsedMs: number): string {
   const { failures, coverage, ...sums } = totals
   return JSON.stringify({
     first,
     count,
     ...sums,
     elapsedMs: Math.round(elapsedMs),
-    failures: failures.map(({ seed, failure }) => ({ seed, ...failure, replay: replayCommand(seed) })),
+    failures: failures.map(({ seed, failure }) => ({ seed, ...failure, replay: replayCommand(seed, hosts) })),
     coverage: Object.fromEntries([...coverage].sort()),
   })
 }
 
 async function run(flags: Flags): Promise<boolean> {
-  const { first, count, jobs, keepGoing } = flags
+  const { first, count, jobs, hosts, keepGoing } = flags
   // Set for the child that runs a mutant, so that its replay command names it.
   const mutant = process.env.SIM_MUTANT
   const started = performance.now()
@@ -85,6 +87,7 @@ async function run(flags: Flags): Promise<boolean> {
   const totals = await runSeeds({
     first,
     count,
+    hosts,
     jobs: flags.trace ? 1 : jobs,
     print: flags.trace ? print : null,
     onRun: (result, soFar) => {
@@ -93,7 +96,7 @@ async function run(flags: Flags): Promise<boolean> {
         tell(
           keepGoing
             ? `seed ${seed} failed: ${failure.message.split('\n')[0]}`
-            : failureReport(result, mutant),
+            : failureReport(result, mutant, hosts),
         )
       const now = performance.now()
       if (now - toldAt > PROGRESS_EVERY_MS) {
@@ -141,6 +144,7 @@ async function main(args: string[]): Promise<number> {
       seed: { type: 'string', default: '1' },
       seeds: { type: 'string' },
       jobs: { type: 'string', default: '1' },
+      hosts: { type: 'boolean', default: false },
       trace: { type: 'boolean', default: false },
       coverage: { type: 'boolean', default: false },
       'keep-going': { type: 'boolean', default: false },
@@ -151,7 +155,7 @@ async function main(args: string[]): Promise<number> {
       help: { type: 'boolean', default: false },
     },
   })
-  const { mutant, trace, coverage, json } = values
+  const { mutant, hosts, trace, coverage, json } = values
   if (values.help) {
     print(HELP)
     return 0
@@ -184,8 +188,8 @@ async function main(args: string[]): Promise<number> {
   }
   const keepGoing = values['keep-going']
   if (mutant === undefined)
-    return (await run({ first, count, jobs, trace, coverage, keepGoing, json })) ? 0 : 1
-  const flags = Object.entries({ trace, coverage, 'keep-going': keepGoing, json })
+    return (await run({ first, count, jobs, hosts, trace, coverage, keepGoing, json })) ? 0 : 1
+  const flags = Object.entries({ hosts, trace, coverage, 'keep-going': keepGoing, json })
     .filter(([, on]) => on)
     .map(([name]) => `--${name}`)
   const numbers = ['--seed', String(first), '--seeds', String(count), '--jobs', String(jobs)]

@@ -98,6 +98,7 @@ async function judge(mutant: Mutant): Promise<Verdict> {
     'test' in foundBy
       ? [foundBy.test]
       : ['test/sim/main.ts', '--seed', String(foundBy.first ?? 1), '--seeds', String(foundBy.seeds)]
+  if ('hosts' in foundBy) args.push('--hosts')
   const chunks: string[] = []
   const code = await runMutated(mutant, args, (text) => chunks.push(text))
   const output = chunks.join('')

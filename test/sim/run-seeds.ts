@@ -18,6 +18,8 @@ export interface Totals {
 interface RunOptions {
   readonly first: number
   readonly count: number
+  /** Simulates whole hosts instead of the core, in this thread. */
+  readonly hosts?: boolean
   /** Threads. With one, everything happens in this one. */
   readonly jobs: number
   /** Called after each run; answers whether to continue. Runs under way are finished. */
@@ -73,7 +75,7 @@ class Tally {
  * cluster.
  */
 export async function runSeeds(options: RunOptions): Promise<Totals> {
-  const { first, count, jobs, onRun, print = null } = options
+  const { first, count, jobs, onRun, hosts = false, print = null } = options
   const tally = new Tally(first)
   let next = first
   let goesOn = true
@@ -81,8 +83,9 @@ export async function runSeeds(options: RunOptions): Promise<Totals> {
   const done = (result: SimResult) => {
     goesOn = onRun(result, tally.add(result)) && goesOn
   }
-  if (jobs === 1) {
-    for (let seed = take(); seed !== undefined; seed = take()) done(await simulate(seed, print))
+  if (jobs === 1 || hosts) {
+    const run = hosts ? (await import('./hosts/simulation.ts')).simulateHosts : simulate
+    for (let seed = take(); seed !== undefined; seed = take()) done(await run(seed, print))
   } else {
     const threads = Math.min(jobs, count)
     await Promise.all(Array.from({ length: threads }, () => runThread(take, done)))
@@ -106,17 +109,21 @@ async function runThread(take: () => number | undefined, done: (result: SimResul
 }
 
 /** The end of the trace of a failed run, the reason, and how to see the whole run. */
-export function failureReport({ seed, failure, lastLines }: SimResult, mutant: string | undefined): string {
+export function failureReport(
+  { seed, failure, lastLines }: SimResult,
+  mutant: string | undefined,
+  hosts = false,
+): string {
   const flags = mutant === undefined ? '' : ` --mutant ${mutant}`
   return [
     ...lastLines,
     '',
     `seed ${seed} failed: ${failure?.message}`,
-    `replay: ${replayCommand(seed)}${flags}`,
+    `replay: ${replayCommand(seed, hosts)}${flags}`,
   ].join('\n')
 }
 
 /** The command that shows a whole run. */
-export function replayCommand(seed: number): string {
-  return `npm run sim -- --seed ${seed} --trace`
+export function replayCommand(seed: number, hosts = false): string {
+  return `npm run sim -- --seed ${seed} --trace${hosts ? ' --hosts' : ''}`
 }

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { EventQueue } from './event-queue.ts'
+import { simulateHosts } from './hosts/simulation.ts'
 import { Random } from './random.ts'
 import { failureReport, runSeeds } from './run-seeds.ts'
 import { simulate } from './simulation.ts'
@@ -61,6 +62,16 @@ const REQUIRED = [
   'deaf follower',
 ]
 
+const REQUIRED_OF_HOSTS = [
+  'takeover',
+  'takeover refused',
+  'boot after a takeover',
+  'crash during a rewrite',
+  'write set aside',
+  'all shut down',
+  'leadership handed over',
+]
+
 t.setTimeout(300_000)
 
 t.test('clusters keep their promises under faults, and recover', async (t) => {
@@ -73,6 +84,14 @@ t.test('clusters keep their promises under faults, and recover', async (t) => {
   }
   t.ok(totals.acknowledgedWrites > 20 * SEEDS, `${totals.acknowledgedWrites} writes were acknowledged`)
   t.ok(totals.answeredReads > 5 * SEEDS, `${totals.answeredReads} reads were answered`)
+})
+
+t.test('whole hosts keep their promises through shutdowns and takeovers', async (t) => {
+  t.setTimeout(200_000)
+  const totals = await runSeeds({ first: 1, count: 100, jobs: 1, hosts: true, onRun: () => true })
+  for (const result of totals.failures) t.fail(failureReport(result, undefined, true))
+  for (const event of REQUIRED_OF_HOSTS) t.ok(totals.coverage.has(event), event)
+  t.equal((await simulateHosts(3)).hash, (await simulateHosts(3)).hash, 'a seed is a run')
 })
 
 t.test('a seed is a run', async (t) => {

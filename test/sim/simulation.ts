@@ -40,6 +40,31 @@ export interface SimResult {
   readonly lastLines: readonly string[]
 }
 
+/** Runs the phases of a simulation, and sums up its world. */
+export async function resultOf(
+  world: World,
+  phases: () => Promise<void>,
+): Promise<Omit<SimResult, 'acknowledgedWrites' | 'answeredReads'>> {
+  let failure: Failure | null = null
+  try {
+    await phases()
+  } catch (error) {
+    if (!(error instanceof SimFailure)) throw error
+    failure = { property: error.property, message: error.message }
+  }
+  const { options, trace, now, coverage } = world
+  const lastLines = failure === null ? [] : trace.lastLines()
+  return {
+    seed: options.seed,
+    failure,
+    hash: trace.hash,
+    virtualMs: now,
+    events: trace.count,
+    coverage,
+    lastLines,
+  }
+}
+
 /** One cluster, first under faults and then healed. Everything follows from the seed. */
 class Simulation {
   readonly #world: World
@@ -90,27 +115,13 @@ class Simulation {
   }
 
   async run(): Promise<SimResult> {
-    let failure: Failure | null = null
-    try {
+    const result = await resultOf(this.#world, async () => {
       await this.#faultyPhase()
       if (this.#world.options.coreFirst) await this.#corePhase()
       await this.#healedPhase()
-    } catch (error) {
-      if (!(error instanceof SimFailure)) throw error
-      failure = { property: error.property, message: error.message }
-    }
-    const { options, trace, now, coverage } = this.#world
-    return {
-      seed: options.seed,
-      failure,
-      hash: trace.hash,
-      virtualMs: now,
-      events: trace.count,
-      coverage,
-      acknowledgedWrites: this.#oracle.acknowledgedWrites,
-      answeredReads: this.#oracle.answeredReads,
-      lastLines: failure === null ? [] : trace.lastLines(),
-    }
+    })
+    const { acknowledgedWrites, answeredReads } = this.#oracle
+    return { ...result, acknowledgedWrites, answeredReads }
   }
 
   async #faultyPhase(): Promise<void> {

@@ -1,4 +1,5 @@
 import { electionMutants } from './election.ts'
+import { hostMutants } from './hosts.ts'
 import { membershipMutants } from './membership.ts'
 import type { Mutant } from './mutant.ts'
 import { replicationMutants } from './replication.ts'
@@ -12,6 +13,7 @@ export const mutants: readonly Mutant[] = [
   ...membershipMutants,
   ...storageMutants,
   ...stateMutants,
+  ...hostMutants,
 ]
 
 /** Those that are found quickly enough for `npm run test:long`. */

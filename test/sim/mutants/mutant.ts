@@ -2,9 +2,10 @@
  * What finds a mutant: the simulator, within so many seeds, or a test file that fails. The number of seeds is several
  * times what it takes on average, because every change of the code changes what a seed does. `first`: the seed to begin
  * with, by default 1. One that finds the bug now saves the search for as long as the code stays as it is.
+ * `hosts`: the simulator runs with `--hosts`.
  */
 export type FoundBy =
-  | { readonly seeds: number; readonly first?: number; readonly rare?: true }
+  | { readonly seeds: number; readonly first?: number; readonly rare?: true; readonly hosts?: true }
   | { readonly test: string; readonly slow?: true }
 
 /** A bug that is put into the sources as they are loaded. */
