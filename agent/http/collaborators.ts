@@ -18,7 +18,7 @@ import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { ServiceFilesReport } from '../../providers/service-files/service-files.ts'
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
-import type { Takeover } from '../cluster/recovery/takeover.ts'
+import type { Takeover, TakeoverOrder } from '../cluster/recovery/takeover.ts'
 import type { Revocations } from '../cluster/revocation/revocations.ts'
 import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
 import type { AppliedSettings } from '../cluster/settings/node-settings.ts'
@@ -122,7 +122,7 @@ export interface HttpCollaborators {
   readonly revocations: Pick<Revocations, 'list' | 'revoke'>
   /** Moves the cluster to an engine; with `isDryRun` it only checks that it could. @throws ConsensusError */
   readonly migration: { run(to: EngineName, isDryRun: boolean): Promise<Migrated> }
-  readonly takeOver: (isDryRun: boolean) => Promise<Takeover>
+  readonly takeOver: (order: TakeoverOrder) => Promise<Takeover>
   readonly leaseMoves: {
     /** Passes a lease to the node of this name, or with null to any other. @throws ConsensusError */
     move(name: string, to: string | null, options: CallOptions): Promise<LeaseInfo>

@@ -34,7 +34,7 @@ export function composeHttp(core: Core, { leave, reload, ...agent }: AgentParts)
       catalog: catalog.store,
       local: catalog.local,
       leases: { list: () => leases.annotated() },
-      takeOver: (isDryRun) => takeOverWith(core, isDryRun),
+      takeOver: (order) => takeOverWith(core, order),
       leaseMoves: leases,
       dnsAddress: () => (dns.isListening ? formatHostPort(dns.address()) : null),
       operations: { leave, reload, join: (address) => joinThrough(address, core) },

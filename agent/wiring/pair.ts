@@ -2,7 +2,7 @@ import type { PairHooks } from '../../consensus/pair/pair.ts'
 import { roundOf } from '../../consensus/pair/rounds.ts'
 import { hostOf } from '../cluster/joining/member/roster.ts'
 import { setAside, setAsideStates } from '../cluster/recovery/set-aside.ts'
-import type { Takeover } from '../cluster/recovery/takeover.ts'
+import type { Takeover, TakeoverOrder } from '../cluster/recovery/takeover.ts'
 import { conflictFindings, setAsideFindings, standingFindings } from '../findings/rules/pair.ts'
 import type { FindingSource } from '../findings/source.ts'
 import type { Core } from './core.ts'
@@ -29,9 +29,9 @@ export function pairHooks(core: () => Core): PairHooks {
 }
 
 /** Runs `takeOver` with the parts of the core. */
-export async function takeOverWith(core: Core, isDryRun: boolean): Promise<Takeover> {
+export async function takeOverWith(core: Core, order: TakeoverOrder): Promise<Takeover> {
   const { takeOver } = await import('../cluster/recovery/takeover.ts')
-  return takeOver({ ...core, pair: core.consensus.pair }, isDryRun)
+  return takeOver({ ...core, pair: core.consensus.pair }, order)
 }
 
 /** The findings about takeovers. */

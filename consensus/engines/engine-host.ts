@@ -74,7 +74,8 @@ export class EngineHost {
     this.client.onStatus(({ leader }) => {
       if (leader !== null || (engineOf(this.era) === 'etcd' && this.#engine.identity !== null))
         this.#provenEra = this.era
-      this.pair.review()
+      // Later, or the remaining listeners would get this status after the newer one.
+      void this.#opened.promise.then(() => this.pair.review())
     })
   }
 

@@ -12,8 +12,14 @@ import { IS_ON_ETCD } from './etcd-servers.ts'
 
 const ROUTE = '/api/v1/raft/takeover'
 
+/** On loopback, this machine answers in place of a dead host. */
 const takeOver = (agent: AgentProcess, body: object = {}, more: object = {}) =>
-  agent.ask(ROUTE, { method: 'POST', body: JSON.stringify(body), timeoutMs: 30_000, ...more })
+  agent.ask(ROUTE, {
+    method: 'POST',
+    body: JSON.stringify({ force: true, ...body }),
+    timeoutMs: 30_000,
+    ...more,
+  })
 const raft = (agent: AgentProcess) => agent.json('/api/v1/raft')
 const findings = async (agent: AgentProcess) => (await agent.ask('/api/v1/findings')).text
 const timesLed = (agent: AgentProcess) => agent.log().filter(({ isLeader }) => isLeader === true).length
@@ -48,7 +54,7 @@ void t.test('two hosts take over from each other, with access control', { timeou
 
   t.match(await takeOver(n2), { status: 409, text: /n1 answers/ })
   n1.signal('SIGSTOP')
-  t.match(await takeOver(n2), { status: 409, text: /n1 answers at/ }, 'an agent that hangs')
+  t.match(await takeOver(n2, { force: false }), { status: 409, text: /n1 answers at/ }, 'an agent that hangs')
   n1.signal('SIGCONT')
   await n2.stop()
   await until(() => n1.put('unsent', 'x'))
@@ -56,6 +62,7 @@ void t.test('two hosts take over from each other, with access control', { timeou
   n2.start()
   await until(() => raft(n2))
   t.match(await takeOver(n2, {}, { headers: {} }), { status: 403 })
+  t.match(await takeOver(n2, { force: false }), { status: 409, text: /n1 is on, but its agent/ })
   for (const body of [{ dry_run: true }, { dryRun: 'yes' }])
     t.match(await takeOver(n2, body), { status: 400 })
   t.strictSame((await takeOver(n2, { dryRun: true })).json(), { other: 'n1', needed: true, done: false })

@@ -122,19 +122,27 @@ async function answering(dataDir: string): Promise<string[]> {
 }
 
 /** Whether something accepts a connection at this address. */
-export function accepts(address: string): Promise<boolean> {
+export async function accepts(address: string): Promise<boolean> {
+  return (await knock(address)) === 'accepted'
+}
+
+/** Tries to connect to an address. A host that is on refuses the connection if nothing listens there. */
+export function knock(address: string): Promise<'accepted' | 'refused' | 'silent'> {
   return new Promise((resolve) => {
     try {
       const { host, port } = parseHostPort(address)
       const socket = connect({ host, port })
-      const end = (answer: boolean) => {
+      const end = (answer: Parameters<typeof resolve>[0]) => {
         socket.destroy()
         resolve(answer)
       }
-      socket.setTimeout(DIAL_MS, () => end(false))
-      socket.once('connect', () => end(true)).once('error', () => end(false))
+      socket.setTimeout(DIAL_MS, () => end('silent'))
+      socket.once('connect', () => end('accepted'))
+      socket.once('error', ({ code }: NodeJS.ErrnoException) =>
+        end(code === 'ECONNREFUSED' ? 'refused' : 'silent'),
+      )
     } catch {
-      resolve(false)
+      resolve('silent')
     }
   })
 }

@@ -5,9 +5,16 @@ import { hostOf, type RosterSources, roster } from '../joining/member/roster.ts'
 import type { ClusterLevel } from '../levels/cluster-level.ts'
 import { LEVEL, releasesOf } from '../levels/table.ts'
 import type { RevokedList } from '../revocation/revoked-list.ts'
-import { accepts } from './recover.ts'
+import { knock } from './recover.ts'
 
 const CALL = { timeoutMs: 15_000 }
+
+/** What an operator asks for. */
+export interface TakeoverOrder {
+  readonly dryRun: boolean
+  /** Goes on although something answers at the address of the other host. An answer of its agent still refuses the takeover. */
+  readonly force: boolean
+}
 
 /** What a takeover has done, or would do. */
 export interface Takeover {
@@ -27,7 +34,10 @@ interface TakeoverCollaborators extends RosterSources {
  * Makes this host the only voter of its cluster of two, and ends the leases of the other host. It may be repeated.
  * @throws ConsensusError `CST_REFUSED` with the reason, and as `propose`
  */
-export async function takeOver(collaborators: TakeoverCollaborators, isDryRun: boolean): Promise<Takeover> {
+export async function takeOver(
+  collaborators: TakeoverCollaborators,
+  { dryRun, force }: TakeoverOrder,
+): Promise<Takeover> {
   const { pair, client, levels, revoked } = collaborators
   const { id, name, address, behindNat } = hostOf(collaborators, pair.checkedOther())
   const self = client.status().id
@@ -41,13 +51,19 @@ export async function takeOver(collaborators: TakeoverCollaborators, isDryRun: b
     throw refused(
       `${name} is not known to run ${releasesOf(LEVEL.takeovers)}, so it would not learn of a takeover: see "constellation raft recover --help"`,
     )
-  // An agent that hangs, or has another cluster key, answers no question. Its host still runs the containers.
-  if (!behindNat && (await accepts(address)))
-    throw refused(`${name} answers at ${address}: a takeover is only for a host that is off`)
-  const needed = await pair.takeOver(isDryRun).catch((error: unknown) => {
+  // A host whose agent hangs or is stopped answers no question, but still runs its containers.
+  const answer = force || behindNat ? 'silent' : await knock(address)
+  const orForce = `If ${name} is off and another device answers in its place, repeat this with --force`
+  if (answer === 'accepted')
+    throw refused(`${name} answers at ${address}, and a takeover is only for a host that is off. ${orForce}`)
+  if (answer === 'refused')
+    throw refused(
+      `${name} is on, but its agent does not answer at ${address}: start the agent, or switch ${name} off. ${orForce}`,
+    )
+  const needed = await pair.takeOver(dryRun).catch((error: unknown) => {
     throw isConsensusError(error, 'CST_REFUSED') ? refused(error.message.replaceAll(id, name)) : error
   })
-  if (isDryRun || !needed) return { other: name, needed, done: false }
+  if (dryRun || !needed) return { other: name, needed, done: false }
   await levels.require(LEVEL.takeovers, CALL)
   // A new leader would give each of these sessions its whole time again.
   const { view } = await client.read('consistent', CALL)

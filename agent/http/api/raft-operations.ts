@@ -1,6 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { isConsensusError, refused } from '../../../consensus/errors.ts'
+import type { TakeoverOrder } from '../../cluster/recovery/takeover.ts'
 import { bodyObject } from '../base/body.ts'
 import { badRequest } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
@@ -62,13 +63,18 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     localAdmin: 'with-projects',
     summary:
       'Make this host the only voter of a cluster of two, whose other host is off. It needs no leader.',
-    body: Type.Object({ dryRun: Type.Optional(Type.Boolean({ description: 'Only check' })) }),
+    body: Type.Object({
+      dryRun: Type.Optional(Type.Boolean({ description: 'Only check' })),
+      force: Type.Optional(
+        Type.Boolean({ description: 'The other host is off, although something answers at its address' }),
+      ),
+    }),
     responses: {
       200: { description: 'What was done', json: TakeoverSchema },
       400: 'An unknown field or parameter',
       409: 'Refused, with the reason',
     },
-    answer: (request) => context.takeOver(isDryRun(request)),
+    answer: (request) => context.takeOver(takeoverOrder(request)),
   })
   routes.add({
     method: 'PUT',
@@ -100,12 +106,16 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
 }
 
 /** Reads the request strictly, because a misspelt dry run would take the cluster over. */
-function isDryRun(request: FastifyRequest): boolean {
-  const { dryRun = false, ...unknown } = bodyObject(request)
+function takeoverOrder(request: FastifyRequest): TakeoverOrder {
+  const { dryRun = false, force = false, ...unknown } = bodyObject(request)
   const parameters = Object.keys(request.query as object).filter((key) => !['pretty', 'token'].includes(key))
-  if (typeof dryRun !== 'boolean' || Object.keys(unknown).length + parameters.length > 0)
-    throw badRequest('this route takes only a JSON object with the field dryRun, true or false')
-  return dryRun
+  if (
+    typeof dryRun !== 'boolean' ||
+    typeof force !== 'boolean' ||
+    Object.keys(unknown).length + parameters.length > 0
+  )
+    throw badRequest('this route takes only a JSON object with the fields dryRun and force, true or false')
+  return { dryRun, force }
 }
 
 /** The outcome of `order`. A refusal calls node `id` by its name, as the operator does. */

@@ -329,7 +329,7 @@ export function harness(
       leases: { list: () => [] },
       reports: new NodeReports({ mesh }),
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
-      takeOver: async (isDryRun) => ({ other: 'n2', needed: true, done: !isDryRun }),
+      takeOver: async ({ dryRun }) => ({ other: 'n2', needed: true, done: !dryRun }),
       migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
       features: featuresOver(overrides, catalog, overrides.consensus ?? consensus, {
