@@ -61,6 +61,7 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     url: '/api/v1/raft/takeover',
     permission: 'operator:write',
     localAdmin: 'with-projects',
+    rules: 'own-copy',
     summary:
       'Make this host the only voter of a cluster of two, whose other host is off. It needs no leader.',
     body: Type.Object({

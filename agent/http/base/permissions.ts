@@ -57,7 +57,7 @@ export interface RouteAccess {
    * How a route that needs a right to write makes sure that its rules are the newest. Without it, the node asks the leader first.
    * - `with-proposal`: the leader checks each proposal, which saves a round trip. The handler passes `leaderCall` to all of them,
    *   and changes nothing before the first, because it may run again.
-   * - `own-copy`: the route commits nothing and must work without a leader, so the rules that this node has count.
+   * - `own-copy`: the route must work without a leader, so the rules that this node has count.
    */
   readonly rules?: 'with-proposal' | 'own-copy' | undefined
 }
