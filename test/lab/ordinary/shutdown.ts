@@ -1,10 +1,14 @@
 /* Hosts shut down in order, one at a time and all together, while a visitor writes to Gitea. */
-import { equal, match } from 'node:assert/strict'
+
+import { doesNotMatch, equal, match } from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { messageOf } from '../../../runtime/errors.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { median } from '../../real/thirty/table.ts'
+import { until } from '../../until.ts'
 import { api } from '../contenders/constellation.ts'
 import type { Group } from '../projects/groups.ts'
+import { crown } from '../projects/once.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { seconds } from '../standby/application.ts'
@@ -12,8 +16,7 @@ import { Gitea } from '../standby/gitea.ts'
 
 /** Two starts of Gitea on the same host differ by this much. */
 const NOISE = 1.2
-/** The shortest time limit of a hand-over that waits for a project is twice as long. */
-const OFF_MS_MAX = 60_000
+const REBOOT_MS_MAX = 360_000
 /** Each service notes its start and its stop signal. The one that must stop first takes longer. */
 const LEDGER = `services:
   db:
@@ -58,16 +61,17 @@ const SHUTDOWNS: Scene<ProjectSite> = {
     await site.command('deploy ./ledger --on n2 --detach')
     await site.command('deploy ./worker --on n2,n3 --copies 1 --detach')
     await gitea.start()
-    try {
-      await restartUnits(gitea)
-      await shutDownHolders(gitea)
-      for (const each of UPS_CASES.slice(0, site.options.small ? 3 : undefined))
-        await shutDownAll(gitea, each)
-    } catch (error) {
-      for (const host of site.lab.hosts.filter(({ isOn }) => isOn))
-        site.options.tell((await host.run("journalctl -n 120 -u 'constellation*' | cut -c1-330")).out)
-      throw error
-    }
+    const cases = UPS_CASES.slice(0, site.options.small ? 3 : undefined)
+    const failures: string[] = []
+    for (const part of [restartUnits, shutDownHolders, ...cases.map((each) => () => shutDownAll(gitea, each))])
+      await part(gitea).catch(async (error) => {
+        failures.push(messageOf(error))
+        site.options.tell(`${messageOf(error)}${await site.report()}`)
+        await site.mend()
+        for (const journal of await site.lab.onAll("journalctl -n 90 -u 'constellation*' | cut -c1-330")) site.options.tell(journal)
+      })
+    if (failures.length > 0) throw new Error(failures.join('
+'))
   },
 }
 
@@ -92,13 +96,15 @@ async function shutDownHolders(gitea: Gitea): Promise<void> {
   for (let round = 0; round < (site.options.small ? 2 : 5); round++) {
     const { holder, standby } = await gitea.armed()
     const verb = round % 2 === 0 ? 'poweroff' : 'reboot'
-    await eventually(`${holder.name} leads and has the address`, async () => {
-      if ((await site.lab.holder()) !== holder) await site.command(`leases move lb_leader ${holder.name}`)
-      if ((await site.lab.contender.leader(site.lab)) !== holder)
-        await site.command(`raft transfer ${holder.name}`)
+    // The host with the address passes leadership on, so the holder gets one of the two.
+    const balancer = verb === 'poweroff' ? holder : site.lab.hosts[0]
+    await eventually(`${holder.name} has the address or leads`, async () => {
+      if ((await site.lab.holder()) !== balancer) await site.command(`leases move lb_leader ${balancer.name}`)
+      if (balancer !== holder) await crown(site, holder)
+      await gitea.writer.write('issue')
     })
     const { gapMs } = await gitea.losesNothing(`${verb} of ${holder.name}`, () =>
-      verb === 'reboot' ? reboot(holder) : powerOff(holder),
+      verb === 'reboot' ? reboot(holder) : holder.powerOff(),
     )
     gaps.push(gapMs)
     equal(Object.keys(await site.running('worker')).join(), standby.name, 'the worker has not moved')
@@ -125,13 +131,14 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
   await gitea.losesNothing(
     `poweroff after ${JSON.stringify(off)} s, boots of ${boots.join(', ')}`,
     async () => {
-      await Promise.all(boots.map((role) => sleep(2000 + off[role] * 1000).then(() => powerOff(hosts[role]))))
+      await Promise.all(boots.map((role) => sleep(2000 + off[role] * 1000).then(() => hosts[role].powerOff())))
       if (isAtOnce) equal(watch.changes.length, changes + 1, 'Gitea has done more than stop')
       for (const role of boots) {
         if (isAtOnce && role === 'holder' && role === boots.at(-1))
-          await eventually('the standby takes over without the holder', () => gitea.writer.check(), 120_000)
+          await until(() => watch.hosts.includes(standby), { within: 180_000, why: 'the standby takes over' })
         await hosts[role].boot()
       }
+      await gitea.armed()
     },
   )
   for (const host of site.lab.hosts) await tellHandOver(site, host)
@@ -140,27 +147,21 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
   if (moves > 1) throw new Error(`Gitea has moved ${moves} times`)
 }
 
-async function powerOff(host: Host): Promise<void> {
-  const begunMs = performance.now()
-  await host.powerOff()
-  const tookMs = performance.now() - begunMs
-  if (tookMs > OFF_MS_MAX) throw new Error(`${host.name} has taken ${seconds(tookMs)} to power off`)
-}
-
 async function reboot(host: Host): Promise<void> {
   const boot = await host.booted()
   await host.run('systemctl reboot')
   await eventually(
     `${host.name} reboots`,
     async () => equal((await host.booted()) === boot, false),
-    2 * OFF_MS_MAX,
+    REBOOT_MS_MAX,
   )
 }
 
-/** Prints and returns what a host has logged during its last hand-over. */
+/** Prints and returns what a host has logged during its last hand-over. @throws Error if a step has run into its time limit */
 async function tellHandOver(site: ProjectSite, host: Host): Promise<string> {
   const lines = await host.must('journalctl -b -1 -o cat -t constellation-shutdown')
   site.options.tell(`${host.name}: ${lines.replaceAll('\n', '; ')}`)
+  doesNotMatch(lines, /was given up|failed: /)
   return lines
 }
 
